@@ -63,7 +63,7 @@ pub(super) async fn respond(
     };
     let content = Content::new(&response, &service.public_base);
     Ok(KeyedResponse {
-        preference_applied: policy.applied(true),
+        preference_applied: policy.preference_applied_by_202(),
         retry_after_s: Some(retry_after_s),
         ..content.into()
     })

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use entity::database::StoreError;
 use entity::tables::withdrawal;
-use jobs::engine::cancel::Cancelled;
+use jobs::engine::cancel::{Cancelled, WithdrawnBy};
 use jobs::engine::representation;
 
 use super::flow;
@@ -48,7 +48,9 @@ pub(crate) async fn cancel(
         service.admit(&request.account, request.digest)?;
     }
     let settler = service.settler.clone();
-    match in_time(service, async move { settler.cancel_waiting(&key, true).await }).await {
+    match in_time(service, async move { settler.cancel_waiting(&key, WithdrawnBy::Client).await })
+        .await
+    {
         Some(Cancelled::Done) => {
             Ok(Content::new(&representation::cancelled(), &service.public_base).into())
         }

@@ -67,7 +67,7 @@ pub(super) async fn claim(
     let NewClaim { precondition, before } = new.unwrap_or_default();
     // A permit means that the request has waited, and the reservation may have changed meanwhile.
     // Drop our copy then, so that the worker reads it again.
-    let before = before.filter(|_| permit.is_none());
+    let before = if permit.is_some() { None } else { before };
     let promise = Promise::default();
     let acceptance = promise.acceptance.clone();
     if policy.accepts_at_once() {
@@ -203,7 +203,9 @@ impl Claim {
 
     async fn work(self, leased: LeasedKey, claim_sent_at: BootInstant) -> Finished {
         let Self { service, key, order, place, mut permit, promise, .. } = self;
-        permit.iter_mut().for_each(Permit::forget_key);
+        if let Some(permit) = &mut permit {
+            permit.forget_key();
+        }
         let (settler, record) = (&service.settler, Arc::clone(&leased.record));
         let ended =
             settler.run_claim(leased, claim_sent_at, Trigger::Request, place, promise).await;

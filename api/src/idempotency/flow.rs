@@ -50,7 +50,7 @@ pub(crate) async fn answer(
         response = Box::pin(unheard_refusal::deliver(service, request, response)).await?;
     }
     if response.preference_applied.is_none() {
-        response.preference_applied = policy.applied(false);
+        response.preference_applied = policy.applied();
     }
     // Never mark a `DELETE` as replayed. Its caller sent no key, so every repetition looks the
     // same.

@@ -24,7 +24,7 @@ pub(super) fn key_in_progress(record: &Record, policy: &WaitPolicy) -> Problem {
     let problem =
         Problem::new(Code::KeyInProgress, "The first request with this key is still in progress.")
             .retry_after_s(retry_within_lease_s(record));
-    match policy.applied(false) {
+    match policy.applied() {
         Some(applied) => problem.header(PREFERENCE_APPLIED, applied),
         None => problem,
     }

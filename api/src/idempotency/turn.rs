@@ -65,7 +65,7 @@ pub(super) async fn wait(
     if is_duplicate && !policy.accepts_202() && Instant::now() >= policy.duplicate_until {
         return Err(problems::key_is_waiting());
     }
-    let share = memory::share().filter(|_| !is_cancellation(request));
+    let share = if is_cancellation(request) { None } else { memory::share() };
     let bytes = share.map_or(0, |share| share.num_permits());
     let Some(permit) = room.permit(&request.account, request.digest, bytes) else {
         return Err(no_turn(service, request, is_duplicate || unfinished.is_some()));

@@ -56,13 +56,19 @@ impl WaitPolicy {
         self.wait.is_none() && self.preference.respond_async
     }
 
-    /// Returns the value of `Preference-Applied`. `accepted` is true if the response is a 202.
-    pub(super) fn applied(&self, accepted: bool) -> Option<HeaderValue> {
-        let wait = self.wait.map(|wait| format!("wait={}", wait.as_secs()));
-        let applied = match (accepted && self.preference.respond_async, wait) {
-            (true, Some(wait)) => format!("respond-async, {wait}"),
-            (true, None) => "respond-async".into(),
-            (false, wait) => wait?,
+    /// Returns the header `Preference-Applied` for any response except a 202.
+    pub(super) fn applied(&self) -> Option<HeaderValue> {
+        HeaderValue::try_from(format!("wait={}", self.wait?.as_secs())).ok()
+    }
+
+    /// Returns the header `Preference-Applied` for a 202.
+    pub(super) fn preference_applied_by_202(&self) -> Option<HeaderValue> {
+        if !self.preference.respond_async {
+            return self.applied();
+        }
+        let applied = match self.wait {
+            Some(wait) => format!("respond-async, wait={}", wait.as_secs()),
+            None => "respond-async".into(),
         };
         HeaderValue::try_from(applied).ok()
     }

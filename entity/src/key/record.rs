@@ -160,7 +160,11 @@ impl Record {
             attempt: key.attempt,
             lease_token: key.lease_token,
             maybe_sent_until_ms: key.maybe_sent_until_ms,
-            recheck_until_ms: key.lease_until_ms.filter(|_| key.state == KeyState::OutcomeUnknown),
+            recheck_until_ms: if key.state == KeyState::OutcomeUnknown {
+                key.lease_until_ms
+            } else {
+                None
+            },
             recheck_count: key.looks,
             created_at_ms: key.created_at_ms,
             trace: key.trace,

@@ -49,6 +49,8 @@ pub use order::gives_way;
 pub use read::{Backlog, KeyFilter};
 #[doc(hidden)]
 pub use unsent::Mark;
+#[doc(hidden)]
+pub use waiting::CallsAnswered;
 
 use sea_orm::{DbErr, QueryResult};
 

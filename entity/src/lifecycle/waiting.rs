@@ -71,20 +71,29 @@ statement!(
     "DELETE FROM waiting_key WHERE digest = $1"
 );
 
+/// Whether a call of a waiting key may still be in flight.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CallsAnswered {
+    /// A response has just named the booking, and no earlier call can still arrive.
+    All,
+    /// This write learns nothing new, so `answered_until_ms` keeps its value.
+    Unknown,
+}
+
 #[doc(hidden)]
 impl Keys {
-    /// Stores that the key waits, in one commit with the time of its last send. With `is_answer`,
-    /// the response to every send has named the booking. Returns the stored row and the key's
-    /// `maybe_sent_until_ms`, or `None` if the lease is lost.
+    /// Stores that the key waits for approval, in one commit with the time of its last call.
+    /// Returns the stored row and the key's `maybe_sent_until_ms`, or `None` if the lease is lost.
     ///
     /// # Errors
-    /// [`StoreError`]: noting it again is harmless.
+    /// [`StoreError`]: the row may be stored. Storing it again is harmless.
     pub async fn store_waiting(
         &self,
         lease: &Lease,
         mut row: Model,
         last_sent_ms_ago: Option<i64>,
-        is_answer: bool,
+        calls: CallsAnswered,
     ) -> Result<Option<(Model, Option<i64>)>, StoreError> {
         let tx = self.db.begin().await?;
         let values = vec![lease.digest.into(), lease.token.clone().into(), last_sent_ms_ago.into()];
@@ -92,7 +101,7 @@ impl Keys {
             return tx.rollback().await.map(|()| None);
         };
         let maybe_sent_until_ms = key.try_get_by_index(0)?;
-        if is_answer {
+        if calls == CallsAnswered::All {
             row.answered_until_ms = maybe_sent_until_ms;
         }
         let replace =

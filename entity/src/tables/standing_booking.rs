@@ -159,15 +159,26 @@ fn at_most(limit: u64) -> sea_orm::Value {
     i64::try_from(limit).unwrap_or(i64::MAX).into()
 }
 
-/// Stores that a check has left this reservation of its order, or a withdrawal without a `check`.
-/// It is listed in `list_in_ms`.
+/// Why a booking that should be cancelled is still active.
+#[derive(Debug, Clone, Copy)]
+pub enum NotCancelled {
+    /// The booking system has refused. The booking is listed for an operator immediately.
+    Refused,
+    /// The service keeps trying, and lists the booking only after this time.
+    Retrying { list_in_ms: i64 },
+}
+
+/// Stores that the `check` of a closed order, or else a withdrawal, has left this booking active.
 pub async fn store(
     db: &Database,
     check: Option<&OrderCheck>,
     reservation_id: &str,
-    is_refused: bool,
-    list_in_ms: i64,
+    why: NotCancelled,
 ) -> Result<(), StoreError> {
+    let (is_refused, list_in_ms) = match why {
+        NotCancelled::Refused => (true, 0),
+        NotCancelled::Retrying { list_in_ms } => (false, list_in_ms),
+    };
     let closings = check.map_or(0, |check| check.closings).into();
     let is_refused = i64::from(is_refused).into();
     let values = vec![reservation_id.into(), closings, is_refused, list_in_ms.into()];

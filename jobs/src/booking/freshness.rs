@@ -283,7 +283,10 @@ impl Writes {
     /// Whether the result is too recent to be an earlier version that happened to have the
     /// requested values.
     pub(crate) fn rule_out_earlier_version(&self, stamp: Stamp) -> bool {
-        let replaced_at_ms = self.stored_at_ms.max(self.changed_at_ms).filter(|_| self.goes_back);
+        if !self.goes_back {
+            return true;
+        }
+        let replaced_at_ms = self.stored_at_ms.max(self.changed_at_ms);
         replaced_at_ms.is_none_or(|at_ms| stamp.shows_write(at_ms, self.lag_ms))
     }
 

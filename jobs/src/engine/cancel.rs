@@ -23,6 +23,16 @@ use crate::booking::{Reason, Refusal};
 use crate::gate::{Lane, Priority};
 use crate::process::boot_clock::{BootInstant, millis};
 
+/// Who asks to withdraw a request that waits for approval.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WithdrawnBy {
+    /// The client's `DELETE`. After a refusal it hears that nothing was done, so an earlier
+    /// withdrawal is deleted too.
+    Client,
+    /// An operator or the check of a closed order. A refusal leaves an earlier withdrawal stored.
+    Service,
+}
+
 /// The key under which a reservation is cancelled, whoever asks for it. `DELETE` is idempotent by
 /// itself, so the reservation's id serves as its key.
 #[derive(Debug)]
@@ -112,7 +122,7 @@ impl Settler {
     /// [`StoreError`]: the claim may be stored. Then the release job sends the cancellation.
     pub async fn cancel(&self, reservation: &Reservation) -> Result<Cancelled, StoreError> {
         if let Some(change) = self.keys().find_waiting(&reservation.id).await? {
-            return self.cancel_waiting(&change, false).await;
+            return self.cancel_waiting(&change, WithdrawnBy::Service).await;
         }
         self.cancel_confirmed(reservation).await
     }

@@ -21,6 +21,7 @@ use entity::database::StoreError;
 use entity::lifecycle::{OrderCheck, OrderId};
 use entity::tables::reservation::{self, Reservation};
 use entity::tables::standing_booking;
+use entity::tables::standing_booking::NotCancelled;
 use futures_util::future::join_all;
 
 use super::cancel::Cancelled;
@@ -111,7 +112,8 @@ impl Settler {
             match progress {
                 Progress::Cancelled => {}
                 Progress::GoesOn => {
-                    standing_booking::store(db, Some(check), id, false, PATIENCE_MS).await?
+                    let why = NotCancelled::Retrying { list_in_ms: PATIENCE_MS };
+                    standing_booking::store(db, Some(check), id, why).await?
                 }
                 Progress::Refused if standing_booking::was_refused(db, check, id).await? => {}
                 Progress::Refused => {
@@ -120,7 +122,7 @@ impl Settler {
                         "the booking system refused to cancel a closed order, so its booking \
                          stands; see `reservation-ctl attention list`"
                     );
-                    standing_booking::store(db, Some(check), id, true, 0).await?;
+                    standing_booking::store(db, Some(check), id, NotCancelled::Refused).await?;
                 }
             }
         }

@@ -365,9 +365,10 @@ pub fn reason(response: &StoredResponse) -> Option<Reason> {
     struct Stored {
         reason: Option<Reason>,
     }
-    (response.status == StoredResponse::REFUSED)
-        .then(|| serde_json::from_slice::<Stored>(&response.body).ok())??
-        .reason
+    if response.status != StoredResponse::REFUSED {
+        return None;
+    }
+    serde_json::from_slice::<Stored>(&response.body).ok()?.reason
 }
 
 /// 410: the stored response held data of a person who was erased. It is replayed in place of the

@@ -10,11 +10,13 @@ use entity::database::StoreError;
 use entity::key::Record;
 use entity::lifecycle::OrderId;
 use entity::tables::reservation::{self, Status};
+use entity::tables::standing_booking::NotCancelled;
 use entity::tables::{standing_booking, withdrawal};
 use futures_util::future::join_all;
 use uuid::Uuid;
 
 use super::cancel::Cancelled;
+use super::cancel::WithdrawnBy;
 use super::closed_order::PATIENCE_MS;
 use super::settle::Settler;
 use super::settle::policy::{Trigger, pause_ms};
@@ -30,22 +32,21 @@ impl Settler {
         habits.decides_later || habits.is_mapping
     }
 
-    /// Cancels the reservation of this waiting key, and tries for `ANSWER_WITHIN`. `Busy`: the booking
-    /// system refuses that while it decides, and the withdrawal is gone. But only the caller takes an
-    /// earlier withdrawal back, because it hears that nothing was done. Run it in a task of its own, as
-    /// [`Settler::run`].
+    /// Withdraws a request that waits for approval, and cancels its reservation. It tries for
+    /// `ANSWER_WITHIN`, and returns `Busy` if the booking system refuses while it still decides.
+    /// Run it in a task of its own, like [`Settler::run`].
     ///
     /// # Errors
     /// [`StoreError`]: the withdrawal may be stored. Then the release job carries it out.
     pub async fn cancel_waiting(
         &self,
         key: &Record,
-        is_caller: bool,
+        by: WithdrawnBy,
     ) -> Result<Cancelled, StoreError> {
         let (keys, settings) = (self.keys(), self.settings());
         let (within_ms, lease_ms) = (millis(settings.answer_within), millis(settings.lease));
-        let ends_request =
-            is_caller || withdrawal::find(keys.db(), &key.reservation_id).await?.is_none();
+        let ends_request = by == WithdrawnBy::Client
+            || withdrawal::find(keys.db(), &key.reservation_id).await?.is_none();
         let (request, began) =
             (withdrawal::request(keys.db(), key, within_ms).await?, BootInstant::now());
         let mut pauses = 0;
@@ -81,7 +82,7 @@ impl Settler {
     pub async fn withdraw_order(&self, order: &OrderId) -> Result<(), StoreError> {
         let withdraw = async |key: Record| {
             if self.keys().is_waiting(&key).await? {
-                self.cancel_waiting(&key, false).await?;
+                self.cancel_waiting(&key, WithdrawnBy::Service).await?;
             }
             Ok(())
         };
@@ -135,11 +136,12 @@ impl Settler {
         match end {
             Cancelled::Done => withdrawal::end(db, request).await?,
             Cancelled::Refused(_) => {
-                standing_booking::store(db, None, id, true, 0).await?;
+                standing_booking::store(db, None, id, NotCancelled::Refused).await?;
                 withdrawal::end(db, request).await?;
             }
             Cancelled::NotSent(_) | Cancelled::Busy | Cancelled::Pending => {
-                standing_booking::store(db, None, id, false, PATIENCE_MS).await?;
+                let why = NotCancelled::Retrying { list_in_ms: PATIENCE_MS };
+                standing_booking::store(db, None, id, why).await?;
             }
         }
         Ok(end)

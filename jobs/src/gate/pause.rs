@@ -44,7 +44,14 @@ struct Pause {
     probe_at: Duration,
     /// The time between two probes. It doubles with each probe.
     gap: Duration,
-    is_for_429: bool,
+    cause: OpenCause,
+}
+
+/// Why a circuit breaker has opened.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum OpenCause {
+    RateLimit,
+    Outage,
 }
 
 fn scopes(item: u64, circuit: Circuit) -> [Scope; 2] {
@@ -124,7 +131,11 @@ impl Pauses {
             if let Some(pause) = self.pauses.get_mut(&scope) {
                 // Cap the gap at the timeout. A hanging system then always has a probe in flight,
                 // which notices its recovery.
-                let longest = if pause.is_for_429 { self.timeout * 2 } else { self.timeout };
+                let longest = if pause.cause == OpenCause::RateLimit {
+                    self.timeout * 2
+                } else {
+                    self.timeout
+                };
                 pause.gap = (pause.gap * 2).min(longest);
                 pause.probe_at = now + pause.gap;
                 is_probe = true;
@@ -147,8 +158,10 @@ impl Pauses {
                     self.failures.remove(&(item, counted));
                     // Only a probe closes a breaker. Any other call began before the breaker
                     // opened.
-                    for circuit in proven_by(circuit).iter().filter(|_| was_probe) {
-                        self.pauses.remove(&(item, *circuit));
+                    if was_probe {
+                        for circuit in proven_by(circuit) {
+                            self.pauses.remove(&(item, *circuit));
+                        }
                     }
                     // Close the breaker for repetitions once first calls work. Requests that always
                     // fail could otherwise keep it open.
@@ -160,15 +173,21 @@ impl Pauses {
             Ending::Busy(retry_after) => {
                 let is_second_item = !self.pauses.contains_key(&(Some(item), circuit))
                     && self.pauses.iter().any(|((other, of), pause)| {
-                        pause.is_for_429 && *of == circuit && *other != Some(item)
+                        pause.cause == OpenCause::RateLimit
+                            && *of == circuit
+                            && *other != Some(item)
                     });
-                self.obey((Some(item), circuit), retry_after, true, now);
+                self.obey((Some(item), circuit), retry_after, OpenCause::RateLimit, now);
                 if is_second_item {
-                    self.obey((None, circuit), retry_after, true, now);
+                    self.obey((None, circuit), retry_after, OpenCause::RateLimit, now);
                 }
             }
-            Ending::Unavailable(retry_after) => self.obey((None, circuit), retry_after, false, now),
-            Ending::NoConnection => self.obey((None, circuit), RECONNECT_AFTER, false, now),
+            Ending::Unavailable(retry_after) => {
+                self.obey((None, circuit), retry_after, OpenCause::Outage, now)
+            }
+            Ending::NoConnection => {
+                self.obey((None, circuit), RECONNECT_AFTER, OpenCause::Outage, now)
+            }
             Ending::TimedOut | Ending::GatewayError(_) | Ending::NoUsableResponse => {
                 if self.count_failure((Some(item), circuit), now) == 1 {
                     self.count_failure((None, circuit), now);
@@ -185,10 +204,10 @@ impl Pauses {
 
     /// Opens the breakers because the system is busy or unreachable. The next probe follows after
     /// `wait` at the latest.
-    fn obey(&mut self, (item, circuit): Scope, wait: Duration, is_for_429: bool, now: Duration) {
+    fn obey(&mut self, (item, circuit): Scope, wait: Duration, cause: OpenCause, now: Duration) {
         let wait = wait.max(RECONNECT_AFTER);
         for circuit in told_to_wait(circuit) {
-            let pause = self.open((item, *circuit), wait.min(self.timeout / 2), is_for_429, now);
+            let pause = self.open((item, *circuit), wait.min(self.timeout / 2), cause, now);
             pause.probe_at = pause.probe_at.min(now.saturating_add(wait));
         }
     }
@@ -199,14 +218,14 @@ impl Pauses {
         let count = *count;
         if count >= IN_A_ROW {
             for circuit in broken_with(circuit) {
-                self.open((item, *circuit), self.timeout / 10, false, now);
+                self.open((item, *circuit), self.timeout / 10, OpenCause::Outage, now);
             }
         }
         count
     }
 
-    fn open(&mut self, scope: Scope, gap: Duration, is_for_429: bool, now: Duration) -> &mut Pause {
-        let new = Pause { since: now, probe_at: now + gap, gap, is_for_429 };
+    fn open(&mut self, scope: Scope, gap: Duration, cause: OpenCause, now: Duration) -> &mut Pause {
+        let new = Pause { since: now, probe_at: now + gap, gap, cause };
         self.pauses.entry(scope).or_insert(new)
     }
 }

@@ -24,13 +24,20 @@ pub(super) struct Schedule<W> {
     pace: Pace,
     concurrency: Concurrency,
     limit: Limit,
-    /// The turns under way, by the numbers of their places. A probe has no role: it meets the
-    /// cause of its pause, which says nothing about the capacity.
-    turns: HashMap<u64, Option<Role>>,
+    /// The slots in use, by the numbers of their places.
+    turns: HashMap<u64, SlotUse>,
     /// How many slots are in use for reads and cancellations.
     not_booking: usize,
     /// The moving average of the latency of calls that got a response.
     call_takes: Duration,
+}
+
+/// Whether the call of a slot counts for the adaptive limit.
+#[derive(Debug, Clone, Copy)]
+enum SlotUse {
+    /// It probes an open circuit breaker, so its failure says nothing about the capacity.
+    Probe,
+    Measured(Role),
 }
 
 /// The call that was made with a slot.
@@ -96,18 +103,22 @@ impl<W> Schedule<W> {
         let running = self.queue.running();
         let may_book = id.lane.purpose == Purpose::Send
             && (self.not_booking * 2 <= running || self.queue.has_waiters(id.lane));
-        let role = (!is_probe).then(|| self.limit.began(running, may_book));
-        self.turns.insert(id.number, role);
+        let slot_use = if is_probe {
+            SlotUse::Probe
+        } else {
+            SlotUse::Measured(self.limit.began(running, may_book))
+        };
+        self.turns.insert(id.number, slot_use);
         Some((waiter, id))
     }
 
     pub(super) fn is_probe(&self, id: PlaceId) -> bool {
-        matches!(self.turns.get(&id.number), Some(None))
+        matches!(self.turns.get(&id.number), Some(SlotUse::Probe))
     }
 
     /// Removes a place from the queue, or frees its slot. `call` is `None` if it made no call.
     pub(super) fn ended(&mut self, id: PlaceId, call: Option<Call>, now: Duration) -> Option<Fall> {
-        let Some(role) = self.turns.remove(&id.number) else {
+        let Some(slot_use) = self.turns.remove(&id.number) else {
             self.queue.remove(id);
             return None;
         };
@@ -125,21 +136,21 @@ impl<W> Schedule<W> {
         if let Some(took) = ending.answered_in() {
             self.call_takes = (self.call_takes * 7 + took) / 8;
         }
-        let was_probe = role.is_none();
+        let was_probe = matches!(slot_use, SlotUse::Probe);
         if circuit != turn_of {
             // A slot for a write was used for a lookup. That did not test writes, so let the next
             // write probe immediately.
             self.pauses.ended((item, turn_of), was_probe, Ending::Silent, now);
         }
         self.pauses.ended((item, circuit), was_probe && circuit == turn_of, by_pauses, now);
-        match role {
-            Some(role) => self.limit.ended(role, by_limit, now),
-            None => {
+        let limit_drop = match slot_use {
+            SlotUse::Measured(role) => self.limit.ended(role, by_limit, now),
+            SlotUse::Probe => {
                 self.limit.send_ended(by_limit, now);
                 None
             }
-        }
-        .filter(|_| self.concurrency == Concurrency::Auto)
+        };
+        if self.concurrency == Concurrency::Auto { limit_drop } else { None }
     }
 
     /// Returns the next time at which the rate or a circuit breaker lets a call through.

@@ -13,7 +13,7 @@ use super::{Cause, Operator, OperatorError};
 use crate::booking::adapter::{self, Adapter, BookingState, Fault};
 use crate::booking::freshness::Stamp;
 use crate::booking::{Context, Standing, lookups};
-use crate::engine::cancel::{CancelKey, Cancelled};
+use crate::engine::cancel::{CancelKey, Cancelled, WithdrawnBy};
 use crate::engine::settle::Settler;
 use crate::process::boot_clock::millis;
 
@@ -189,7 +189,7 @@ pub async fn cancel(
         }
         Cancellable::Waiting(key) => {
             announce(&key.account).await?;
-            settler.cancel_waiting(key, false).await?
+            settler.cancel_waiting(key, WithdrawnBy::Service).await?
         }
     };
     end.failure().map_or(Ok(end == Cancelled::Done), |failure| Err(cause_of(&failure).into()))

@@ -6,12 +6,14 @@ use entity::database::StoreError;
 use entity::key::{KeyDigest, Operation, Record};
 use entity::tables::api_token;
 use entity::tables::attempt_journal;
+use entity::tables::call_log_words::{EntryKind, NoEffectCause};
 use entity::tables::operator_action;
 use entity::tables::reservation::{self, Reservation};
 use uuid::Uuid;
 
 use super::{Cause, Operator, OperatorError};
 use crate::engine::representation;
+use crate::engine::settle::Outcome;
 
 /// Identifies a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,37 +71,37 @@ impl History {
         let end = self
             .journal
             .iter()
-            .rfind(|entry| entry.what == "attempt")
-            .filter(|end| end.result == "unclaimed")?;
-        let Some(call) = self
-            .journal
-            .iter()
-            .rfind(|entry| entry.attempt == end.attempt && entry.what != "attempt")
-        else {
+            .rfind(|entry| entry.what == EntryKind::Attempt.as_str())
+            .filter(|end| end.result == Outcome::UNCLAIMED)?;
+        let Some(call) = self.journal.iter().rfind(|entry| {
+            entry.attempt == end.attempt && entry.what != EntryKind::Attempt.as_str()
+        }) else {
             // Its turn at the gate did not come in time.
             return Some(Cause::new(
                 "not_sent",
                 "nothing was done: the request was not sent to the booking system",
             ));
         };
-        let done = match call.what.as_str() {
-            "change" => "changed",
-            "cancel" => "cancelled",
+        let done = match call.what.parse() {
+            Ok(EntryKind::Change) => "changed",
+            Ok(EntryKind::Cancel) => "cancelled",
             _ => "booked",
         };
         let said = |why: &str| format!("nothing was {done}: {why}");
         let status = call.status.unwrap_or_default();
-        Some(match call.result.as_str() {
-            "no connection" => {
+        Some(match call.result.parse() {
+            Ok(NoEffectCause::NoConnection) => {
                 Cause::new("no_connection", said("there was no connection to the booking system"))
             }
-            "busy" => Cause::new("booking_system_busy", said("the booking system was too busy")),
-            "not accepted" => Cause::about(
+            Ok(NoEffectCause::Busy) => {
+                Cause::new("booking_system_busy", said("the booking system was too busy"))
+            }
+            Ok(NoEffectCause::NotAccepted) => Cause::about(
                 "call_not_accepted",
                 &status,
                 said(&format!("the booking system did not accept our call (status {status})")),
             ),
-            other => Cause::new("other", said(other)),
+            Err(_) => Cause::new("other", said(&call.result)),
         })
     }
 }

@@ -5,6 +5,7 @@
 
 use entity::key::{Marks, Record, State};
 use entity::tables::attempt_journal::{Model, SHOWN_PENDING, UNCONFIRMED};
+use entity::tables::call_log_words::EntryKind;
 
 use super::{Finding, History, PARKED};
 
@@ -38,7 +39,8 @@ impl History {
             };
             waits |= entries().any(|entry| [SHOWN_PENDING, UNCONFIRMED].contains(&&*entry.result));
             // Parking counts as an attempt, but has no worker.
-            let is_explained = waits || said(PARKED) || entries().any(|it| it.what == "attempt");
+            let is_explained =
+                waits || said(PARKED) || entries().any(|it| it.what == EntryKind::Attempt.as_str());
             waits &= !said(&Finding::NotBooked.said(key.operation));
             if let Some(result) = result_of(key, attempt).filter(|_| !is_explained) {
                 self.insert(key, attempt, result);
@@ -53,7 +55,7 @@ impl History {
             id: 0,
             reference: key.reference.clone(),
             attempt,
-            what: "attempt".into(),
+            what: EntryKind::Attempt.as_str().into(),
             result: result.into(),
             status: None,
             duration_ms: 0,

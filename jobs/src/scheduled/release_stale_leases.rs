@@ -260,8 +260,10 @@ impl ReleaseStaleLeases {
         shares: &Shares,
         running: &mut JoinSet<Done>,
     ) -> Result<(), StoreError> {
-        let slot = Arc::clone(&shares.waiting).try_acquire_owned().ok();
-        let Some(slot) = slot.filter(|_| !shares.waiting_until.left().is_zero()) else {
+        if shares.waiting_until.left().is_zero() {
+            return Ok(());
+        }
+        let Ok(slot) = Arc::clone(&shares.waiting).try_acquire_owned() else {
             return Ok(());
         };
         let (lease_ms, sent_at) = (millis(self.settler.settings().lease), BootInstant::now());

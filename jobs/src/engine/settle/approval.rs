@@ -6,6 +6,8 @@
 use std::ops::ControlFlow::{self, Break, Continue};
 
 use entity::key::Obstacle;
+use entity::lifecycle::CallsAnswered;
+use entity::tables::call_log_words::EntryKind;
 use entity::tables::change_history::store_undone_change;
 use entity::tables::reservation::Details;
 use entity::tables::waiting_key::Model;
@@ -15,6 +17,7 @@ use super::approval_policy::{self, Next, QUICK_FOR_MS, Seen, Waiting};
 use super::attempt::Attempt;
 use super::calls::{Request, Write};
 use super::outcome::Outcome;
+use super::store::DatabaseFailed;
 use super::wanted;
 use crate::booking::adapter::{Fault, Lookup, Sent};
 use crate::booking::freshness::Stamp;
@@ -37,8 +40,22 @@ pub(super) enum ApprovalOutcome {
     NotStored(Outcome),
 }
 
-/// Whether to look again without a pause.
-type Again = bool;
+/// When the worker looks the booking up again.
+enum NextLookup {
+    Immediately,
+    AfterPause,
+}
+
+/// How the worker has learned that its request waits for approval.
+pub(super) enum PendingSource<'w> {
+    /// An earlier attempt has stored that the key waits.
+    EarlierAttempt,
+    /// A lookup has just shown the pending booking.
+    Lookup(Booking),
+    /// The response to `write` has named the booking. Unless it `is_shown` as pending there, a
+    /// lookup must follow.
+    Response { booking: Booking, write: &'w Write, is_shown: bool },
+}
 
 pub(super) struct Approval<'a, 'b> {
     attempt: &'b mut Attempt<'a>,
@@ -55,28 +72,18 @@ impl<'a, 'b> Approval<'a, 'b> {
         Self { attempt, request, details }
     }
 
-    /// Looks the booking up until it is decided or the attempt has to stop. A lookup or the
-    /// `response` to a write may just have named the `pending` booking. The flag is `is_shown` of
-    /// [`Sent::Pending`].
-    pub(super) async fn wait(
-        mut self,
-        mut pending: Option<Booking>,
-        response: Option<(&Write, bool)>,
-    ) -> ApprovalOutcome {
-        if let (Some(booking), Some((write, is_shown))) = (&pending, response) {
-            let is_answer = write.before.refusal_is_trusted(self.attempt.timing());
-            let shown = booking.shown.taken_over(self.details);
-            let adjusted =
-                shown.map(|it| self.allowed_adjustment(it)).filter(|it| it != self.details);
-            let adjusted =
-                adjusted.map(|it| json!((it.quantity, it.starts_at, it.ends_at)).to_string());
-            if let Break(outcome) =
-                self.store(Model { adjusted, ..self.row_for(booking) }, is_answer).await
-            {
-                return outcome;
+    /// Repeats the lookup until the request is decided or the attempt has to stop.
+    pub(super) async fn wait(mut self, source: PendingSource<'_>) -> ApprovalOutcome {
+        let mut pending = match source {
+            PendingSource::EarlierAttempt => None,
+            PendingSource::Lookup(booking) => Some(booking),
+            PendingSource::Response { booking, write, is_shown } => {
+                if let Break(outcome) = self.store_response(&booking, write).await {
+                    return outcome;
+                }
+                if is_shown { Some(booking) } else { None }
             }
-            pending = pending.filter(|_| is_shown);
-        }
+        };
         if self.attempt.situation().may_unclaim() {
             // A pending booking proves that a call was made, so record one. The key lacks it after
             // a restore, or after an operator's release.
@@ -93,34 +100,58 @@ impl<'a, 'b> Approval<'a, 'b> {
             };
             match self.act_on(found, stamp).await {
                 Break(outcome) => return outcome,
-                Continue(false) if !self.attempt.pause().await => return ApprovalOutcome::Waits,
+                Continue(NextLookup::AfterPause) if !self.attempt.pause().await => {
+                    return ApprovalOutcome::Waits;
+                }
                 Continue(_) => {}
             }
         }
     }
 
-    async fn act_on(&mut self, found: Lookup, stamp: Stamp) -> ControlFlow<ApprovalOutcome, Again> {
+    /// Stores that the key waits, with the values that the response has adjusted.
+    async fn store_response(
+        &mut self,
+        booking: &Booking,
+        write: &Write,
+    ) -> ControlFlow<ApprovalOutcome> {
+        let calls = if write.before.refusal_is_trusted(self.attempt.timing()) {
+            CallsAnswered::All
+        } else {
+            CallsAnswered::Unknown
+        };
+        let shown = booking.shown.taken_over(self.details);
+        let adjusted = shown.map(|it| self.allowed_adjustment(it)).filter(|it| it != self.details);
+        let adjusted =
+            adjusted.map(|it| json!((it.quantity, it.starts_at, it.ends_at)).to_string());
+        self.store_row(Model { adjusted, ..self.row_for(booking) }, calls).await
+    }
+
+    async fn act_on(
+        &mut self,
+        found: Lookup,
+        stamp: Stamp,
+    ) -> ControlFlow<ApprovalOutcome, NextLookup> {
         let is_held = found == Lookup::Held;
         let Some((seen, booking)) = self.read(found, stamp) else {
             self.after_failed_lookup().await;
-            return Continue(false);
+            return Continue(NextLookup::AfterPause);
         };
         if !stamp.may_confirm_approval(self.attempt.timing().settles_after_ms()) {
-            self.attempt.log_unknown("look up", &Fault::Cached);
+            self.attempt.log_unknown(EntryKind::LookUp, &Fault::Cached);
         }
-        let is_predecessor = self.facts(stamp, false).may_be_predecessor(seen);
-        let shown = booking.as_ref().filter(|_| !is_predecessor);
+        let is_predecessor = self.facts(stamp).may_be_predecessor(seen);
+        let shown = if is_predecessor { None } else { booking.as_ref() };
         let row = shown.map(|booking| self.row_for(booking));
         let Some(mut row) = row.or_else(|| self.attempt.waiting.as_deref().cloned()) else {
             return Break(ApprovalOutcome::Waits);
         };
         // Store that the key waits before reading the withdrawal. A later withdrawal then finds the
         // key waiting or completed, and is not lost.
-        self.store(row.clone(), false).await?;
-        let Some(requested_at_ms) = self.withdrawal_request().await else {
+        self.store(row.clone()).await?;
+        let Ok(requested_at_ms) = self.withdrawal_request().await else {
             return Break(ApprovalOutcome::Waits);
         };
-        let facts = self.facts(stamp, requested_at_ms.is_some());
+        let facts = Waiting { is_unwanted: requested_at_ms.is_some(), ..self.facts(stamp) };
         let next = facts.after(seen);
         if facts.disproves_withdrawal(seen) {
             row.withdrawn_at_ms = None;
@@ -159,20 +190,20 @@ impl<'a, 'b> Approval<'a, 'b> {
             _ if row.withdrawn_at_ms.is_some() => self.attempt.marks.obstacle,
             _ => (is_missing && is_long).then_some(Obstacle::Vanished),
         };
-        self.store(row.clone(), false).await?;
+        self.store(row.clone()).await?;
         self.attempt.set_obstacle(obstacle).await;
         match next {
             Next::Withdraw => self.withdraw(row, requested_at_ms).await,
-            _ => Continue(false),
+            _ => Continue(NextLookup::AfterPause),
         }
     }
 
-    /// When somebody asked for a withdrawal that the booking system has not refused. The outer
-    /// `None`: the database does not answer.
-    async fn withdrawal_request(&self) -> Option<Option<i64>> {
-        let refused_ms = self.attempt.waiting.as_ref()?.refused_wish_ms;
+    /// Returns when somebody asked for a withdrawal, unless the booking system has refused it.
+    async fn withdrawal_request(&self) -> Result<Option<i64>, DatabaseFailed> {
+        let Some(row) = &self.attempt.waiting else { return Ok(None) };
+        let refused_ms = row.refused_wish_ms;
         let at_ms = wanted::withdrawal_requested_at_ms(self.attempt, self.details).await?;
-        Some(at_ms.filter(|at_ms| Some(*at_ms) > refused_ms))
+        Ok(at_ms.filter(|at_ms| Some(*at_ms) > refused_ms))
     }
 
     fn is_overdue(&self, requested_at_ms: Option<i64>) -> bool {
@@ -183,7 +214,9 @@ impl<'a, 'b> Approval<'a, 'b> {
     /// listed for an operator.
     async fn after_failed_lookup(&mut self) {
         self.attempt.lookup_failed = true;
-        if self.is_overdue(self.withdrawal_request().await.flatten()) {
+        if let Ok(requested_at_ms) = self.withdrawal_request().await
+            && self.is_overdue(requested_at_ms)
+        {
             let obstacle = self.attempt.marks.obstacle.or(Some(Obstacle::NotWithdrawn));
             self.attempt.set_obstacle(obstacle).await;
         }
@@ -225,7 +258,7 @@ impl<'a, 'b> Approval<'a, 'b> {
             Lookup::Refused(_) | Lookup::HoldCancelled | Lookup::Spent => (Seen::Ended, None),
             Lookup::NotFound => (Seen::Absent, None),
             Lookup::Unknown(why) => {
-                self.attempt.log_unknown("look up", &why);
+                self.attempt.log_unknown(EntryKind::LookUp, &why);
                 return None;
             }
         })
@@ -312,10 +345,10 @@ impl<'a, 'b> Approval<'a, 'b> {
         }
     }
 
-    fn facts(&self, stamp: Stamp, is_unwanted: bool) -> Waiting {
+    fn facts(&self, stamp: Stamp) -> Waiting {
         let (is_change, writes) =
             (self.attempt.before.is_some(), self.attempt.writes(self.request));
-        Waiting { is_change, is_unwanted, writes, stamp }
+        Waiting { is_change, is_unwanted: false, writes, stamp }
     }
 
     /// Cancels the booking that a call has just shown. The mark is committed first, so after a crash
@@ -324,19 +357,20 @@ impl<'a, 'b> Approval<'a, 'b> {
         &mut self,
         mut row: Model,
         requested_at_ms: Option<i64>,
-    ) -> ControlFlow<ApprovalOutcome, Again> {
+    ) -> ControlFlow<ApprovalOutcome, NextLookup> {
         let Some(turn) = self.attempt.turn(Kind::Send).await else {
             return Break(ApprovalOutcome::Waits);
         };
         let now_ms = self.attempt.now_ms();
-        self.store(Model { withdrawn_at_ms: Some(now_ms), ..row.clone() }, false).await?;
+        self.store(Model { withdrawn_at_ms: Some(now_ms), ..row.clone() }).await?;
         if !self.attempt.begin_send().await {
-            self.store(row, false).await?;
+            self.store(row).await?;
             return Break(ApprovalOutcome::Waits);
         }
         // Use a new idempotency key for each withdrawal. The reference is in use already, and a
         // reused key could replay an earlier refusal.
-        let (facts, key) = (self.facts(Stamp::at(now_ms), true), uuid::Uuid::now_v7().to_string());
+        let key = uuid::Uuid::now_v7().to_string();
+        let facts = Waiting { is_unwanted: true, ..self.facts(Stamp::at(now_ms)) };
         match self.attempt.cancel(turn, self.request, &key).await.0 {
             Sent::Done { result, .. } if !result.was_absent => {
                 if facts.after_cancelled() == Next::EndWithdrawn {
@@ -347,19 +381,26 @@ impl<'a, 'b> Approval<'a, 'b> {
             }
             Sent::Unknown(_) => row.withdrawn_at_ms = Some(now_ms),
             Sent::Refused(_) if facts.is_final() => row.refused_wish_ms = requested_at_ms,
-            Sent::NoEffect(why) => self.attempt.log_unknown("cancel", &why),
+            Sent::NoEffect(why) => self.attempt.log_unknown(EntryKind::Cancel, &why),
             _ => {}
         }
         // After a refusal, look again immediately, because the booking may just have been approved
         // or declined.
         let is_refused = row.refused_wish_ms == requested_at_ms;
-        self.store(row, false).await?;
-        Continue(is_refused)
+        self.store(row).await?;
+        Continue(if is_refused { NextLookup::Immediately } else { NextLookup::AfterPause })
     }
 
-    /// Stores the row and the time of the last send, unless they are stored. With `is_answer`, the
-    /// response to every send has named the booking.
-    async fn store(&mut self, row: Model, is_answer: bool) -> ControlFlow<ApprovalOutcome> {
+    async fn store(&mut self, row: Model) -> ControlFlow<ApprovalOutcome> {
+        self.store_row(row, CallsAnswered::Unknown).await
+    }
+
+    /// Stores the row and the time of the last call, unless both are stored already.
+    async fn store_row(
+        &mut self,
+        row: Model,
+        calls: CallsAnswered,
+    ) -> ControlFlow<ApprovalOutcome> {
         // Write even an unchanged row if the key has a failure time, to clear it. A worker of an
         // earlier release may have set it.
         let was_at_risk = self.attempt.marks.first_failure_ms_ago.take().is_some();
@@ -371,19 +412,16 @@ impl<'a, 'b> Approval<'a, 'b> {
         }
         let keys = self.attempt.settler.keys();
         let ago = || self.attempt.last_sent_ms_ago();
-        match self
-            .attempt
-            .repeat(|| keys.store_waiting(&self.attempt.lease, row.clone(), ago(), is_answer))
-            .await
-        {
-            Some(Some((row, maybe_sent_until_ms))) => {
+        let store = || keys.store_waiting(&self.attempt.lease, row.clone(), ago(), calls);
+        match self.attempt.repeat(store).await.ok_or(DatabaseFailed) {
+            Ok(Some((row, maybe_sent_until_ms))) => {
                 self.attempt.call_was_stored(maybe_sent_until_ms);
                 self.attempt.waiting = Some(Box::new(row));
                 self.attempt.accepted.has_arrived();
                 Continue(())
             }
-            Some(None) => Break(ApprovalOutcome::NotStored(Outcome::LeaseLost)),
-            None => Break(ApprovalOutcome::NotStored(Outcome::Pending)),
+            Ok(None) => Break(ApprovalOutcome::NotStored(Outcome::LeaseLost)),
+            Err(DatabaseFailed) => Break(ApprovalOutcome::NotStored(Outcome::Pending)),
         }
     }
 }

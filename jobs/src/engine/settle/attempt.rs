@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use entity::key::{Marks, Operation, Record};
 use entity::lifecycle::{Lease, LeasedKey, Origin};
+use entity::tables::call_log_words::EntryKind;
 use entity::tables::reservation::Reservation;
 use entity::tables::waiting_key;
 use tokio::time::{Instant, timeout};
@@ -169,10 +170,8 @@ impl<'a> Attempt<'a> {
         }
         // Only a write must start within `ANSWER_WITHIN`. A lookup may wait longer, because a
         // refusal cannot be stored without it.
-        let left = self
-            .answer_left_ms()
-            .filter(|_| kind == Kind::Send)
-            .map(|ms| Duration::from_millis(ms.try_into().unwrap_or(0)));
+        let left_ms = if kind == Kind::Send { self.answer_left_ms() } else { None };
+        let left = left_ms.map(|ms| Duration::from_millis(ms.try_into().unwrap_or(0)));
         let place = self.line_up(kind);
         timeout(left.unwrap_or(self.settings().answer_within), self.turn_of(place, kind))
             .await
@@ -238,10 +237,10 @@ impl<'a> Attempt<'a> {
         true
     }
 
-    pub(super) fn log_unknown(&self, call: &str, why: &Fault) {
+    pub(super) fn log_unknown(&self, call: EntryKind, why: &Fault) {
         tracing::warn!(
             reference = %self.record.reference,
-            call,
+            call = call.as_str(),
             %why,
             "inconclusive response of the booking system"
         );

@@ -3,6 +3,7 @@
 
 use entity::extras::Extras;
 use entity::key::{BeforeChange, Obstacle, Operation};
+use entity::tables::call_log_words::EntryKind;
 use entity::tables::change_history::ChangeHistory;
 use entity::tables::reservation::Details;
 
@@ -53,7 +54,8 @@ impl Attempt<'_> {
         let (before, row) = (self.before.as_deref(), self.waiting.as_deref());
         // Without a history, assume that the previous change happened as late as possible: at the
         // claim of this key.
-        let claimed_at_ms = before.filter(|it| it.version > 1).map(|_| self.record.created_at_ms);
+        let was_changed = before.is_some_and(|it| it.version > 1);
+        let claimed_at_ms = was_changed.then_some(self.record.created_at_ms);
         let restores = before.is_some_and(|before| request.details == Some(&before.details));
         Writes {
             window_ms: self.timing().settles_after_ms(),
@@ -64,7 +66,7 @@ impl Attempt<'_> {
                 .or(before.map(|it| it.updated_at_ms)),
             changed_at_ms: request.history.map(|history| history.changed_at_ms).or(claimed_at_ms),
             called_at_ms: self.situation().unknown_send_age_ms.map(|age| self.now_ms() - age),
-            answered_at_ms: row.filter(|_| self.is_answered()).map(|row| row.since_ms),
+            answered_at_ms: if self.is_answered() { row.map(|row| row.since_ms) } else { None },
             withdrawn_at_ms: row.and_then(|row| row.withdrawn_at_ms),
             // Adjusted values count as going back, because the system may have rounded them to
             // those of an earlier version.
@@ -102,11 +104,11 @@ impl Attempt<'_> {
     /// each unknown outcome is recorded.
     pub(super) fn end_write<T>(
         &mut self,
-        name: &'static str,
+        kind: EntryKind,
         (began, before): (BootInstant, Situation),
         mut reply: Sent<T>,
     ) -> (Sent<T>, Write) {
-        report::call(self, name, send_entry(&reply), began);
+        report::call(self, kind, send_entry(&reply), began);
         let is_late = before.refusal_is_trusted(self.timing());
         // Treat this as a refusal, which a lookup then verifies. The booking still does not show
         // our change, and the in-flight window of the earlier call is over.
@@ -117,7 +119,7 @@ impl Attempt<'_> {
             reply = Sent::Refused(Refusal::not_made());
         }
         if let Sent::Unknown(why) = &reply {
-            self.log_unknown(name, why);
+            self.log_unknown(kind, why);
         }
         let asks_first = self.settler.booking().habits().asks_first;
         let latest_start = Some(if asks_first { BootInstant::now() } else { began });
@@ -139,7 +141,7 @@ impl Attempt<'_> {
         let began = (BootInstant::now(), self.situation());
         let context = Context { lease_lasts: &|| self.lease_lasts(), ..self.context(request) };
         let reply = turn.cancel(self.settler.booking().cancel(&context, key)).await;
-        self.end_write("cancel", began, reply)
+        self.end_write(EntryKind::Cancel, began, reply)
     }
 
     /// Stores the obstacle that `fault` reveals, or clears it after a successful call. Other
@@ -175,7 +177,7 @@ impl Attempt<'_> {
         let (began, context) = (BootInstant::now(), self.context(request));
         let lookup = lookups::look_up(self.settler.booking().as_ref(), &context, context.now_ms);
         let (found, stamp) = turn.call(lookup).await;
-        report::call(self, "look up", lookup_entry(&found), began);
+        report::call(self, EntryKind::LookUp, lookup_entry(&found), began);
         self.store_obstacle_of(found.fault()).await;
         (found, stamp)
     }

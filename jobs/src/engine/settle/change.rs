@@ -10,13 +10,14 @@ use entity::database::Database;
 use entity::extras::Extras;
 use entity::key::{BeforeChange, Operation};
 use entity::lifecycle::{Effect, Transition};
+use entity::tables::call_log_words::EntryKind;
 use entity::tables::change_history::{self, CHANGEABLE};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
 use entity::tables::reservation_versions::{self, Version};
 use serde_json::Value;
 
-use super::approval::{Approval, ApprovalOutcome};
+use super::approval::{Approval, ApprovalOutcome, PendingSource};
 use super::approval_policy::Seen;
 use super::attempt::Attempt;
 use super::calls::{Request, Write};
@@ -81,6 +82,15 @@ enum Round {
     Inconclusive,
     /// No lookup can settle this key, so an operator may have to.
     Undecidable,
+}
+
+/// Why the booking of a refused change is gone.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LossCause {
+    /// The booking system declined the change, and dropped the old booking with it.
+    Declined,
+    /// We cancelled the booking while the change waited for approval.
+    Withdrawn,
 }
 
 pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
@@ -153,7 +163,7 @@ impl Change<'_, '_> {
     async fn instead_of_send(&mut self) -> Option<Round> {
         let (update, attempt) = (self.update?, &mut *self.attempt);
         if attempt.waiting.is_some() {
-            return Some(self.wait(update, None, None).await);
+            return Some(self.wait(update, PendingSource::EarlierAttempt).await);
         }
         let habits = attempt.settler.booking().habits();
         if habits.asks_first {
@@ -177,7 +187,7 @@ impl Change<'_, '_> {
             // Wait only if the pending booking shows our change. One with the old values may have
             // been pending before.
             Some((Seen::Pending, Some(booking))) if self.shows_change(&booking) => {
-                Some(self.wait(update, Some(booking), None).await)
+                Some(self.wait(update, PendingSource::Lookup(booking)).await)
             }
             Some((Seen::Booked, Some(booking)))
                 if booking.shown.differences(update.details).is_empty()
@@ -185,9 +195,9 @@ impl Change<'_, '_> {
             {
                 Some(applied(booking))
             }
-            Some((Seen::Declined, _)) => Some(self.lose_slot(update, false).await),
+            Some((Seen::Declined, _)) => Some(self.lose_slot(update, LossCause::Declined).await),
             Some((Seen::Lost, _)) if writes.have_arrived(stamp) => {
-                Some(self.lose_slot(update, false).await)
+                Some(self.lose_slot(update, LossCause::Declined).await)
             }
             Some(_) if stamp.may_repeat_change(&writes) => None,
             Some(_) | None => Some(Round::Inconclusive),
@@ -198,21 +208,15 @@ impl Change<'_, '_> {
         self.attempt.context(self.request).compare(&booking.shown) == Shows::Requested
     }
 
-    /// Waits for approval, as [`Approval::wait`] describes.
-    async fn wait(
-        &mut self,
-        update: Update<'_>,
-        pending: Option<Booking>,
-        response: Option<(&Write, bool)>,
-    ) -> Round {
+    async fn wait(&mut self, update: Update<'_>, source: PendingSource<'_>) -> Round {
         let approval = Approval::new(self.attempt, self.request, update.details);
-        match Box::pin(approval.wait(pending, response)).await {
+        match Box::pin(approval.wait(source)).await {
             ApprovalOutcome::Approved(booking) => applied(booking),
             ApprovalOutcome::Refused => {
                 Round::Ended(self.attempt.reject(&Refusal::default()).await)
             }
-            ApprovalOutcome::Lost => self.lose_slot(update, false).await,
-            ApprovalOutcome::Withdrawn => self.lose_slot(update, true).await,
+            ApprovalOutcome::Lost => self.lose_slot(update, LossCause::Declined).await,
+            ApprovalOutcome::Withdrawn => self.lose_slot(update, LossCause::Withdrawn).await,
             ApprovalOutcome::Held | ApprovalOutcome::Waits => Round::Stop,
             ApprovalOutcome::NotStored(outcome) => Round::Ended(outcome),
         }
@@ -229,7 +233,7 @@ impl Change<'_, '_> {
                 let context =
                     Context { lease_lasts: &|| attempt.lease_lasts(), ..attempt.context(request) };
                 let reply = turn.call(system.change(&context, &key, details)).await;
-                attempt.end_write("change", began, reply)
+                attempt.end_write(EntryKind::Change, began, reply)
             }
         };
         if let Some(fault) = reply.fault() {
@@ -238,16 +242,18 @@ impl Change<'_, '_> {
         match (reply, self.update) {
             (Sent::Done { result, .. }, _) => Round::Applied(result),
             (Sent::Pending { booking, is_shown, .. }, Some(update)) => {
-                self.wait(update, Some(booking), Some((&write, is_shown))).await
+                let source = PendingSource::Response { booking, write: &write, is_shown };
+                self.wait(update, source).await
             }
-            (Sent::Declined, Some(update)) => self.lose_slot(update, false).await,
+            (Sent::Declined, Some(update)) => self.lose_slot(update, LossCause::Declined).await,
             // The pending change must come from our earlier call, because the adapter sends no
             // change to a pending booking. Wait for its approval.
             (Sent::NoEffect(Fault::EarlierChangeUndecided), Some(update))
                 if attempt.awaits_decisions() && !write.is_conclusive =>
             {
                 let booking_id = update.before.booking_id.clone();
-                self.wait(update, Some(Booking { booking_id, shown: Shown::default() }), None).await
+                let booking = Booking { booking_id, shown: Shown::default() };
+                self.wait(update, PendingSource::Lookup(booking)).await
             }
             (Sent::NoEffect(Fault::StoreFirst(before)), _) => {
                 attempt.accepted.sent_nothing();
@@ -280,7 +286,7 @@ impl Change<'_, '_> {
                 attempt.after_no_effect(why).await.map_or(Round::LinedUp, Round::Ended)
             }
             (Sent::NoEffect(why @ (Fault::OtherBooking | Fault::Missing)), _) => {
-                attempt.log_unknown("change", &why);
+                attempt.log_unknown(EntryKind::Change, &why);
                 Round::Undecidable
             }
             // Wait out the in-flight window instead of repeating the call. A repetition would
@@ -316,9 +322,9 @@ impl Change<'_, '_> {
                 if self.shows_change(&booking) || (!is_first && refusal.status.is_some()) =>
             {
                 self.attempt.record_call(write.latest_start);
-                self.wait(update, Some(booking), None).await
+                self.wait(update, PendingSource::Lookup(booking)).await
             }
-            (Lookup::Declined, Some(update)) => self.lose_slot(update, false).await,
+            (Lookup::Declined, Some(update)) => self.lose_slot(update, LossCause::Declined).await,
             (Lookup::Found(booking) | Lookup::Pending(booking), Some(update)) => {
                 match booking.shown.compare(&update.before.details, update.details) {
                     shown::Change::Applied => applied(booking),
@@ -337,7 +343,11 @@ impl Change<'_, '_> {
                 | Lookup::HoldCancelled
                 | Lookup::Refused(_),
                 update,
-            ) => update.map_or(Round::Applied(Applied::default()), |_| Round::Refused(refusal)),
+            ) => match update {
+                Some(_) => Round::Refused(refusal),
+                // The booking is gone, which is all that a cancellation asks for.
+                None => Round::Applied(Applied::default()),
+            },
             (Lookup::Unknown(_) | Lookup::Held | Lookup::Pending(_) | Lookup::Declined, _) => {
                 if is_first {
                     self.attempt.record_call(write.latest_start);
@@ -387,7 +397,7 @@ impl Change<'_, '_> {
         let (attempt, Update { before, details }) = (&mut *self.attempt, update);
         let repeats_changes = attempt.settler.booking().habits().repeats_changes;
         let delay = attempt.situation().delays_next_change_ms(attempt.timing(), repeats_changes);
-        let busy_for_ms = delay.filter(|_| !attempt.is_answered());
+        let busy_for_ms = if attempt.is_answered() { None } else { delay };
         // Take the order number from the reservation, because a key that an earlier release claimed
         // may lack it.
         let client_reference = before.details.client_reference.clone();
@@ -402,8 +412,9 @@ impl Change<'_, '_> {
         let (response, version) = (representation::changed(&after), after.version);
         let outcome = attempt.finalize(response, Effect::Change { after, busy_for_ms }).await;
         let (db, history) = (attempt.settler.keys().db(), self.request.history);
-        if let (true, Outcome::Completed(_), Some(history)) =
-            (applied.was_unsent, &outcome, history)
+        if applied.was_unsent
+            && matches!(outcome, Outcome::Completed(_))
+            && let Some(history) = history
             && let Err(error) =
                 change_history::forget_change(db, &before.id, version, history).await
         {
@@ -427,14 +438,14 @@ impl Change<'_, '_> {
     }
 
     /// Stores the refusal of a change whose booking is gone, and cancels the reservation with it.
-    async fn lose_slot(&self, update: Update<'_>, was_withdrawn: bool) -> Round {
-        let (detail, operation) = match was_withdrawn {
-            true => (
+    async fn lose_slot(&self, update: Update<'_>, cause: LossCause) -> Round {
+        let (detail, operation) = match cause {
+            LossCause::Withdrawn => (
                 "The reservation was cancelled while this change waited for approval.",
                 Operation::Cancel.as_str(),
             ),
             // Webhook receivers know `refreshReservation` as a cancellation by the booking system.
-            false => (
+            LossCause::Declined => (
                 "The booking system declined this change, and has given up the old booking with it. \
                  The reservation is cancelled.",
                 "refreshReservation",
@@ -447,7 +458,7 @@ impl Change<'_, '_> {
         let (keys, retention_ms) = (settler.keys(), millis(settings.retention));
         let finalize = || keys.finalize_and_cancel(lease, &response, lost, operation, retention_ms);
         let stored = self.attempt.store(finalize).await;
-        if was_withdrawn && stored == Some(Transition::Applied) {
+        if cause == LossCause::Withdrawn && stored == Some(Transition::Applied) {
             settler.counts().add(counts::CANCELLATIONS);
         }
         Round::Ended(store::ended(stored, Outcome::Completed(response)))

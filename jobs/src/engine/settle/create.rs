@@ -7,10 +7,11 @@ use entity::extras::Extras;
 use entity::key::{Record, StoredResponse};
 use entity::lifecycle::{Effect, Origin};
 use entity::tables::booking_reference;
+use entity::tables::call_log_words::EntryKind;
 use entity::tables::reservation::{Details, Reservation};
 
 use super::accepted_policy::Verdict;
-use super::approval::{Approval, ApprovalOutcome};
+use super::approval::{Approval, ApprovalOutcome, PendingSource};
 use super::attempt::Attempt;
 use super::calls::{Request, Write};
 use super::outcome::Outcome;
@@ -105,7 +106,7 @@ impl Creation<'_, '_> {
     async fn take(&mut self, step: Step) -> Next {
         // A key that waits for approval is never sent again or released, whatever `step` says.
         if self.attempt.waiting.is_some() && !matches!(step, Step::Confirm | Step::Stop) {
-            return self.wait(None, None).await;
+            return self.wait(PendingSource::EarlierAttempt).await;
         }
         match (wanted::verdict(self.attempt, step, self.details).await, step) {
             (Verdict::Go, Step::LookUp) => self.look_up().await,
@@ -138,7 +139,7 @@ impl Creation<'_, '_> {
                 Continue(began.after_absent(self.is_doubted, self.trigger_if_wanted, self.timing))
             }
             Lookup::Unknown(why) => {
-                self.attempt.log_unknown("look up", &why);
+                self.attempt.log_unknown(EntryKind::LookUp, &why);
                 if why == Fault::Undecided {
                     self.attempt.found_undecided().await;
                 }
@@ -157,7 +158,7 @@ impl Creation<'_, '_> {
         self.attempt.accepted.saw_effect();
         match found {
             Lookup::Found(booking) => self.store_booking(booking).await,
-            Lookup::Pending(booking) => self.wait(Some(booking), None).await,
+            Lookup::Pending(booking) => self.wait(PendingSource::Lookup(booking)).await,
             Lookup::Held => Continue(Step::Confirm),
             Lookup::Spent => self.after_spent(began),
             // The supplier or one of our workers cancelled the hold. Wait out the in-flight window,
@@ -177,10 +178,9 @@ impl Creation<'_, '_> {
         Continue(began.after_spent(self.trigger_if_wanted, self.timing))
     }
 
-    /// Waits for approval. The `pending` booking comes from a lookup, or the response to a `write`.
-    async fn wait(&mut self, pending: Option<Booking>, write: Option<&Write>) -> Next {
+    async fn wait(&mut self, source: PendingSource<'_>) -> Next {
         let approval = Approval::new(self.attempt, self.request, self.details);
-        match Box::pin(approval.wait(pending, write.map(|write| (write, true)))).await {
+        match Box::pin(approval.wait(source)).await {
             ApprovalOutcome::Approved(booking) => self.store_booking(booking).await,
             ApprovalOutcome::Refused | ApprovalOutcome::Lost => {
                 self.reject(&Refusal::default()).await
@@ -231,13 +231,15 @@ impl Creation<'_, '_> {
             Context { lease_lasts: &|| attempt.lease_lasts(), ..attempt.context(self.request) };
         let new = self.new_booking(&context, used_before);
         let reply = turn.call(attempt.settler.booking().create(&new, &context)).await;
-        let (reply, write) = self.attempt.end_write("book", (began, before), reply);
+        let (reply, write) = self.attempt.end_write(EntryKind::Book, (began, before), reply);
         match reply {
             Sent::Done { result: Created::Booked(booking), .. } => {
                 self.store_booking(booking).await
             }
             Sent::Done { result: Created::Held, .. } => Continue(Step::Confirm),
-            Sent::Pending { booking, .. } => self.wait(Some(booking), Some(&write)).await,
+            Sent::Pending { booking, .. } => {
+                self.wait(PendingSource::Response { booking, write: &write, is_shown: true }).await
+            }
             Sent::Spent => self.after_spent(&before),
             Sent::Refused(refusal) if write.is_conclusive => {
                 let (reference, status) = (&self.attempt.record.reference, refusal.status);
@@ -245,7 +247,10 @@ impl Creation<'_, '_> {
                 self.refused_or_booked(refusal, write).await
             }
             Sent::NoEffect(why) if write.is_conclusive => {
-                self.attempt.after_no_effect(why).await.map_or(Continue(Step::Send), Break)
+                match self.attempt.after_no_effect(why).await {
+                    Some(outcome) => Break(outcome),
+                    None => Continue(Step::Send),
+                }
             }
             Sent::NoEffect(why) if self.attempt.origin == Origin::Recheck => {
                 // This send did nothing, so what the lookup showed still holds.
@@ -314,10 +319,12 @@ impl Creation<'_, '_> {
             Context { lease_lasts: &|| attempt.lease_lasts(), ..attempt.context(self.request) };
         let held = self.new_booking(&context, true);
         let reply = turn.call(attempt.settler.booking().confirm(&held, &context)).await;
-        let (reply, write) = self.attempt.end_write("confirm", began, reply);
+        let (reply, write) = self.attempt.end_write(EntryKind::Confirm, began, reply);
         match reply {
             Sent::Done { result: booking, .. } => self.store_booking(booking).await,
-            Sent::Pending { booking, .. } => self.wait(Some(booking), Some(&write)).await,
+            Sent::Pending { booking, .. } => {
+                self.wait(PendingSource::Response { booking, write: &write, is_shown: true }).await
+            }
             Sent::Unknown(why) => {
                 self.attempt.call_failed(&why);
                 self.next_step().await
@@ -373,7 +380,7 @@ impl Creation<'_, '_> {
             Lookup::Found(_) | Lookup::Pending(_) => return Continue(Step::LookUp),
             _ => return self.reject(refusal).await,
         };
-        self.attempt.log_unknown("look up", &why);
+        self.attempt.log_unknown(EntryKind::LookUp, &why);
         self.attempt.lookup_failed = true;
         Continue(Step::Stop)
     }
@@ -382,9 +389,10 @@ impl Creation<'_, '_> {
     /// does this at most once, so a supplier that rejects every reference cannot cause endless
     /// holds.
     async fn store_new_reference(&mut self) -> Step {
-        if std::mem::replace(&mut self.has_new_reference, true) {
+        if self.has_new_reference {
             return Step::Stop;
         }
+        self.has_new_reference = true;
         let Attempt { settler, lease, record, .. } = &*self.attempt;
         let (db, reference) = (settler.keys().db(), uuid::Uuid::new_v4().to_string());
         match booking_reference::note(db, lease, &record.reservation_id, &reference).await {

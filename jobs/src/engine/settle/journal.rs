@@ -10,6 +10,7 @@ use std::time::Duration;
 use entity::database::Database;
 use entity::key::KeyDigest;
 use entity::tables::attempt_journal::{self, BATCH, Entry, SHOWN_PENDING, UNCONFIRMED};
+use entity::tables::call_log_words::{EntryKind, NoEffectCause};
 use entity::tables::reservation::Details;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -75,7 +76,7 @@ impl Journal {
         let end = Entry {
             reference: Uuid::now_v7().to_string(),
             attempt: 0,
-            what: "attempt",
+            what: EntryKind::Attempt.as_str(),
             result: Outcome::UNCLAIMED.into(),
             status: None,
             duration_ms: 0,
@@ -135,7 +136,7 @@ fn without_plain_calls(entries: Vec<Entry>) -> Vec<Entry> {
     // The positions in `kept` of the calls of each unfinished first attempt.
     let mut calls: HashMap<String, Vec<usize>> = HashMap::new();
     for mut entry in entries {
-        if entry.attempt == 1 && entry.what != "attempt" {
+        if entry.attempt == 1 && entry.what != EntryKind::Attempt.as_str() {
             calls.entry(entry.reference.clone()).or_default().push(kept.len());
         } else if entry.attempt == 1
             && entry.result == Outcome::COMPLETED
@@ -186,9 +187,9 @@ impl CallEntry {
         let class = match why.class() {
             // The system has answered the lookup, which only came too soon after a write.
             _ if *why == Fault::Outdated => ASKED_FIRST,
-            FaultClass::Unavailable => "no connection",
-            FaultClass::Misconfigured => "not accepted",
-            FaultClass::Busy { .. } => "busy",
+            FaultClass::Unavailable => NoEffectCause::NoConnection.as_str(),
+            FaultClass::Misconfigured => NoEffectCause::NotAccepted.as_str(),
+            FaultClass::Busy { .. } => NoEffectCause::Busy.as_str(),
         };
         match why {
             Fault::NoConnection(_) => Self::new(class, None),

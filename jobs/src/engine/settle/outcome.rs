@@ -48,7 +48,7 @@ impl Outcome {
     }
 
     pub(super) const COMPLETED: &str = "completed";
-    pub(super) const UNCLAIMED: &str = "unclaimed";
+    pub(crate) const UNCLAIMED: &str = "unclaimed";
 
     /// Returns the outcome's name in logs, metrics and the call log.
     #[must_use]

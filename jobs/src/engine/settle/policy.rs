@@ -164,9 +164,10 @@ impl Situation {
     /// changes again (`repeats_changes`).
     #[must_use]
     pub fn delays_next_change_ms(&self, timing: &Timing, repeats_changes: bool) -> Option<i64> {
-        let age = self
-            .unknown_send_age_ms
-            .filter(|_| !self.capabilities.idempotent || repeats_changes)?;
+        if self.capabilities.idempotent && !repeats_changes {
+            return None;
+        }
+        let age = self.unknown_send_age_ms?;
         Some(timing.settles_after_ms() - age).filter(|ms| *ms > 0)
     }
 

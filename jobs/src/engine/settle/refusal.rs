@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use entity::key::{Marks, Operation};
 use entity::lifecycle::{Origin, Transition};
+use entity::tables::call_log_words::EntryKind;
 use serde::{Deserialize, Serialize};
 
 use super::attempt::Attempt;
@@ -18,15 +19,39 @@ use crate::booking::{Reason, Refusal, Shows};
 use crate::gate::Kind;
 use crate::process::boot_clock::BootInstant;
 
-/// The column `unchecked_refusal`. It lacks the booking system's text, which may name a guest.
+/// The JSON in the column `unchecked_refusal`. It has no tag, because 0.8.0 reads and writes it too.
 #[derive(Serialize, Deserialize)]
-struct Unchecked {
-    /// `None`: the refusal is certain, and the cancellation of its hold may have gone out.
-    #[serde(flatten)]
-    call: Option<RefusedCall>,
+#[serde(untagged)]
+enum RefusalMark {
+    /// No lookup has verified the refusal of this call yet.
+    Unverified {
+        #[serde(flatten)]
+        call: RefusedCall,
+        #[serde(flatten)]
+        refusal: StoredRefusal,
+    },
+    /// The refusal is certain, and the cancellation of its hold may have been sent.
+    HoldCancellation(StoredRefusal),
+}
+
+/// A [`Refusal`] without the booking system's text, which may name a guest.
+#[derive(Serialize, Deserialize)]
+struct StoredRefusal {
     status: Option<u16>,
     detail: Option<String>,
     reason: Option<Reason>,
+}
+
+impl From<Refusal> for StoredRefusal {
+    fn from(Refusal { status, detail, reason, .. }: Refusal) -> Self {
+        Self { status, detail, reason }
+    }
+}
+
+impl From<StoredRefusal> for Refusal {
+    fn from(StoredRefusal { status, detail, reason }: StoredRefusal) -> Self {
+        Self { status, detail, reason, reason_text: None }
+    }
 }
 
 #[derive(Serialize, Deserialize)]
@@ -72,7 +97,7 @@ pub(super) async fn check(
         let context = attempt.context(request);
         let why = match &found {
             Lookup::Unknown(why) => {
-                attempt.log_unknown("look up", why);
+                attempt.log_unknown(EntryKind::LookUp, why);
                 why.clone()
             }
             // Trust a new booking however old the lookup is, because only our request can have made
@@ -103,46 +128,72 @@ pub(super) async fn check(
 
 /// Stores the refusal for the next attempt to verify. This attempt must make no further write.
 pub(super) async fn hand_over(attempt: &Attempt<'_>, refusal: Refusal, write: &Write) {
-    attempt.log_unknown("look up", &Fault::Outdated);
+    attempt.log_unknown(EntryKind::LookUp, &Fault::Outdated);
     let call = RefusedCall {
         attempt: attempt.record.attempt,
         ended_ms: write.ended_ms,
         unknown_send_age_ms: write.before.unknown_send_age_ms,
     };
-    store(attempt, refusal, Some(call)).await;
+    store(attempt, RefusalMark::Unverified { call, refusal: refusal.into() }).await;
 }
 
 /// Tells every later attempt that the hold may be cancelled. Returns whether that is committed.
 pub(super) async fn store_hold_cancellation(attempt: &Attempt<'_>, refusal: &Refusal) -> bool {
-    store(attempt, refusal.clone(), None).await == Some(Transition::Applied)
+    let mark = RefusalMark::HoldCancellation(refusal.clone().into());
+    store(attempt, mark).await == Some(Transition::Applied)
 }
 
-async fn store(
-    attempt: &Attempt<'_>,
-    Refusal { status, detail, reason, .. }: Refusal,
-    call: Option<RefusedCall>,
-) -> Option<Transition> {
-    let json = serde_json::json!(Unchecked { call, status, detail, reason }).to_string();
+async fn store(attempt: &Attempt<'_>, mark: RefusalMark) -> Option<Transition> {
+    let json = serde_json::json!(mark).to_string();
     attempt.repeat(|| attempt.settler.keys().store_unchecked_refusal(&attempt.lease, &json)).await
 }
 
-fn read(marks: &Marks) -> Option<Unchecked> {
-    serde_json::from_str(marks.unchecked_refusal.as_deref()?).ok()
+fn read(marks: &Marks) -> Option<RefusalMark> {
+    serde_json::from_str(marks.unchecked_refusal.as_deref()?)
+        .inspect_err(|error| tracing::error!(%error, "ignoring an unreadable unchecked_refusal"))
+        .ok()
 }
 
-/// Whether [`store_hold_cancellation`] has marked the key.
+/// Whether a worker may have sent the cancellation of this key's hold.
 pub(crate) fn cancels_hold(marks: &Marks) -> bool {
-    read(marks).is_some_and(|unchecked| unchecked.call.is_none())
+    matches!(read(marks), Some(RefusalMark::HoldCancellation(_)))
 }
 
+/// Returns the check that an earlier attempt has left for this one, if there is any.
 pub(super) fn take_over(attempt: &Attempt<'_>) -> Option<Inherited> {
-    let Unchecked { call, status, detail, reason } = read(&attempt.marks)?;
-    let refusal = Refusal { status, detail, reason, reason_text: None };
-    let Some(RefusedCall { attempt: number, ended_ms, unknown_send_age_ms }) = call else {
-        return Some(Inherited::HoldCancellation(refusal));
-    };
-    let before = Situation { unknown_send_age_ms, ..attempt.situation() };
-    let write = Write { before, latest_start: None, ended_ms, is_conclusive: true };
-    (number + 1 == attempt.record.attempt && attempt.origin != Origin::AfterRelease)
-        .then_some(Inherited::Refusal(refusal, write))
+    match read(&attempt.marks)? {
+        RefusalMark::HoldCancellation(refusal) => Some(Inherited::HoldCancellation(refusal.into())),
+        RefusalMark::Unverified { call, refusal } => {
+            let RefusedCall { attempt: number, ended_ms, unknown_send_age_ms } = call;
+            let is_next =
+                number + 1 == attempt.record.attempt && attempt.origin != Origin::AfterRelease;
+            if !is_next {
+                return None;
+            }
+            let before = Situation { unknown_send_age_ms, ..attempt.situation() };
+            let write = Write { before, latest_start: None, ended_ms, is_conclusive: true };
+            Some(Inherited::Refusal(refusal.into(), write))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn both_marks_keep_the_json_of_earlier_releases() {
+        let hold = json!({"status": 400, "detail": null, "reason": "sold_out"});
+        let unverified = json!({
+            "attempt": 2, "ended_ms": 17, "unknown_send_age_ms": null,
+            "status": 409, "detail": "No.", "reason": null,
+        });
+        for (stored, is_hold) in [(hold, true), (unverified, false)] {
+            let marks = Marks { unchecked_refusal: Some(stored.to_string()), ..Marks::default() };
+            assert_eq!(cancels_hold(&marks), is_hold);
+            assert_eq!(json!(read(&marks)), stored);
+        }
+    }
 }

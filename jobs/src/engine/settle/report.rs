@@ -3,6 +3,7 @@
 use entity::key::{Operation, Record};
 use entity::lifecycle::Origin;
 use entity::tables::attempt_journal::Entry;
+use entity::tables::call_log_words::EntryKind;
 
 use super::attempt::Attempt;
 use super::journal::CallEntry;
@@ -15,9 +16,9 @@ use crate::process::telemetry::REQUEST_ID;
 /// The log target of these lines. It must not change, because operators filter by it.
 const TARGET: &str = "jobs::engine::settle::attempt";
 
-pub(super) fn call(attempt: &Attempt<'_>, name: &'static str, call: CallEntry, began: BootInstant) {
-    attempt.settler.metrics().call_ended(name, call.class, began.elapsed_ms());
-    let entry = entry(&attempt.record, name, call.result, began);
+pub(super) fn call(attempt: &Attempt<'_>, kind: EntryKind, call: CallEntry, began: BootInstant) {
+    attempt.settler.metrics().call_ended(kind.as_str(), call.class, began.elapsed_ms());
+    let entry = entry(&attempt.record, kind, call.result, began);
     attempt.settler.journal().log(Entry { status: call.status, ..entry });
 }
 
@@ -32,7 +33,7 @@ pub(super) fn end(attempt: &Attempt<'_>, outcome: &Outcome) {
     if *origin == Origin::Recheck && attempt.goes_on_waiting(outcome) {
         return;
     }
-    let end = || entry(record, "attempt", outcome.name().into(), attempt.started);
+    let end = || entry(record, EntryKind::Attempt, outcome.name().into(), attempt.started);
     settler.journal().log(Entry {
         request_id: REQUEST_ID.try_with(Clone::clone).ok(),
         unclaimed: matches!(outcome, Outcome::Unclaimed(_)).then_some(attempt.lease.digest),
@@ -96,11 +97,11 @@ fn log_unclaimed(attempt: &Attempt<'_>, why: &Fault) {
     }
 }
 
-fn entry(record: &Record, what: &'static str, result: String, began: BootInstant) -> Entry {
+fn entry(record: &Record, kind: EntryKind, result: String, began: BootInstant) -> Entry {
     Entry {
         reference: record.reference.clone(),
         attempt: record.attempt,
-        what,
+        what: kind.as_str(),
         result,
         status: None,
         duration_ms: began.elapsed_ms(),

@@ -18,6 +18,9 @@ use crate::engine::representation;
 use crate::engine::retry::add_jitter_ms;
 use crate::process::boot_clock::millis;
 
+/// A statement has failed, and was not retried any further. The error is in the log.
+pub(super) struct DatabaseFailed;
+
 impl Attempt<'_> {
     /// Stores the final response and what it says about the reservation. Callers see the response
     /// only after this commits.

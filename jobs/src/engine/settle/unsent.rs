@@ -76,9 +76,9 @@ impl Attempt<'_> {
         // For an unsent key, check the breaker for writes even before a lookup, because the lookup
         // only prepares the write.
         let needs = if self.accepted.may_be_marked { Kind::Send } else { kind };
-        match self.accepted.slots.as_ref().filter(|_| !self.accepted.keeps_slot) {
-            Some(slots) => slots.must_leave(&self.item(), needs).await,
-            None => std::future::pending().await,
+        match &self.accepted.slots {
+            Some(slots) if !self.accepted.keeps_slot => slots.must_leave(&self.item(), needs).await,
+            Some(_) | None => std::future::pending().await,
         }
     }
 
@@ -240,7 +240,7 @@ impl Attempt<'_> {
         let has_failed = self.accepted.give_up_at.is_some();
         // Only the release job adds the longer pause. A request's worker hands over at shutdown,
         // and the next process may have working credentials.
-        let own_pause = self.own_pause().filter(|_| self.trigger != Trigger::Request);
+        let own_pause = if self.trigger == Trigger::Request { None } else { self.own_pause() };
         let leave_for = own_pause.unwrap_or(if is_paused { LEAVE_PAUSED_FOR } else { LEAVE_FOR });
         let mark = Mark::NotSent { has_failed, leave_for_ms: Some(millis(leave_for)) };
         store::ended(self.write_mark(mark).await, Outcome::Pending)

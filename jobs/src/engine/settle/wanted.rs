@@ -8,6 +8,7 @@ use entity::tables::withdrawal;
 use super::accepted_policy::{SendConditions, Verdict};
 use super::attempt::Attempt;
 use super::policy::{Step, Trigger};
+use super::store::DatabaseFailed;
 
 /// Checks whether the booking is still wanted before `step`. If the order is closed after this
 /// check, its booking is cancelled later.
@@ -16,13 +17,15 @@ pub(super) async fn verdict(attempt: &Attempt<'_>, step: Step, details: &Details
         return Verdict::Go;
     }
     match conditions(attempt, details).await {
-        Some(conditions) => conditions.verdict(step, &attempt.situation(), attempt.timing()),
-        None => Verdict::Stop,
+        Ok(conditions) => conditions.verdict(step, &attempt.situation(), attempt.timing()),
+        Err(DatabaseFailed) => Verdict::Stop,
     }
 }
 
-/// `None`: the database does not answer.
-async fn conditions(attempt: &Attempt<'_>, details: &Details) -> Option<SendConditions> {
+async fn conditions(
+    attempt: &Attempt<'_>,
+    details: &Details,
+) -> Result<SendConditions, DatabaseFailed> {
     let mut conditions = SendConditions {
         trigger: attempt.trigger,
         is_marked: attempt.accepted.may_be_marked,
@@ -34,8 +37,11 @@ async fn conditions(attempt: &Attempt<'_>, details: &Details) -> Option<SendCond
     // order. After a failure, read again: a cancellation during that call could not withdraw the
     // key.
     let is_current = attempt.trigger == Trigger::Request && !attempt.accepted.has_failed();
-    let Some(number) = details.client_reference.clone().filter(|_| !is_current) else {
-        return Some(conditions);
+    if is_current {
+        return Ok(conditions);
+    }
+    let Some(number) = details.client_reference.clone() else {
+        return Ok(conditions);
     };
     let (keys, order) =
         (attempt.settler.keys(), OrderId { account: attempt.record.account.clone(), number });
@@ -43,18 +49,23 @@ async fn conditions(attempt: &Attempt<'_>, details: &Details) -> Option<SendCond
     conditions.is_closed = closed_at_ms(attempt, &order).await?.is_some();
     if is_key_of_order {
         let find = || reservation::of_order(keys.db(), &order.account, &order.number);
-        conditions.order_has_reservation = attempt.repeat(find).await?.is_some();
+        conditions.order_has_reservation =
+            attempt.repeat(find).await.ok_or(DatabaseFailed)?.is_some();
     }
-    Some(conditions)
+    Ok(conditions)
 }
 
 /// Returns when the order was last closed. For an ordinary key, only a closing after its claim
 /// counts.
-async fn closed_at_ms(attempt: &Attempt<'_>, order: &OrderId) -> Option<Option<i64>> {
-    let closed = attempt.repeat(|| attempt.settler.keys().closed_order(order)).await?;
+async fn closed_at_ms(
+    attempt: &Attempt<'_>,
+    order: &OrderId,
+) -> Result<Option<i64>, DatabaseFailed> {
+    let find = || attempt.settler.keys().closed_order(order);
+    let closed = attempt.repeat(find).await.ok_or(DatabaseFailed)?;
     let at_ms = closed.map(|closed| closed.last_closed_at_ms.unwrap_or(closed.closed_at_ms));
     let is_key_of_order = order.digest() == attempt.record.digest;
-    Some(at_ms.filter(|at_ms| is_key_of_order || *at_ms >= attempt.record.created_at_ms))
+    Ok(at_ms.filter(|at_ms| is_key_of_order || *at_ms >= attempt.record.created_at_ms))
 }
 
 /// Returns when somebody last asked to withdraw this waiting request. For a creation, closing its
@@ -62,12 +73,17 @@ async fn closed_at_ms(attempt: &Attempt<'_>, order: &OrderId) -> Option<Option<i
 pub(super) async fn withdrawal_requested_at_ms(
     attempt: &Attempt<'_>,
     details: &Details,
-) -> Option<Option<i64>> {
+) -> Result<Option<i64>, DatabaseFailed> {
     let find = || withdrawal::find(attempt.settler.keys().db(), &attempt.record.reservation_id);
-    let wished_at_ms = attempt.repeat(find).await?.map(|request| request.wished_at_ms);
-    let Some(number) = details.client_reference.clone().filter(|_| attempt.before.is_none()) else {
-        return Some(wished_at_ms);
+    let wished_at_ms =
+        attempt.repeat(find).await.ok_or(DatabaseFailed)?.map(|request| request.wished_at_ms);
+    let is_change = attempt.before.is_some();
+    if is_change {
+        return Ok(wished_at_ms);
+    }
+    let Some(number) = details.client_reference.clone() else {
+        return Ok(wished_at_ms);
     };
     let order = OrderId { account: attempt.record.account.clone(), number };
-    Some(wished_at_ms.max(closed_at_ms(attempt, &order).await?))
+    Ok(wished_at_ms.max(closed_at_ms(attempt, &order).await?))
 }
