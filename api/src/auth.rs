@@ -153,7 +153,9 @@ impl Authenticator {
         if let Some(principal) = self.known.find(&digest, BootInstant::now()) {
             return Ok(Some(caller(principal)));
         }
-        let (db, checked_at, token) = (self.db.clone(), BootInstant::now(), token.to_owned());
+        let db = self.db.clone();
+        let checked_at = BootInstant::now();
+        let token = token.to_owned();
         let found = storage::run(self.storage_timeout, async move {
             api_token::authenticate(&db, &token).await
         })
@@ -168,7 +170,9 @@ impl Authenticator {
     /// No request waits for this.
     fn note_use(&self, digest: [u8; 32]) {
         if self.noted.entry(digest).or_insert(()).is_fresh() {
-            let (db, noted, process) = (self.db.clone(), self.noted.clone(), self.process);
+            let db = self.db.clone();
+            let noted = self.noted.clone();
+            let process = self.process;
             self.tasks.spawn(async move {
                 if let Err(error) = api_token_use::note(&db, &digest, process).await {
                     tracing::debug!(%error, "cannot note the use of a token");
@@ -219,8 +223,8 @@ mod tests {
     #[test]
     fn a_token_is_valid_from_the_beginning_of_its_check() {
         let known = KnownTokens::new();
-        let (checked_at, principal) =
-            (BootInstant::now(), Principal { account: "a".into(), role: Role::Client });
+        let checked_at = BootInstant::now();
+        let principal = Principal { account: "a".into(), role: Role::Client };
         known.insert([1; 32], checked_at, principal.clone());
         assert_eq!(known.find(&[1; 32], checked_at.plus_ms(3999)), Some(principal));
         assert_eq!(known.find(&[1; 32], checked_at.plus_ms(4000)), None);

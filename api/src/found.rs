@@ -24,7 +24,9 @@ impl Found {
         if !is_id(id) {
             return Err(not_found());
         }
-        let (keys, account, id) = (service.keys.clone(), account.to_owned(), id.to_owned());
+        let keys = service.keys.clone();
+        let account = account.to_owned();
+        let id = id.to_owned();
         let found = service.storage(async move {
             if let Some(reservation) = reservation::find(keys.db(), &account, &id).await? {
                 return Ok(Some(Self::Permanent(Arc::new(reservation))));

@@ -53,7 +53,8 @@ mod tests {
 
     #[test]
     fn no_period_has_more_keys_than_the_limit() {
-        let (limit, minute) = (10, Duration::from_secs(60));
+        let limit = 10;
+        let minute = Duration::from_secs(60);
         let limiter = RateLimiter::new(NonZeroU32::new(limit).unwrap(), minute);
         let start = Instant::now();
         let at = |ms| start + Duration::from_millis(ms);

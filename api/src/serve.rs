@@ -70,7 +70,8 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
             url.parse()?
         }
     };
-    let (keys, booking) = (Keys::new(db.clone()), &settings.booking);
+    let keys = Keys::new(db.clone());
+    let booking = &settings.booking;
     let system = match sandbox {
         Some(_) => {
             shared::booking_system(booking, booking_url.clone(), Some(sandbox::octo::ITEMS))?
@@ -123,7 +124,8 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
         settings.database.database_acquire_timeout,
         patience,
     ));
-    let (draining, stop_serving) = (CancellationToken::new(), service.stopping.clone());
+    let draining = CancellationToken::new();
+    let stop_serving = service.stopping.clone();
     let app = app(
         service,
         AppSettings {

@@ -65,10 +65,11 @@ impl Work {
         stop_signal: &mut StopSignal,
     ) -> Result<Self, Box<dyn Error>> {
         stop_signal.unless("the booking system", config::check_booking_system(&*system)).await?;
-        let (worker, tasks) = (worker_id(), TaskTracker::new());
+        let worker = worker_id();
+        let tasks = TaskTracker::new();
         let journal = Journal::start(keys.db().clone(), worker.clone());
-        let (gate, settings) =
-            (config::gate(booking), config::settle_settings(booking, key_settings));
+        let gate = config::gate(booking);
+        let settings = config::settle_settings(booking, key_settings);
         Ok(Self {
             settler: Settler::of_parts(
                 keys,
@@ -91,23 +92,28 @@ impl Work {
     }
 
     pub(crate) fn release_job(&self) -> ScheduledJob {
-        let (worker, stop) = (self.worker.clone(), self.stop.clone());
-        let (settler, calls) = (self.settler.clone(), self.recovery_calls);
+        let worker = self.worker.clone();
+        let stop = self.stop.clone();
+        let settler = self.settler.clone();
+        let calls = self.recovery_calls;
         let db = settler.keys().db().clone();
         let job = ReleaseStaleLeases { settler, calls, time_limit: scheduled::RELEASE_TIME_LIMIT };
         ScheduledJob::release_following(job, self.follower.clone(), db, worker, stop)
     }
 
     pub(crate) fn webhook_job(&self) -> ScheduledJob {
-        let (db, metrics) = (self.settler.keys().db().clone(), self.settler.metrics().clone());
+        let db = self.settler.keys().db().clone();
+        let metrics = self.settler.metrics().clone();
         scheduled::webhook_job(db, metrics, self.worker.clone(), self.stop.clone())
     }
 
     /// Runs the jobs by their schedules until [`Self::drain`].
     pub async fn schedule(&mut self, schedule: &ScheduleArgs) -> Result<(), JobSchedulerError> {
-        let (keys, worker) = (self.settler.keys().clone(), self.worker.clone());
+        let keys = self.settler.keys().clone();
+        let worker = self.worker.clone();
         let cleanup = scheduled::cleanup_job(keys, self.key_retention, worker, self.stop.clone());
-        let (release, webhooks) = (self.release_job(), self.webhook_job());
+        let release = self.release_job();
+        let webhooks = self.webhook_job();
         self.scheduler = Some(scheduled::start(schedule, release, cleanup, webhooks).await?);
         Ok(())
     }

@@ -119,7 +119,8 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
     let backup = behind_links(from);
     for suffix in ["", "-wal"].into_iter().filter(|suffix| beside(&backup, suffix).exists()) {
         let from = beside(&backup, suffix);
-        let (mut source, to) = (File::open(&from).map_err(at(&from))?, beside(&new, suffix));
+        let mut source = File::open(&from).map_err(at(&from))?;
+        let to = beside(&new, suffix);
         // Only the bytes are copied, because a backup may be read-only.
         let copied = tokio::task::spawn_blocking(move || {
             io::copy(

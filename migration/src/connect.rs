@@ -160,7 +160,8 @@ pub async fn open(
         }
         // Before the first connection: somebody may replace the file while it is opened.
         opened.set(identity(file));
-        let (file, opened) = (file.clone(), Arc::clone(&opened));
+        let file = file.clone();
+        let opened = Arc::clone(&opened);
         options.map_sqlx_sqlite_opts(move |o| {
             with_temporary_folder(o)
                 .pragma("journal_mode", "WAL")

@@ -412,7 +412,7 @@ async fn add_columns(manager: &SchemaManager<'_>, ddl: &[&str]) -> Result<(), Db
         run(manager, &["PRAGMA ignore_check_constraints = OFF"]).await?;
         return added;
     }
-    let (briefly, as_usual) =
-        ("SET LOCAL lock_timeout = '500ms'", "SET LOCAL lock_timeout TO DEFAULT");
+    let briefly = "SET LOCAL lock_timeout = '500ms'";
+    let as_usual = "SET LOCAL lock_timeout TO DEFAULT";
     run(manager, &[&[briefly], ddl, &[as_usual]].concat()).await
 }

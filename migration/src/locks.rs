@@ -157,7 +157,8 @@ async fn ask_server(
 /// The sessions that hold a lock which another session of this database is waiting for. It ignores
 /// row locks, because a start never waits for one.
 async fn blocking_sessions(session: &mut sqlx::PgConnection) -> Result<Holders, sqlx::Error> {
-    let (high, low) = (ADVISORY_LOCK >> 32, ADVISORY_LOCK & 0xffff_ffff);
+    let high = ADVISORY_LOCK >> 32;
+    let low = ADVISORY_LOCK & 0xffff_ffff;
     let locks = format!(
         "SELECT CASE locktype WHEN 'relation' THEN 'the table ' || relation::regclass \
          ELSE 'the migration lock' END, unnest(pg_blocking_pids(pid)) FROM pg_locks \

@@ -38,7 +38,8 @@ pub(crate) async fn check(
 }
 
 pub(crate) fn address(options: &PgConnectOptions) -> String {
-    let (host, port) = (options.get_host(), options.get_port());
+    let host = options.get_host();
+    let port = options.get_port();
     let folder = options.get_socket().and_then(|folder| folder.to_str()).unwrap_or(host);
     if folder.starts_with(['/', '\0']) {
         return format!("{}/.s.PGSQL.{port}", folder.replace('\0', "@"));

@@ -161,8 +161,11 @@ fn on_our_device<'a>(lines: &'a str, files: &[Identity]) -> Vec<&'a str> {
 /// arrow after the first number, so they do not match.
 fn holder(line: &str, files: &[Identity], locks: &[&str]) -> Option<u32> {
     let mut words = line.split_whitespace().skip(1);
-    let (_kind, _mode, access, process, file) =
-        (words.next()?, words.next()?, words.next()?, words.next()?, words.next()?);
+    let _kind = words.next()?;
+    let _mode = words.next()?;
+    let access = words.next()?;
+    let process = words.next()?;
+    let file = words.next()?;
     let inode: u64 = file.rsplit(':').next()?.parse().ok()?;
     (locks.contains(&access) && files.iter().any(|(_, own)| *own == inode))
         .then(|| process.parse().ok())?

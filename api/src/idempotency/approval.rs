@@ -33,7 +33,8 @@ pub(crate) async fn cancel(
         }
         (answer, _) => return answer,
     };
-    let (keys, owned) = (service.keys.clone(), id.to_owned());
+    let keys = service.keys.clone();
+    let owned = id.to_owned();
     let read = async move {
         Ok((keys.find_waiting(&owned).await?, withdrawal::find(keys.db(), &owned).await?))
     };

@@ -34,7 +34,8 @@ pub(super) async fn tell(service: &Service, request: &KeyedRequest, problem: Pro
     match (problem.code(), request.intent.path_id()) {
         _ if !service.settler.may_wait() => problem,
         (Code::OutcomeUnknown | Code::OutcomePending | Code::KeyInProgress, _) => {
-            let (keys, digest) = (service.keys.clone(), request.digest);
+            let keys = service.keys.clone();
+            let digest = request.digest;
             let reason = service.storage(async move {
                 match keys.find(&digest).await? {
                     Some(key) if keys.is_waiting(&key).await? => {
@@ -62,7 +63,8 @@ pub(super) async fn tell(service: &Service, request: &KeyedRequest, problem: Pro
 
 /// As [`tell`], for `reservation-busy` about a reservation of the caller.
 pub(crate) async fn tell_busy(service: &Service, id: &str, busy: Problem) -> Problem {
-    let (keys, id) = (service.keys.clone(), id.to_owned());
+    let keys = service.keys.clone();
+    let id = id.to_owned();
     let reason = service.storage(async move {
         let Some(key) = keys.find_waiting(&id).await? else { return Ok(None) };
         WaitReason::of(&keys, &key).await.map(Some)

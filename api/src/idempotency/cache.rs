@@ -127,7 +127,8 @@ mod tests {
     /// An entry's lifetime counts from before the database read, however long that read took.
     #[test]
     fn an_expired_response_is_never_served() {
-        let (cache, read_at) = (ResponseCache::new(Some(1 << 20)), BootInstant::now());
+        let cache = ResponseCache::new(Some(1 << 20));
+        let read_at = BootInstant::now();
         let is_served = |expires_in_ms| {
             let key = KeyDigest::of("a", Operation::Create, "k");
             cache.insert(key, FINGERPRINT, content(b"x"), read_at, expires_in_ms);
@@ -140,7 +141,8 @@ mod tests {
 
     #[test]
     fn a_response_expires_when_either_clock_says_so() {
-        let (now, hour) = (wall_clock(), std::time::Duration::from_secs(3600));
+        let now = wall_clock();
+        let hour = std::time::Duration::from_secs(3600);
         let entry = |expires_in_ms, expires_at| Entry {
             fingerprint: FINGERPRINT,
             content: content(b"x"),

@@ -38,7 +38,8 @@ pub(crate) async fn close_and_cancel(
     });
     let (check, mut left) = closed.await?;
     if left.may_book && service.settler.may_wait() {
-        let (settler, order) = (service.settler.clone(), check.order.clone());
+        let settler = service.settler.clone();
+        let order = check.order.clone();
         let withdrawn = approval::in_time(service, async move {
             settler.withdraw_order(&order).await?;
             settler.left_of_order(&order).await

@@ -84,7 +84,8 @@ pub(super) async fn claim(
         permit,
         promise,
     };
-    let ((claimed, result), (finished, outcome)) = (oneshot::channel(), oneshot::channel());
+    let (claimed, result) = oneshot::channel();
+    let (finished, outcome) = oneshot::channel();
     let memory = memory::share();
     // Box this large future, because spawning a task copies it several times.
     let work = Box::pin(async move {
@@ -165,9 +166,10 @@ impl Claim {
     async fn run(mut self, caller: Caller, before: Option<Arc<Reservation>>) {
         let taken = take(&self.service, &self.key, self.order.clone(), self.mode).await;
         if let Ok((ClaimResult::Leased(leased), sent_at)) = taken {
-            let _ = caller.claimed.send(match self.store_202(&leased).await {
-                true => Ok(ClaimResult::Leased(leased.clone())),
-                false => Err(problems::outcome_pending_soon()),
+            let _ = caller.claimed.send(if self.store_202(&leased).await {
+                Ok(ClaimResult::Leased(leased.clone()))
+            } else {
+                Err(problems::outcome_pending_soon())
             });
             let _ = caller.finished.send(self.work(LeasedKey { before, ..leased }, sent_at).await);
             return;
@@ -206,7 +208,8 @@ impl Claim {
         if let Some(permit) = &mut permit {
             permit.forget_key();
         }
-        let (settler, record) = (&service.settler, Arc::clone(&leased.record));
+        let settler = &service.settler;
+        let record = Arc::clone(&leased.record);
         let ended =
             settler.run_claim(leased, claim_sent_at, Trigger::Request, place, promise).await;
         drop(permit);

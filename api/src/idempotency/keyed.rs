@@ -73,13 +73,14 @@ pub(crate) struct KeyedRequest {
 impl KeyedRequest {
     /// `key` is the decoded idempotency key.
     pub(crate) fn create(account: String, key: &str, creation: Creation) -> Self {
-        let (digest, body) =
-            (KeyDigest::of(&account, Operation::Create, key), creation.canonical());
+        let digest = KeyDigest::of(&account, Operation::Create, key);
+        let body = creation.canonical();
         Self::new(account, Intent::Create { item_code: creation.details.item_code }, digest, body)
     }
 
     pub(crate) fn order(account: String, Order { reference: number, creation }: Order) -> Self {
-        let (digest, body) = (KeyDigest::of_order(&account, &number), creation.canonical());
+        let digest = KeyDigest::of_order(&account, &number);
+        let body = creation.canonical();
         let intent = Intent::Order { number, item_code: creation.details.item_code };
         Self::new(account, intent, digest, body)
     }

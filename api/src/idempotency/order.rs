@@ -93,7 +93,8 @@ async fn show(
     let sent = read(&request.body);
     let mut mismatch = body::mismatch(&read(&stored.canonical()), &sent);
     if !mismatch.is_empty() {
-        let (db, id) = (service.db().clone(), found.id.clone());
+        let db = service.db().clone();
+        let id = found.id.clone();
         let history = service.storage(async move { change_history::of(&db, &id).await }).await?;
         mismatch.retain(|member| !may_differ(member, found, &history, &sent));
     }

@@ -24,7 +24,8 @@ pub(super) async fn wait(
     policy: &WaitPolicy,
     Work { record, outcome, acceptance }: Work,
 ) -> Result<KeyedResponse, Problem> {
-    let (record, intent) = (&*record, &request.intent);
+    let record = &*record;
+    let intent = &request.intent;
     if policy.accepts_at_once() {
         return accepted::respond(service, request, policy, record, FIRST_RETRY_S).await;
     }

@@ -66,7 +66,8 @@ pub(super) async fn of_new_key(
 }
 
 async fn of_reservation(service: &Service, request: &KeyedRequest) -> Result<Checked, Problem> {
-    let (account, public_base) = (&request.account, &service.public_base);
+    let account = &request.account;
+    let public_base = &service.public_base;
     Ok(Checked::Met(match &request.intent {
         Intent::Create { .. } | Intent::Order { .. } => NewClaim::default(),
         Intent::Change { id, change, if_match } => match Found::find(service, account, id).await? {
@@ -99,7 +100,8 @@ async fn of_reservation(service: &Service, request: &KeyedRequest) -> Result<Che
 
 /// Stops an unbooked `creation` from booking later. Returns false if it may still book.
 async fn withdraw(service: &Service, creation: &Record) -> Result<bool, Problem> {
-    let (settler, creation) = (service.settler.clone(), creation.clone());
+    let settler = service.settler.clone();
+    let creation = creation.clone();
     service.storage(async move { settler.withdraw(&creation).await }).await
 }
 
@@ -129,7 +131,8 @@ async fn withdraw_change(
     cancellation: &KeyedRequest,
     change: Record,
 ) -> Result<bool, Problem> {
-    let (keys, seen) = (service.keys.clone(), change.clone());
+    let keys = service.keys.clone();
+    let seen = change.clone();
     if !service.storage(async move { keys.is_unsent_change(&seen).await }).await? {
         return Ok(false);
     }

@@ -74,7 +74,8 @@ fn is_token(text: &str) -> bool {
 
 /// Splits at each separator outside quoted strings.
 fn split_outside_quotes(text: &str, separator: char) -> impl Iterator<Item = &str> {
-    let (mut quoted, mut escaped) = (false, false);
+    let mut quoted = false;
+    let mut escaped = false;
     text.split(move |c| {
         if escaped {
             escaped = false;

@@ -115,8 +115,8 @@ pub(super) fn replay(
     read_at: BootInstant,
     expires_in_ms: i64,
 ) -> KeyedResponse {
-    let (content, fingerprint) =
-        (Content::new(response, &service.public_base), request.fingerprints[0]);
+    let content = Content::new(response, &service.public_base);
+    let fingerprint = request.fingerprints[0];
     if !unheard_refusal::is_in(&content, request) {
         service.remember(request.digest, fingerprint, content.clone(), read_at, expires_in_ms);
     }

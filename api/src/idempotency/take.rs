@@ -50,7 +50,9 @@ pub(super) async fn take(
     // commits.
     let decision = CommitDecision::new(settings.rebook || !settings.capabilities.lookup);
     let mut claiming = Box::pin({
-        let (service, key, decision) = (Arc::clone(service), Arc::clone(key), decision.clone());
+        let service = Arc::clone(service);
+        let key = Arc::clone(key);
+        let decision = decision.clone();
         async move {
             let claim = || async {
                 let sent_at = BootInstant::now();
@@ -82,9 +84,10 @@ pub(super) async fn take(
 
 impl FailedClaim {
     pub(super) fn problem(&self) -> Problem {
-        match self.is_refused {
-            true => storage_problem(&self.error),
-            false => problems::outcome_pending_soon(),
+        if self.is_refused {
+            storage_problem(&self.error)
+        } else {
+            problems::outcome_pending_soon()
         }
     }
 
@@ -97,8 +100,8 @@ impl FailedClaim {
             // Wait for the running statement first, so that it does not commit after the cleanup.
             let _ = timeout(service.settler.settings().lease, statement).await;
         }
-        let (keys, lease) =
-            (&service.keys, Lease { digest: key.digest, token: key.lease_token.clone() });
+        let keys = &service.keys;
+        let lease = Lease { digest: key.digest, token: key.lease_token.clone() };
         let leave = || async {
             if is_refused && keys.try_unclaim(&lease, false).await? == Transition::Applied {
                 return Ok(());

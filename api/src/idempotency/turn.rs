@@ -112,8 +112,9 @@ fn may_have_been_sent(record: &Record) -> bool {
 /// a duplicate waits. In that case we must not say that nothing was booked.
 fn no_turn(service: &Service, request: &KeyedRequest, is_in_use: bool) -> Problem {
     let retry_after_s = service.settler.gate().retry_after_s();
-    match is_in_use {
-        true => problems::outcome_pending_soon().retry_after_s(retry_after_s),
-        false => problems::unclaimed(&Fault::NoTurn { retry_after_s }, &request.intent),
+    if is_in_use {
+        problems::outcome_pending_soon().retry_after_s(retry_after_s)
+    } else {
+        problems::unclaimed(&Fault::NoTurn { retry_after_s }, &request.intent)
     }
 }

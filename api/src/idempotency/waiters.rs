@@ -127,10 +127,8 @@ mod tests {
     #[tokio::test]
     async fn a_settled_key_wakes_only_its_own_waiters() {
         let waiters = KeyWaiters::default();
-        let (key, other) = (
-            KeyDigest::of("a", Operation::Create, "k"),
-            KeyDigest::of("a", Operation::Create, "l"),
-        );
+        let key = KeyDigest::of("a", Operation::Create, "k");
+        let other = KeyDigest::of("a", Operation::Create, "l");
         let mut waiting = [waiters.listen(key), waiters.listen(key)];
         let mut of_other = waiters.listen(other);
         // The key is settled before the wait begins, several times.
@@ -152,7 +150,8 @@ mod tests {
     async fn an_entry_exists_while_there_are_waiters() {
         let waiters = KeyWaiters::default();
         let key = KeyDigest::of("a", Operation::Create, "k");
-        let (first, mut second) = (waiters.listen(key), waiters.listen(key));
+        let first = waiters.listen(key);
+        let mut second = waiters.listen(key);
         drop(first);
         assert!(!wakes(&mut second));
         waiters.settled(&key);

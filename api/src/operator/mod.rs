@@ -105,7 +105,8 @@ impl OperatorApi {
     #[oai(path = "/summary", method = "get", operation_id = "getSummary")]
     async fn summary(&self, request: &Request) -> Result<Json<SummaryBody>> {
         let (service, _) = lenient_operator(request)?;
-        let (keys, db) = (service.keys.clone(), service.db().clone());
+        let keys = service.keys.clone();
+        let db = service.db().clone();
         let read =
             async move { Ok((keys.backlog().await?, entity::tables::job_run::all(&db).await?)) };
         let (backlog, runs) = service.storage(read).await?;
@@ -161,7 +162,8 @@ impl OperatorApi {
             .await
             .map_err(|error| storage_problem(&error))?;
         let is_waiting = if let KeyTrace::Key(key) = &found {
-            let (keys, key) = (service.keys.clone(), Record::clone(key));
+            let keys = service.keys.clone();
+            let key = Record::clone(key);
             service.storage(async move { keys.is_waiting(&key).await }).await?
         } else {
             false
@@ -317,10 +319,9 @@ impl OperatorApi {
         )?;
         let export = read_list(&service.operator, list.0, format, complete_at.is_some()).await?;
         let evidence = service.operator.evidence_of(&export, complete_at).await.map_err(problem)?;
-        let (keys, filter) = (
-            service.keys.clone(),
-            filter(Some(KeyState::OutcomeUnknown), account.0, older_than_s.0, limit.0, after.0),
-        );
+        let keys = service.keys.clone();
+        let filter =
+            filter(Some(KeyState::OutcomeUnknown), account.0, older_than_s.0, limit.0, after.0);
         let page = service.storage(async move { keys.list(&filter).await }).await?;
         let proposals = service.operator.settle_with_causes(&evidence, page, None).await;
         Ok(Json(proposals.into_iter().map(ProposalBody::from).collect()))
@@ -354,7 +355,8 @@ impl OperatorApi {
         let decisions = keys.into_iter().map(decide).collect::<Result<Vec<_>, _>>()?;
         let (service, caller) = operator(request, &[])?;
         let by = (!dry_run).then_some((&*reason, &*caller.name));
-        let (mut results, mut seen) = (Vec::new(), Vec::new());
+        let mut results = Vec::new();
+        let mut seen = Vec::new();
         for (reference, attempt, decision) in decisions {
             match seen_key(&service.operator, reference.clone(), attempt).await {
                 Ok(key) => seen.push((key, decision)),
@@ -482,7 +484,8 @@ fn problem(error: impl Into<Declined>) -> Problem {
     if let OperatorError::Store(error) = &declined.error {
         return storage_problem(error);
     }
-    let (cause, words) = (declined.cause(), declined.to_string());
+    let cause = declined.cause();
+    let words = declined.to_string();
     let problem = match declined.error {
         OperatorError::NotFound => {
             Problem::new(Code::NotFound, "There is no such key, reference or reservation.")

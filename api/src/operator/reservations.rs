@@ -194,7 +194,8 @@ impl ReservationsApi {
         let seen = service.operator.booked(&id).await.map_err(not_done)?;
         let (found, there) =
             refresh::refresh_seen(&service, seen.into(), caller.name, body.follow_changes).await?;
-        let (result, differences) = (found.result, found.differences);
+        let result = found.result;
+        let differences = found.differences;
         let there = there.filter(|_| result == RefreshResult::Differs);
         Ok(Json(RefreshBody { result, differences, there: there.as_ref().map(Into::into) }))
     }
@@ -218,7 +219,8 @@ impl ReservationsApi {
         if dry_run {
             return Ok(Json(CancelledBody { state: "cancelled".into(), done: false }));
         }
-        let (tasks, within) = (service.settler.tasks().clone(), service.answer_within);
+        let tasks = service.settler.tasks().clone();
+        let within = service.answer_within;
         // The work goes on if the operator hangs up.
         let work = tasks.spawn(async move {
             if here_only {

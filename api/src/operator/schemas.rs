@@ -171,7 +171,8 @@ impl KeyDetailBody {
         let nothing_done =
             history.why_nothing_was_done().filter(|_| matches!(found, KeyTrace::Journal(_)));
         let calls = history.journal.into_iter().map(|entry| {
-            let (status, duration_ms) = (entry.status, History::duration_ms(&entry));
+            let status = entry.status;
+            let duration_ms = History::duration_ms(&entry);
             let (class, why) = entry.result.split_once(": ").unwrap_or((&entry.result, ""));
             let event = EventBody {
                 result_code: Some(class.replace(' ', "_")),
@@ -188,8 +189,10 @@ impl KeyDetailBody {
         });
         let actions = history.actions.into_iter().map(|action| {
             let result = format!("{}: {}", action.said, action.reason);
-            let (at, attempt, what, by) =
-                (at(action.at_ms), action.attempt, "operator".into(), action.operator);
+            let at = at(action.at_ms);
+            let attempt = action.attempt;
+            let what = "operator".into();
+            let by = action.operator;
             (
                 action.at_ms,
                 EventBody {

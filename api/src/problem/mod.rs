@@ -166,7 +166,8 @@ impl Problem {
     /// Sets why the booking system refused, and its words.
     #[must_use]
     pub fn reason(mut self, reason: Option<Reason>, text: Option<String>) -> Self {
-        (self.0.document.reason, self.0.document.reason_text) = (reason, text);
+        self.0.document.reason = reason;
+        self.0.document.reason_text = text;
         self
     }
 

@@ -136,7 +136,8 @@ pub(crate) async fn of(
     if !service.settler.settings().capabilities.lookup {
         return Err(misconfigured("The booking system answers no lookups, so it cannot be asked."));
     }
-    let (db, id) = (service.db().clone(), reservation.id.clone());
+    let db = service.db().clone();
+    let id = reservation.id.clone();
     let history = service.storage(async move { change_history::of(&db, &id).await }).await?;
     let body = ask(service, reservation, history).await.map_err(|why| {
         tracing::warn!(reservation = reservation.id, %why, "cannot read the booking");

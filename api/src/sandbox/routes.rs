@@ -147,7 +147,8 @@ async fn find(
         return Ok(response(StatusCode::OK, &shown));
     }
     // Not 200: release 0.3.0 ignores `status`, and would take the booking for one that stands.
-    let (booking_id, reference) = (booking.booking_id, booking.request.reference);
+    let booking_id = booking.booking_id;
+    let reference = booking.request.reference;
     let shown = json!({
         "error": "no such booking",
         "booking_id": booking_id,

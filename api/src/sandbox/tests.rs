@@ -183,7 +183,8 @@ async fn each_item_code_misbehaves_every_time_and_a_lookup_shows_the_truth() {
         let dropped =
             timeout(AT_LAST, sandbox.raw(&post_head("drop"), &body("drop", "DROP"))).await;
         assert_eq!(dropped.unwrap(), b"");
-        let (head, body) = (post_head("timeout"), body("timeout", "TIMEOUT"));
+        let head = post_head("timeout");
+        let body = body("timeout", "TIMEOUT");
         let booked = async {
             while sandbox.get("/bookings/timeout").await.status == 404 {}
             tokio::time::sleep(Duration::from_millis(300)).await;
@@ -203,7 +204,9 @@ async fn each_item_code_misbehaves_every_time_and_a_lookup_shows_the_truth() {
 #[tokio::test]
 async fn a_slow_booking_is_made_even_if_its_caller_disconnects() {
     let sandbox = Sandbox::start(Storage::Memory).await;
-    let (head, body, started) = (post_head("slow"), body("slow", "SLOW-1"), Instant::now());
+    let head = post_head("slow");
+    let body = body("slow", "SLOW-1");
+    let started = Instant::now();
     // On a busy machine, a caller may be gone before the sandbox has read its request.
     while sandbox.get("/bookings/slow").await.status == 404 {
         assert!(started.elapsed() < AT_LAST, "nothing was booked");

@@ -32,7 +32,8 @@ pub async fn ready(
             "The server is stopping. Send the request to another one, or again later.",
         ));
     }
-    let (health, patience) = (service.settler.health().clone(), service.patience.clone());
+    let health = service.settler.health().clone();
+    let patience = service.patience.clone();
     let check = async move { health.ready(|run| patience.is_overdue(&run.job, run.age_ms)).await };
     Ok(Json(service.storage(check).await?).into_response())
 }

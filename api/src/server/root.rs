@@ -47,7 +47,8 @@ impl<E: Endpoint> Endpoint for Root<E> {
     async fn call(&self, mut request: Request) -> Result<Response> {
         self.strip_sub_path(&mut request);
         let language = Language::of(request.headers());
-        let (method, path) = (request.method().clone(), request.uri().path().to_owned());
+        let method = request.method().clone();
+        let path = request.uri().path().to_owned();
         let began = Instant::now();
         let id = format!("{:016x}", rand::random::<u64>());
         // The log shows spans of this level, and so the id with every line.
@@ -84,8 +85,9 @@ impl<E: Endpoint> Endpoint for Root<E> {
                 .then_some(Code::BookingRejected.as_str())
         };
         let code = response.extensions().get::<Code>().map(|code| code.as_str()).or_else(stored);
-        let (method, status, took) =
-            (known_method(&method), response.status().as_u16(), began.elapsed());
+        let method = known_method(&method);
+        let status = response.status().as_u16();
+        let took = began.elapsed();
         self.service.metrics.answered(method, status, code, replayed, took);
         span.in_scope(|| {
             let ms = took.as_millis();

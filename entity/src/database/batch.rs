@@ -99,7 +99,8 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
         let one =
             format!("WITH batch({names}) AS NOT MATERIALIZED (SELECT {}){limited}", values(""));
         let with_rows = |statement| {
-            let (given, first) = (format!("given({names}) AS (VALUES {{rows}})"), columns[0].0);
+            let given = format!("given({names}) AS (VALUES {{rows}})");
+            let first = columns[0].0;
             format!(
                 "WITH {given}, batch AS (SELECT * FROM given WHERE {first} IS NOT NULL){statement}"
             )
@@ -121,7 +122,8 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
     /// All forms of the statement, for the snapshot.
     #[cfg(test)]
     pub(crate) fn text(&self, backend: DatabaseBackend) -> String {
-        let (many, one) = (self.statement.text(backend), self.for_one_row.text(backend));
+        let many = self.statement.text(backend);
+        let one = self.for_one_row.text(backend);
         if backend == DatabaseBackend::Postgres {
             format!("{many};\n-- for one row\n{one}")
         } else {

@@ -164,7 +164,8 @@ impl<R: Batched> GroupCommit<R> {
         }
         queue.senders += 1;
         drop(queue);
-        let (group, db) = (self.clone(), db.clone());
+        let group = self.clone();
+        let db = db.clone();
         tokio::spawn(async move {
             while let Some(batch) = group.next_batch() {
                 // A panic costs its own batch: its callers find their result channels closed.
@@ -244,7 +245,8 @@ impl<R: Batched> GroupCommit<R> {
 
     /// Sends a row in a task of its own, so that it delays no other.
     fn send_alone(&self, db: &Database, Entry { row, result, .. }: Entry<R>) {
-        let (group, db) = (self.clone(), db.clone());
+        let group = self.clone();
+        let db = db.clone();
         tokio::spawn(async move {
             let output = R::commit(&db, std::slice::from_ref(&row)).await;
             group.note_single(&row, output.as_ref().is_err_and(StoreError::is_refusal));
@@ -342,7 +344,8 @@ mod tests {
     #[tokio::test]
     async fn a_row_that_failed_alone_is_sent_alone_again() {
         let folder = tempfile::tempdir().unwrap();
-        let (db, group) = (database(&folder).await, GroupCommit::new(1));
+        let db = database(&folder).await;
+        let group = GroupCommit::new(1);
         let (results, outcomes): (Vec<_>, Vec<_>) = (0..2).map(|_| oneshot::channel()).unzip();
         let rows = [row("bad", Then::BeRefused), row("good", Then::Succeed)];
         group
@@ -371,7 +374,8 @@ mod tests {
     #[tokio::test]
     async fn a_row_that_failed_in_a_batch_of_one_is_sent_alone_again() {
         let folder = tempfile::tempdir().unwrap();
-        let (db, group) = (database(&folder).await, GroupCommit::new(1));
+        let db = database(&folder).await;
+        let group = GroupCommit::new(1);
         assert!(group.commit(&db, row("bad", Then::BeRefused)).await.is_err());
         // No further sender can begin, so a row for a batch would have to wait.
         group.queue().max_senders = 0;
@@ -382,7 +386,8 @@ mod tests {
     #[tokio::test]
     async fn a_panic_costs_only_its_own_batch() {
         let folder = tempfile::tempdir().unwrap();
-        let (db, group) = (database(&folder).await, GroupCommit::new(1));
+        let db = database(&folder).await;
+        let group = GroupCommit::new(1);
         assert!(group.commit(&db, row("k", Then::Panic)).await.is_err());
         let next = tokio::time::timeout(
             Duration::from_secs(30),

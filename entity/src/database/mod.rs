@@ -200,8 +200,8 @@ impl Database {
                 (pool.size(), pool.num_idle() + server.idle_connections())
             }
             Backend::Sqlite(writer) => {
-                let (pool, (open, idle)) =
-                    (self.0.pool.get_sqlite_connection_pool(), writer.connections());
+                let pool = self.0.pool.get_sqlite_connection_pool();
+                let (open, idle) = writer.connections();
                 (pool.size() + open, pool.num_idle() + idle)
             }
         }

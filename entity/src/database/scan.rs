@@ -163,7 +163,10 @@ impl Scan {
         &mut self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<(Option<Vec<QueryResult>>, T), StoreError> {
-        let (db, end, select, own) = (self.db.clone(), self.end, self.select, self.values.clone());
+        let db = self.db.clone();
+        let end = self.end;
+        let select = self.select;
+        let own = self.values.clone();
         let below = self.below.clone();
         let batch = async move {
             let Some(below) = below else { return Ok((None, None)) };
@@ -174,7 +177,8 @@ impl Scan {
         };
         let both = async move {
             let working = tokio::task::spawn_blocking(work);
-            let (read, made) = (batch.await, working.await);
+            let read = batch.await;
+            let made = working.await;
             Ok((read?, made.map_err(ended)?))
         };
         let ((rows, last), made) = self.db.in_turn(both).await?;

@@ -121,7 +121,8 @@ impl Server {
 
     /// The pool first pings the connection, and the response may never come.
     fn return_to_pool(self: &Arc<Self>, connection: PooledConnection, in_transaction: bool) {
-        let (server, mut busy) = (Arc::clone(self), Busy(Some(connection)));
+        let server = Arc::clone(self);
+        let mut busy = Busy(Some(connection));
         tokio::spawn(async move {
             let returned = timeout(PING_TIMEOUT, async {
                 if let Some(connection) = busy.0.as_mut().filter(|_| in_transaction)
@@ -306,8 +307,8 @@ mod tests {
             Ok(())
         }
         let url = std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server");
-        let (options, proxy) =
-            (connect_options(&url).unwrap(), TcpListener::bind("127.0.0.1:0").await.unwrap());
+        let options = connect_options(&url).unwrap();
+        let proxy = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let separator = if url.contains('?') { '&' } else { '?' };
         let url = format!(
             "{url}{separator}sslmode=disable&host=127.0.0.1&port={}",
@@ -317,8 +318,8 @@ mod tests {
             while let Ok((client, _)) = proxy.accept().await {
                 let server =
                     TcpStream::connect((options.get_host(), options.get_port())).await.unwrap();
-                let ((from_client, to_client), (from_server, to_server)) =
-                    (client.into_split(), server.into_split());
+                let (from_client, to_client) = client.into_split();
+                let (from_server, to_server) = server.into_split();
                 tokio::spawn(forward(from_client, to_server, delay.clone()));
                 tokio::spawn(forward(from_server, to_client, delay.clone()));
             }
@@ -372,10 +373,8 @@ mod tests {
     #[tokio::test]
     #[ignore = "needs PostgreSQL"]
     async fn the_pool_checks_a_connection_that_was_quiet() {
-        let (url, checks) = (
-            std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server"),
-            Arc::new(AtomicUsize::new(0)),
-        );
+        let url = std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server");
+        let checks = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&checks);
         let options = PgPoolOptions::new().max_connections(1).before_acquire(move |_, _| {
             counted.fetch_add(1, Ordering::SeqCst);
@@ -396,8 +395,8 @@ mod tests {
     #[tokio::test]
     #[ignore = "needs PostgreSQL"]
     async fn a_connection_that_was_checked_before_a_loss_is_not_kept() {
-        let (url, outdated) =
-            (std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server"), Outdated::default());
+        let url = std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server");
+        let outdated = Outdated::default();
         let meanwhile = outdated.clone();
         let options = PgPoolOptions::new().before_acquire(move |_, _| {
             let meanwhile = meanwhile.clone();

@@ -155,10 +155,8 @@ impl WriterGuard {
     ) -> Result<Vec<Output>, DbErr> {
         let (texts, values): (Vec<_>, Vec<_>) =
             statements.into_iter().map(|Statement { sql, values, .. }| (sql, values)).unzip();
-        let (text, values) = (
-            texts.join(&SEPARATOR.to_string()),
-            Values(values.into_iter().flatten().flat_map(|values| values.0).collect()),
-        );
+        let text = texts.join(&SEPARATOR.to_string());
+        let values = Values(values.into_iter().flatten().flat_map(|values| values.0).collect());
         if self.in_transaction || !text.contains(SEPARATOR) {
             return self.send(text, values).await;
         }
@@ -173,7 +171,8 @@ impl WriterGuard {
         let Some(mut open) = self.connection.take() else {
             return Err(DbErr::Custom("the transaction has failed".into()));
         };
-        let (mut answers, mut answer) = (Vec::new(), Output::default());
+        let mut answers = Vec::new();
+        let mut answer = Output::default();
         let mut parts =
             open.connection.fetch_many(sqlx::query_with(AssertSqlSafe(text), SqlxValues(values)));
         loop {

@@ -15,7 +15,9 @@ impl Fingerprint {
     pub fn all(operation: Operation, path_id: Option<&str>, canonical_body: &[u8]) -> Vec<Self> {
         let path_parameters =
             path_id.map(|id| format!("\"id\":{}", serde_json::Value::from(id))).unwrap_or_default();
-        let (method, route, version) = (operation.method(), operation.route(), Self::CURRENT);
+        let method = operation.method();
+        let route = operation.route();
+        let version = Self::CURRENT;
         let mut hash = Sha256::new();
         hash.update(b"{\"body\":");
         hash.update(canonical_body);

@@ -178,7 +178,8 @@ impl Keys {
         decision: &CommitDecision,
     ) -> Result<Option<Record>, StoreError> {
         let sql = if event == Event::TakeOver { &TAKE_LAPSED } else { &TAKE_RELEASED };
-        let (token, order) = (new.lease_token.clone(), order.map(str::to_owned));
+        let token = new.lease_token.clone();
+        let order = order.map(str::to_owned);
         let values = vec![
             seen.reference.clone().into(),
             seen.attempt.into(),

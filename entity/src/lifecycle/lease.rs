@@ -53,7 +53,8 @@ fn recheck(is_slow: &str) -> String {
 
 /// Leases the keys that are due, longest due first.
 fn sweep(event: Event, due: &str, order: &str) -> String {
-    let (state, new_attempt) = (event.state_filter(), new_attempt());
+    let state = event.state_filter();
+    let new_attempt = new_attempt();
     // MATERIALIZED: PostgreSQL may run a plain subquery once per row and so exceed the LIMIT. State
     // and deadline are compared again.
     format!(
@@ -99,7 +100,8 @@ impl Keys {
         last_sent_ms_ago: Option<i64>,
         leave_for_ms: i64,
     ) -> Result<Transition, StoreError> {
-        let (digest, token) = (lease.digest.into(), lease.token.clone().into());
+        let digest = lease.digest.into();
+        let token = lease.token.clone().into();
         let values = vec![digest, token, last_sent_ms_ago.into(), leave_for_ms.into()];
         Ok(Transition::from_rows(self.db.execute(&END_LEASE, values).await?))
     }

@@ -230,7 +230,8 @@ impl Keys {
             .filter(conditions)
             .order_by_asc(self.db.bytewise(Column::Reference))
             .limit(filter.limit);
-        let (db, query) = (self.db.clone(), self.with_clock(query));
+        let db = self.db.clone();
+        let query = self.with_clock(query);
         let read = async move { Ok(Record::read_all(&db.select("list keys", &query).await?)) };
         // Completed keys have no index for these filters, so such a list must queue with the other
         // scans.

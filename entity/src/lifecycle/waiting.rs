@@ -156,7 +156,8 @@ impl Keys {
         token: String,
         lease_ms: i64,
     ) -> Result<Option<LeasedKey>, StoreError> {
-        let (reference, attempt) = (seen.reference.clone().into(), seen.attempt.into());
+        let reference = seen.reference.clone().into();
+        let attempt = seen.attempt.into();
         let values = vec![reference, attempt, token.clone().into(), lease_ms.into()];
         let Some(row) = self.db.write(&TAKE_NOW, values).await?.pop() else { return Ok(None) };
         let record = Arc::new(Record::read(&row)?);

@@ -82,7 +82,8 @@ impl Keys {
 /// Returns pseudo-random filler bytes (xorshift). PostgreSQL would compress a constant filler, and
 /// the check would then need no space.
 fn incompressible() -> Vec<u8> {
-    let (mut filling, mut state) = (Vec::with_capacity(REQUEST_BYTES), 0x9e37_79b9_7f4a_7c15_u64);
+    let mut filling = Vec::with_capacity(REQUEST_BYTES);
+    let mut state = 0x9e37_79b9_7f4a_7c15_u64;
     while filling.len() < REQUEST_BYTES {
         state ^= state << 13;
         state ^= state >> 7;

@@ -133,7 +133,8 @@ pub async fn search(db: &Database, text: &str, limit: usize) -> Result<Vec<Strin
 /// [`StoreError`]: nothing is known.
 pub async fn closed_in(db: &Database, number: &str) -> Result<Vec<String>, StoreError> {
     let numbers = Wanted::new(number).order_numbers().map(|it| it.to_ascii_lowercase().into());
-    let (own, numbers) = (db.clone(), numbers.into());
+    let own = db.clone();
+    let numbers = numbers.into();
     let rows = db.in_turn(async move { own.read(&CLOSED, numbers).await }).await?;
     let accounts = rows.iter().map(|row| row.try_get_by_index(0));
     Ok(accounts.collect::<Result<Vec<String>, DbErr>>()?)

@@ -144,7 +144,8 @@ impl Wanted {
     }
 
     pub(super) fn in_address(&self, stored: &str) -> Option<Closeness> {
-        let (typed, stored) = (self.address.as_ref()?, fold(stored.trim(), Marks::Kept));
+        let typed = self.address.as_ref()?;
+        let stored = fold(stored.trim(), Marks::Kept);
         let any = |fits: fn(&str, &str) -> bool| {
             stored.spellings().any(|stored| typed.spellings().any(|typed| fits(stored, typed)))
         };
@@ -164,7 +165,8 @@ impl Wanted {
         }
         let stored = digits(&fold(stored, Marks::Kept).plain);
         let compare = |typed: &str, stored: &str| {
-            let (wanted, own) = (national(typed), stored.trim_start_matches('0'));
+            let wanted = national(typed);
+            let own = stored.trim_start_matches('0');
             let last = &wanted[wanted.len().saturating_sub(COMPARED_DIGITS)..];
             if stored.ends_with(last) || (own.len() >= FEWEST_DIGITS && typed.ends_with(own)) {
                 Some(Closeness::Whole)

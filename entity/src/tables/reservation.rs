@@ -194,7 +194,8 @@ impl Reservation {
         booking_id: String,
         created_at_ms: i64,
     ) -> Self {
-        let (status, updated_at_ms) = (Status::Confirmed, created_at_ms);
+        let status = Status::Confirmed;
+        let updated_at_ms = created_at_ms;
         Self {
             id,
             account,
@@ -457,7 +458,8 @@ pub async fn list(
     filter: Filter,
 ) -> Result<Vec<Reservation>, StoreError> {
     let Filter { status, client_reference, before, limit } = filter;
-    let (account, after) = (Some(account.into()), before.map(|id| Cursor { start: None, id }));
+    let account = Some(account.into());
+    let after = before.map(|id| Cursor { start: None, id });
     let selection = Selection { account, status, client_reference, after, ..Selection::default() };
     Ok(select(db, selection, limit).await?.0)
 }

@@ -96,7 +96,9 @@ pub async fn select_in(
         if end.is_none() || page.len() as u64 == wanted {
             break;
         }
-        (selection.after, size, takes_turn) = (end, BATCH, true);
+        selection.after = end;
+        size = BATCH;
+        takes_turn = true;
     }
     let has_more = page.len() as u64 > limit && page.pop().is_some();
     let next = page.last().filter(|_| has_more).map(|last| Cursor {
@@ -195,7 +197,8 @@ impl Batch {
         size: u64,
         limit: u64,
     ) -> Result<(Vec<Reservation>, Option<Cursor>), StoreError> {
-        let (selection, filters) = (&self.selection, self.selection.filters());
+        let selection = &self.selection;
+        let filters = self.selection.filters();
         let may_scan = !filters.is_empty() || selection.joins_accounts();
         let filters: Vec<_> = filters.into_iter().map(String::from).collect();
         let has_batches = may_scan && selection.is_in_order();

@@ -229,7 +229,8 @@ pub async fn dismiss(
     reservation: &Reservation,
     action: Option<&OperatorAction>,
 ) -> Result<bool, StoreError> {
-    let (reference, account) = (&reservation.id, &reservation.account);
+    let reference = &reservation.id;
+    let account = &reservation.account;
     let tx = db.begin().await?;
     let is_listed = tx.execute(&DISMISS, vec![reference.clone().into()]).await? > 0;
     match action.filter(|_| is_listed) {

@@ -133,7 +133,8 @@ impl Holds {
         request: Request,
         fate: Fate,
     ) -> Option<Step> {
-        let (before, reference) = (Self::situation(state), state.reference);
+        let before = Self::situation(state);
+        let reference = state.reference;
         if request == Request::Create && !before.may_send(worker.absent) {
             return None;
         }

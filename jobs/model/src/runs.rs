@@ -39,7 +39,8 @@ fn with_bounds(settings: Settings) -> Settings {
 
 /// Visits every state and checks every promise in it. Returns the events that never happened.
 fn assert_promises_hold(settings: Settings) -> Vec<Event> {
-    let (settings, began) = (with_bounds(settings), Instant::now());
+    let settings = with_bounds(settings);
+    let began = Instant::now();
     let checker = Check::new(settings)
         .checker()
         .threads(2)

@@ -201,8 +201,8 @@ impl Model for Rooms {
                     if survives {
                         next = facts.after_cancelled();
                     } else {
-                        (state.writes.called_at_ms, state.writes.answered_at_ms) =
-                            (Some(state.now_ms), None);
+                        state.writes.called_at_ms = Some(state.now_ms);
+                        state.writes.answered_at_ms = None;
                     }
                 }
                 let is_end = matches!(next, Next::Confirm | Next::Refuse | Next::EndWithdrawn);

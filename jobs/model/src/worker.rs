@@ -93,7 +93,8 @@ fn enter(settings: &Settings, worker: Worker, step: Step, state: &State) -> Work
 
 /// Decided when the lookup begins, because its result is as old as that.
 fn if_not_found(settings: &Settings, worker: &Worker, state: &State) -> IfNotFound {
-    let (rules, began) = (rules(settings), situation(settings, worker, state));
+    let rules = rules(settings);
+    let began = situation(settings, worker, state);
     let then = match rules.after_not_found(&began, trigger(worker)) {
         Step::Send => Then::Send,
         Step::Release => Then::Release,
@@ -194,13 +195,14 @@ pub fn check_lease(settings: &Settings, worker: Worker, state: &State) -> Worker
     if let Some(outcome) = unless_wanted(settings, &worker, state) {
         return Worker { stage: Stage::Ending(outcome), ..worker };
     }
-    let (rules, before) = (rules(settings), situation(settings, &worker, state));
+    let rules = rules(settings);
+    let before = situation(settings, &worker, state);
     let has_lease = worker.lease_left > CONNECT || rules.sends_without_lease();
     if !has_lease || !rules.may_send(&before, worker.absent) {
         return enter(settings, worker, Step::Stop, state);
     }
-    let (believes_refusal, may_unclaim) =
-        (rules.refusal_is_trusted(&before), rules.may_unclaim(&before));
+    let believes_refusal = rules.refusal_is_trusted(&before);
+    let may_unclaim = rules.may_unclaim(&before);
     Worker {
         absent: false,
         stage: Stage::LeaseChecked { age: 0, believes_refusal, may_unclaim },
@@ -238,8 +240,8 @@ pub fn send_returns(
     let is_untouched = worker.is_untouched
         && (reply == Reply::NoEffect || settings.breaks(Mutation::MarkAfterUnknownSend));
     // What no later step reads would only multiply the states.
-    let (is_first, is_promised) =
-        (worker.is_first && is_untouched, worker.is_promised && reply == Reply::NoEffect);
+    let is_first = worker.is_first && is_untouched;
+    let is_promised = worker.is_promised && reply == Reply::NoEffect;
     let worker = Worker { is_untouched, is_first, is_promised, ..worker };
     let end = |outcome| Worker { stage: Stage::Ending(outcome), ..worker };
     let age = (settings.takes_effect_within - left).min(crate::settings::MAX_AGE);

@@ -188,8 +188,9 @@ impl Client {
                 None => failure(&e),
             })?;
         self.reuse.note_response();
-        let (status, retry_after_s, json) =
-            (response.status(), retry_after_s(response.headers()), is_json(response.headers()));
+        let status = response.status();
+        let retry_after_s = retry_after_s(response.headers());
+        let json = is_json(response.headers());
         if status == 429 {
             traffic::count_busy(retry_after_s);
         }
@@ -450,7 +451,8 @@ mod tests {
     async fn a_byte_order_mark_before_the_json_is_ignored() {
         let listener = tokio::net::TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap()).parse().unwrap();
-        let (timeout, connect_timeout) = (Duration::from_secs(30), Duration::from_secs(30));
+        let timeout = Duration::from_secs(30);
+        let connect_timeout = Duration::from_secs(30);
         let client = Client::new(&HttpSettings {
             url,
             token: None,

@@ -185,7 +185,8 @@ mod tests {
 
     #[test]
     fn the_limit_counts_decoded_bytes() {
-        let (fits, too_large) = (vec![0; LIMIT], vec![0; LIMIT + 1]);
+        let fits = vec![0; LIMIT];
+        let too_large = vec![0; LIMIT + 1];
         for (line, code) in
             [("gzip", gzip as fn(&[u8]) -> Vec<u8>), ("deflate", zlib), ("zstd", zstd)]
         {

@@ -117,8 +117,8 @@ impl<'a> Context<'a> {
     #[doc(hidden)]
     #[must_use]
     pub fn with_history(self, history: &'a ChangeHistory, window_ms: i64) -> Self {
-        let (stored_at_ms, changed_at_ms) =
-            (Some(history.stored_at_ms), Some(history.changed_at_ms));
+        let stored_at_ms = Some(history.stored_at_ms);
+        let changed_at_ms = Some(history.changed_at_ms);
         let writes = Writes { window_ms, stored_at_ms, changed_at_ms, ..Writes::default() };
         Self { history: Some(history), ..self }.with_writes(writes, history.now_ms)
     }
@@ -226,7 +226,8 @@ impl<'a> Context<'a> {
 /// search by it. The period is a week ahead, because calendars refuse distant dates.
 pub(crate) fn sample(item_code: &str) -> Option<Details> {
     let day = (crate::process::schedule::utc_now() + chrono::Days::new(7)).date_naive();
-    let (starts_at, ends_at) = (format!("{day}T10:00:00Z"), format!("{day}T11:00:00Z"));
+    let starts_at = format!("{day}T10:00:00Z");
+    let ends_at = format!("{day}T11:00:00Z");
     let request = serde_json::json!({
         "item_code": item_code,
         "quantity": 1,

@@ -92,7 +92,8 @@ impl Adapter for HttpBookingSystem {
     }
 
     async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> Sent {
-        let (reference, before) = (context.reference, context.details.unwrap_or(details));
+        let reference = context.reference;
+        let before = context.details.unwrap_or(details);
         let request = self.request(Method::PATCH, &["bookings", reference], key).json(&body(
             reference,
             details,

@@ -33,10 +33,8 @@ impl Secrets {
         if text.is_empty() {
             return;
         }
-        let (quoted, form) = (
-            Value::from(text).to_string(),
-            form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>(),
-        );
+        let quoted = Value::from(text).to_string();
+        let form = form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
         let json = &quoted[1..quoted.len() - 1];
         self.0.extend([
             text.to_owned(),
@@ -57,7 +55,8 @@ impl Secrets {
 }
 
 fn hide(text: &str, secret: &str) -> String {
-    let (mut shown, mut from) = (String::new(), 0);
+    let mut shown = String::new();
+    let mut from = 0;
     for (at, _) in text.match_indices(secret) {
         let end = at + secret.len();
         if secret.len() >= UNMISTAKABLE_LENGTH

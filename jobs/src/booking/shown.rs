@@ -89,7 +89,8 @@ impl Shown {
         if let Some(Some(time)) = time
             && time.at_us == day.us.start
         {
-            (time.from_us, time.until_us) = (day.us.start, day.us.end);
+            time.from_us = day.us.start;
+            time.until_us = day.us.end;
             self.days_in = Some(day.zone);
         }
     }
@@ -145,7 +146,9 @@ impl Shown {
 
     /// An end that is not shown moves with the start. `None`: the end of `ours` does not move.
     fn moved_end(&self, ours: &Details) -> Option<Timestamp> {
-        let (shown, start, end) = (self.starts_at??, ours.starts_at?, ours.ends_at?);
+        let shown = self.starts_at??;
+        let start = ours.starts_at?;
+        let end = ours.ends_at?;
         if self.ends_at.is_some() || ShownTime::is(Some(shown), Some(start)) {
             return None;
         }
@@ -273,7 +276,8 @@ impl Shown {
                 Change::NotApplied
             };
         }
-        let (mut applied, mut not_applied) = (false, false);
+        let mut applied = false;
+        let mut not_applied = false;
         for (_, old, new) in booked {
             match (old, new) {
                 (Some(false), Some(true)) => applied = true,
@@ -286,7 +290,8 @@ impl Shown {
             }
         }
         if !applied && !not_applied {
-            (applied, not_applied) = (shows_note(after), shows_note(before));
+            applied = shows_note(after);
+            not_applied = shows_note(before);
         }
         match (applied, not_applied) {
             (true, false) => Change::Applied,
@@ -384,7 +389,8 @@ mod tests {
 
     #[test]
     fn only_a_changed_member_contradicts_a_change() {
-        let (ten, eleven) = ("2031-05-06T10:00:00Z", "2031-05-06T11:00:00Z");
+        let ten = "2031-05-06T10:00:00Z";
+        let eleven = "2031-05-06T11:00:00Z";
         let before = details(&json!({"quantity": 2, "starts_at": ten, "note": "window"}));
         for (change, shown, contradicts) in [
             (json!({"quantity": 5}), json!({"quantity": 2}), true),
@@ -418,8 +424,8 @@ mod tests {
 
     #[test]
     fn only_an_old_or_a_new_value_decides() {
-        let (before, after) =
-            (json!({"quantity": 2, "note": "window"}), json!({"quantity": 7, "note": null}));
+        let before = json!({"quantity": 2, "note": "window"});
+        let after = json!({"quantity": 7, "note": null});
         for (shown, expected) in [
             (json!({"quantity": 7, "note": null}), Change::Applied),
             (json!({"quantity": 7}), Change::Applied),
@@ -449,7 +455,8 @@ mod tests {
     /// or not at all.
     #[test]
     fn a_note_is_compared_without_its_spaces_and_always_decides() {
-        let (before, after) = (json!({"note": "window"}), json!({"note": " aisle\n seat "}));
+        let before = json!({"note": "window"});
+        let after = json!({"note": " aisle\n seat "});
         for (shown, expected) in [
             (json!({"note": "aisle seat"}), Change::Applied),
             (json!({"note": "window "}), Change::NotApplied),
@@ -463,10 +470,8 @@ mod tests {
 
     #[test]
     fn times_are_compared_in_the_shown_precision() {
-        let (before, after) = (
-            json!({"starts_at": "2031-05-06T10:00:00.25Z"}),
-            json!({"starts_at": "2031-05-06T11:00:00.75Z"}),
-        );
+        let before = json!({"starts_at": "2031-05-06T10:00:00.25Z"});
+        let after = json!({"starts_at": "2031-05-06T11:00:00.75Z"});
         for (shown, expected) in [
             ("2031-05-06T11:00:00.75Z", Change::Applied),
             ("2031-05-06T20:00:00.750+09:00", Change::Applied),
@@ -484,10 +489,8 @@ mod tests {
             assert_eq!(effect(&json!({"starts_at": shown}), &before, &after), expected, "{shown}");
         }
         // Not precise enough.
-        let (before, after) = (
-            json!({"ends_at": "2031-05-06T10:00:00.1Z"}),
-            json!({"ends_at": "2031-05-06T10:00:00.2Z"}),
-        );
+        let before = json!({"ends_at": "2031-05-06T10:00:00.1Z"});
+        let after = json!({"ends_at": "2031-05-06T10:00:00.2Z"});
         assert_eq!(
             effect(&json!({"ends_at": "2031-05-06T10:00:00Z"}), &before, &after),
             Change::Undecidable
@@ -516,7 +519,8 @@ mod tests {
             Some((there.quantity, there.starts_at?, there.ends_at))
         };
         let read = |booking: Value| values(Shown::read(booking.to_string().as_bytes()));
-        let (start, end) = (at("01T15:00:00.25"), Some(at("01T16:00:00.25")));
+        let start = at("01T15:00:00.25");
+        let end = Some(at("01T16:00:00.25"));
         let rounded = json!({"quantity": 3, "starts_at": at("01T15:00:00"), "note": "x"});
         assert_eq!(read(rounded), Some((3, start, end)));
         let moved = at("01T17:00:00");

@@ -71,8 +71,10 @@ impl Zone {
 
     /// `None` if the format has an unknown `%`.
     pub(super) fn write(&self, at: DateTime<Utc>, format: &str) -> Option<String> {
-        let (local, mut text) = (self.local(at), String::new());
-        let (day, time) = (Some(local.date_naive()), Some(local.time()));
+        let local = self.local(at);
+        let mut text = String::new();
+        let day = Some(local.date_naive());
+        let time = Some(local.time());
         let items = StrftimeItems::new(format);
         write!(text, "{}", DelayedFormat::new_with_offset(day, time, &self.offset(at), items))
             .ok()?;

@@ -80,7 +80,8 @@ async fn run_once(
     let mut cleanup = DeleteExpiredKeys::new(keys.clone(), followed.keys.key_retention);
     cleanup.time_limit = Duration::MAX;
     let cleanup = |worker, stop| ScheduledJob::cleanup(cleanup, db.clone(), worker, stop);
-    let (mut stop, mut journal) = (CancellationToken::new(), None);
+    let mut stop = CancellationToken::new();
+    let mut journal = None;
     let webhooks =
         scheduled::webhook_job(db.clone(), Metrics::default(), worker_id(), stop.clone());
     let mut is_refused = false;
@@ -90,7 +91,8 @@ async fn run_once(
         (Some(JobName::Release), _) => {
             let work = start_work(arguments, (follower, followed), keys, stop_signal).await?;
             let jobs = vec![work.release_job()];
-            (stop, journal) = (work.stop, Some(work.journal));
+            stop = work.stop;
+            journal = Some(work.journal);
             jobs
         }
         (None, protocol) => {
@@ -103,7 +105,8 @@ async fn run_once(
                     // The cleanup comes last, because it may take long and no caller waits for it.
                     let cleanup = cleanup(work.worker.clone(), work.stop.clone());
                     let jobs = vec![work.release_job(), work.webhook_job(), cleanup];
-                    (stop, journal) = (work.stop, Some(work.journal));
+                    stop = work.stop;
+                    journal = Some(work.journal);
                     jobs
                 }
                 Err(why) if why.is::<Stopped>() => return Err(why),

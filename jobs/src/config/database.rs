@@ -92,7 +92,8 @@ async fn open_for(
     let wait = if purpose == Purpose::Server { LockWait::Unlimited } else { LockWait::Limited };
     let mut start = Start { database_url: &database.database_url, stop };
     let connect = async {
-        let (url, settings) = (&database.database_url, database.settings());
+        let url = &database.database_url;
+        let settings = database.settings();
         let db = wait.to_connect(url).apply(Database::connect(&settings)).await?;
         let due = wait.apply(db.due_migrations().map(Ok::<_, Infallible>)).await?;
         Ok::<_, Box<dyn Error>>((db, due))

@@ -142,7 +142,8 @@ impl Follower {
     /// Takes the safer of each of its own values and the noted one. A mapping has values of its
     /// own, which replace some of these later.
     pub(crate) async fn read(&self, db: &Database) -> Result<Followed, StoreError> {
-        let (mut booking, mut keys) = (self.booking.clone(), self.keys.clone());
+        let mut booking = self.booking.clone();
+        let mut keys = self.keys.clone();
         let Some(noted) = server_settings::noted(db).await? else {
             return Ok(Followed {
                 booking,

@@ -76,7 +76,8 @@ impl Settler {
     /// # Errors
     /// [`StoreError`]: the refusal may be stored.
     pub async fn withdraw(&self, creation: &Record) -> Result<bool, StoreError> {
-        let (keys, settings) = (self.keys(), self.settings());
+        let keys = self.keys();
+        let settings = self.settings();
         let response =
             representation::refusal_of(creation, &settings.public_base, &Refusal::withdrawn());
         let retention_ms = millis(settings.retention);
@@ -184,7 +185,8 @@ impl Settler {
             precondition: Some(Precondition::Cancel { version: Some(*version) }),
             trace: None,
         });
-        let (sent_at, decision) = (BootInstant::now(), CommitDecision::default());
+        let sent_at = BootInstant::now();
+        let decision = CommitDecision::default();
         let leased = match self.keys().claim_key(&key, None, ClaimMode::Insert, &decision).await? {
             ClaimResult::Leased(leased) => leased,
             ClaimResult::Completed { response, .. } => {

@@ -90,7 +90,8 @@ impl Settler {
         for key in own.iter().chain(&keyed) {
             may_book |= !self.withdraw(key).await?;
         }
-        let (db, OrderId { account, number }) = (self.keys().db(), order);
+        let db = self.keys().db();
+        let OrderId { account, number } = order;
         let confirmed =
             reservation::confirmed_of_order(db, account, number, AT_ONCE as u64).await?;
         Ok(LeftOfOrder { confirmed, may_book })

@@ -74,9 +74,10 @@ impl Settler {
         let keys = self.keys();
         let retention_ms = millis(self.settings().retention);
         // Lookup may have been switched off since the release.
-        let looked = match self.settings().capabilities.lookup {
-            true => self.look_up_released(record, slots).await,
-            false => Lookup::NotFound,
+        let looked = if self.settings().capabilities.lookup {
+            self.look_up_released(record, slots).await
+        } else {
+            Lookup::NotFound
         };
         self.metrics().final_check_ended(match &looked {
             Lookup::Found(_) => "booked",

@@ -43,12 +43,14 @@ impl Settler {
         key: &Record,
         by: WithdrawnBy,
     ) -> Result<Cancelled, StoreError> {
-        let (keys, settings) = (self.keys(), self.settings());
-        let (within_ms, lease_ms) = (millis(settings.answer_within), millis(settings.lease));
+        let keys = self.keys();
+        let settings = self.settings();
+        let within_ms = millis(settings.answer_within);
+        let lease_ms = millis(settings.lease);
         let ends_request = by == WithdrawnBy::Client
             || withdrawal::find(keys.db(), &key.reservation_id).await?.is_none();
-        let (request, began) =
-            (withdrawal::request(keys.db(), key, within_ms).await?, BootInstant::now());
+        let request = withdrawal::request(keys.db(), key, within_ms).await?;
+        let began = BootInstant::now();
         let mut pauses = 0;
         while let Some(key) = keys.find_waiting(&request.reservation_id).await? {
             let refused_ms = keys.waiting(&key).await?.and_then(|row| row.refused_wish_ms);
@@ -66,7 +68,8 @@ impl Settler {
                 tokio::time::sleep(pause).await;
             }
             pauses += 1;
-            let (token, sent_at) = (Uuid::new_v4().to_string(), BootInstant::now());
+            let token = Uuid::new_v4().to_string();
+            let sent_at = BootInstant::now();
             if let Some(leased) = keys.take_now(&key, token, lease_ms).await? {
                 Box::pin(self.run(leased, sent_at, Trigger::Recovery { rebook: false })).await;
             }
@@ -119,7 +122,8 @@ impl Settler {
     /// If the booking system refuses, the booking is listed for an operator before the withdrawal
     /// is deleted, so a crash cannot hide it.
     async fn carry_out(&self, request: &withdrawal::Model) -> Result<Cancelled, StoreError> {
-        let (db, id) = (self.keys().db(), &request.reservation_id);
+        let db = self.keys().db();
+        let id = &request.reservation_id;
         // Read the key before the reservation, so that a booking that completes in between shows in
         // at least one read.
         let may_book = match self.keys().find_creation(&request.account, id).await? {

@@ -43,7 +43,8 @@ impl Incident {
             };
         }
         self.follows_queue |= follows_queue;
-        (self.is_open, self.is_unanswered) = (true, true);
+        self.is_open = true;
+        self.is_unanswered = true;
     }
 
     /// Records the response to a write, and returns whether it ends the incident.
@@ -62,7 +63,9 @@ impl Incident {
         let is_proof = has_booked || !self.follows_queue;
         let is_over = self.is_open && is_proof && now >= self.calm_since + self.calm;
         if is_over {
-            (self.is_open, self.follows_queue, self.ended_at) = (false, false, Some(now));
+            self.is_open = false;
+            self.follows_queue = false;
+            self.ended_at = Some(now);
         }
         is_over
     }

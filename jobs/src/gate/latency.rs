@@ -19,7 +19,8 @@ impl Latency {
 
     pub(super) fn merge(&mut self, other: Self) {
         self.count = (self.count + other.count).min(SAMPLE);
-        let (weight, distance) = (other.count / self.count, other.mean - self.mean);
+        let weight = other.count / self.count;
+        let distance = other.mean - self.mean;
         self.mean += weight * distance;
         self.variance = (1.0 - weight) * (self.variance + weight * distance * distance)
             + weight * other.variance;

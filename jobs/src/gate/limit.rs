@@ -227,7 +227,9 @@ impl Limit {
     /// Records the start of a call. `running` counts the calls in flight, including this one.
     /// [`Limit::ended`] must follow.
     pub(super) fn began(&mut self, running: usize, may_book: bool) -> Role {
-        let (running, trial, round) = (running as f64, self.trial.round(), &mut self.round);
+        let running = running as f64;
+        let trial = self.trial.round();
+        let round = &mut self.round;
         // Sample evenly from the last third of the trial's calls, because they would meet the
         // longest queue.
         let is_near = may_book && running > (trial - 4.0).clamp(trial / 2.0, trial * 2.0 / 3.0);
@@ -380,7 +382,8 @@ impl Limit {
         if speed < 1.0 / (our_step + 1.0) {
             // Start over. Our trial is too small to explain such a slowdown, so the system itself
             // has changed.
-            (self.baseline, self.phase) = (Latency::default(), Phase::SlowStart);
+            self.baseline = Latency::default();
+            self.phase = Phase::SlowStart;
             self.step_back(self.proven.min(FIRST), None);
             Some(Reason::Slower)
         } else if times.slower_than(self.baseline) > QUEUED {
@@ -403,7 +406,8 @@ impl Limit {
             let is_as_slow =
                 before.seconds.is_some_and(|s| AS_LONG.contains(&(times.seconds() / s)));
             if self.proven <= before.proven * HALVED && is_as_slow {
-                (self.baseline, self.phase) = (times, Phase::SlowStart);
+                self.baseline = times;
+                self.phase = Phase::SlowStart;
             } else if self.proven <= FIRST {
                 self.baseline = times;
             }

@@ -51,6 +51,7 @@ impl Losses {
     }
 
     pub(super) const fn round_ended(&mut self) {
-        (self.owed_in_round, self.credit) = (0.0, 0.0);
+        self.owed_in_round = 0.0;
+        self.credit = 0.0;
     }
 }

@@ -94,7 +94,8 @@ impl Gate {
             last_wait: Duration::ZERO,
             warns_at: Duration::ZERO,
         });
-        let (waited, long_wait) = (Seconds.new_metric(), settings.timeout / 4);
+        let waited = Seconds.new_metric();
+        let long_wait = settings.timeout / 4;
         Self(Arc::new(Inner { started: Instant::now(), waited, long_wait, state }))
     }
 

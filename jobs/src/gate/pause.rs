@@ -214,7 +214,8 @@ impl Pauses {
 
     fn count_failure(&mut self, (item, circuit): Scope, now: Duration) -> u32 {
         let (count, last) = self.failures.entry((item, circuit)).or_default();
-        (*count, *last) = (count.saturating_add(1), now);
+        *count = count.saturating_add(1);
+        *last = now;
         let count = *count;
         if count >= IN_A_ROW {
             for circuit in broken_with(circuit) {

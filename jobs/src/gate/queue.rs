@@ -165,16 +165,18 @@ impl<W> Queue<W> {
             });
             first.map(|(lane, _)| (*lane, priority))
         };
-        let order = match self.settling_in_a_row < SETTLING_IN_A_ROW {
-            true => [Priority::Settling, Priority::New],
-            false => [Priority::New, Priority::Settling],
+        let order = if self.settling_in_a_row < SETTLING_IN_A_ROW {
+            [Priority::Settling, Priority::New]
+        } else {
+            [Priority::New, Priority::Settling]
         };
         // Background calls get no slot beyond the limit. Those slots are for clients who would
         // otherwise wait behind hanging calls.
         let last = (!is_full).then_some(Priority::Background);
         let (lane, priority) = order.into_iter().chain(last).find_map(first_of)?;
 
-        let (state, account) = (self.lanes.get_mut(&lane)?, self.accounts.get_mut(&lane.account)?);
+        let state = self.lanes.get_mut(&lane)?;
+        let account = self.accounts.get_mut(&lane.account)?;
         let ((arrived, number), waiter) = state.waiting[priority as usize].pop_first()?;
         self.settling_in_a_row = if priority == Priority::Settling {
             self.settling_in_a_row.saturating_add(1)

@@ -129,7 +129,8 @@ impl<W> Schedule<W> {
             Some(Call { requests: requests @ 2.., .. }) => self.pace.count(requests - 1, now),
             Some(_) => {}
         }
-        let (item, turn_of) = (id.lane.item, id.lane.circuit(id.priority));
+        let item = id.lane.item;
+        let turn_of = id.lane.circuit(id.priority);
         let (kind, ending) = call.map_or((Kind::Send, Ending::Silent), |c| (c.kind, c.ending));
         let Counted { circuit, by_pauses, by_limit } =
             counted(turn_of, kind, ending, self.concurrency);

@@ -116,7 +116,8 @@ impl Rush {
 
     /// Runs the simulation for `seconds`. `takes` returns the duration of the n-th call.
     fn run(&mut self, seconds: u64, takes: impl Fn(u64) -> Duration) -> Seen {
-        let (end, mut seen) = (self.now + Duration::from_secs(seconds), Seen::default());
+        let end = self.now + Duration::from_secs(seconds);
+        let mut seen = Seen::default();
         loop {
             for (index, process) in self.processes.iter_mut().enumerate() {
                 while let Some(((), id)) = process.next(self.now) {
@@ -326,7 +327,8 @@ fn failures_of_lookups_and_reads_leave_the_limit_alone() {
 
 #[test]
 fn reads_that_fail_pause_only_reads() {
-    let (reads, lookups) = (Lane::of_reads("shop"), Lane::new("shop", "shop", Kind::Lookup));
+    let reads = Lane::of_reads("shop");
+    let lookups = Lane::new("shop", "shop", Kind::Lookup);
     for (ending, pauses_its_account, pauses_all) in [
         (ERROR, false, false),
         (Ending::TimedOut, true, false),
@@ -368,7 +370,8 @@ fn after_a_calm_time_any_answered_send_raises_a_low_limit_by_one() {
 
 #[test]
 fn the_calm_time_doubles_while_each_new_start_soon_loses_calls() {
-    let (mut schedule, mut now) = (Schedule::new(&settings("auto", "off")), ms(0));
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    let mut now = ms(0);
     for (falls_after_s, calm_s) in
         [(0, 7), (1, 14), (119, 28), (1, 56), (1, 112), (1, 120), (1, 120), (121, 7)]
     {
@@ -384,7 +387,8 @@ fn the_calm_time_doubles_while_each_new_start_soon_loses_calls() {
 
 #[test]
 fn losses_after_slow_answers_keep_the_limit_low_until_bookings_are_quick() {
-    let (refused, slow) = (Ending::Answered(ms(1)), Ending::Answered(ms(9000)));
+    let refused = Ending::Answered(ms(1));
+    let slow = Ending::Answered(ms(9000));
     for (before, after, limit) in [
         (refused, [refused, refused], 6),
         (refused, [slow, slow], 4),
@@ -750,7 +754,8 @@ fn no_period_has_more_requests_than_the_rate() {
         let began = beginnings(rate, period_s * 10, |_| {
             Some(Call { kind: Kind::Send, ending: BOOKED, requests })
         });
-        let (calls, period) = (count / requests as usize, Duration::from_secs(period_s));
+        let calls = count / requests as usize;
+        let period = Duration::from_secs(period_s);
         assert!(
             began.windows(calls + 1).all(|window| window[calls] - window[0] > period),
             "{rate}"
@@ -763,9 +768,12 @@ fn no_period_has_more_requests_than_the_rate() {
 #[test]
 fn a_429_holds_calls_back_until_its_time_or_until_a_probe_succeeds() {
     let seconds = |retry_after_s: u64, busy_until_s: u64| {
-        let respond = |now: Duration| match now.as_secs() < busy_until_s {
-            true => send(Ending::Busy(Duration::from_secs(retry_after_s))),
-            false => send(BOOKED),
+        let respond = |now: Duration| {
+            if now.as_secs() < busy_until_s {
+                send(Ending::Busy(Duration::from_secs(retry_after_s)))
+            } else {
+                send(BOOKED)
+            }
         };
         beginnings("off", 60, respond).iter().take(6).map(Duration::as_secs).collect::<Vec<_>>()
     };
@@ -776,7 +784,8 @@ fn a_429_holds_calls_back_until_its_time_or_until_a_probe_succeeds() {
 
 #[test]
 fn a_429_pauses_its_item_and_that_of_a_second_item_pauses_all() {
-    let (mut schedule, busy) = (Schedule::new(&settings("auto", "off")), Ending::Busy(ms(30_000)));
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    let busy = Ending::Busy(ms(30_000));
     assert!(schedule.book("hot", busy, ms(0)));
     assert!(!schedule.book("hot", BOOKED, ms(1)) && schedule.book("other", BOOKED, ms(1)));
     assert!(schedule.book("hot", busy, ms(5000)), "a probe");
@@ -842,8 +851,8 @@ fn a_page_in_place_of_a_response_opens_the_breaker_but_no_word_of_a_working_syst
     ];
     for (faults, sent) in [(&of_a_page[..], 5), (&of_a_working_system[..], 40)] {
         for fault in faults {
-            let (mut schedule, ending) =
-                (Schedule::new(&settings("auto", "off")), unknown(fault.clone()));
+            let mut schedule = Schedule::new(&settings("auto", "off"));
+            let ending = unknown(fault.clone());
             let count = (0..40).filter(|_| schedule.book("seat", ending, ms(0))).count();
             assert_eq!((count, schedule.limit()), (sent, Some(8)), "{fault:?}");
         }
@@ -898,7 +907,8 @@ fn a_gate_is_too_narrow_only_if_the_system_shows_no_queue() {
 fn a_call_from_before_the_429_does_not_end_the_pause() {
     let mut schedule = Schedule::new(&settings("off", "off"));
     (0..3).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
-    let (first, second) = (schedule.next(ms(0)).unwrap().1, schedule.next(ms(0)).unwrap().1);
+    let first = schedule.next(ms(0)).unwrap().1;
+    let second = schedule.next(ms(0)).unwrap().1;
     schedule.ended(first, send(Ending::Busy(ms(3000))), ms(1));
     schedule.ended(second, send(Ending::Booked(ms(2))), ms(2));
     assert!(schedule.next(ms(2000)).is_none());

@@ -143,7 +143,8 @@ impl Entry {
 #[doc(hidden)]
 impl Operator {
     pub async fn attention(&self) -> Result<Attention, StoreError> {
-        let (db, shown) = (self.keys.db(), SHOWN as usize);
+        let db = self.keys.db();
+        let shown = SHOWN as usize;
         let bookings = standing_booking::list(db, (SHOWN + 1).into()).await?;
         let promises = broken_promise::list(db, (SHOWN + 1).into()).await?;
         let keys = self.keys.for_a_person(PATIENCE_MS, SHOWN + 1).await?;
@@ -153,7 +154,8 @@ impl Operator {
         let more_broken_promises = Some(all_promises - i64::from(SHOWN)).filter(|more| *more > 0);
         let mut items = Vec::from_iter(bookings.into_iter().take(shown).map(Entry::of_booking));
         for broken in promises.into_iter().take(shown) {
-            let (operation, cause) = (broken.operation, self.advice_for(&broken).await?);
+            let operation = broken.operation;
+            let cause = self.advice_for(&broken).await?;
             items.push(self.named(operation, Entry::of_broken_promise(broken, cause)).await?);
         }
         for (key, marks) in keys.into_iter().take(shown) {
@@ -186,7 +188,8 @@ impl Operator {
         operator: String,
         dry_run: bool,
     ) -> Result<&'static str, NotDone> {
-        let (db, booked) = (self.keys.db(), self.booked(id).await);
+        let db = self.keys.db();
+        let booked = self.booked(id).await;
         let action =
             (!dry_run).then(|| OperatorAction { said: "dismissed".into(), reason, operator });
         if let Ok(seen) = &booked

@@ -306,7 +306,8 @@ impl Check<'_> {
     /// nobody decided.
     async fn clash(&self, rival: &mut Trial) -> Result<Option<i64>, String> {
         step("Asking for the same slot again, which the system must refuse");
-        let (began, has_lookup) = (BootInstant::now(), self.settings.capabilities.lookup);
+        let began = BootInstant::now();
+        let has_lookup = self.settings.capabilities.lookup;
         let twice = || {
             let advice = self.of_mapping(", or `state` in [booking] does not read its answer");
             format!(
@@ -371,7 +372,8 @@ impl Check<'_> {
                 Err(why) => return Err(format!("reading the booking gave {why}")),
             }
         }
-        let (booked, mut is_refused) = (trial.details.clone(), false);
+        let booked = trial.details.clone();
+        let mut is_refused = false;
         for member in ["note", "quantity", "period"] {
             is_refused |= !trial.is_pending && self.change(trial, member).await?;
         }
@@ -466,7 +468,8 @@ impl Check<'_> {
     }
 
     async fn create(&self, trial: &Trial, used_before: bool) -> Sent<Booking> {
-        let (reference, details) = (&*trial.reference, &trial.details);
+        let reference = &*trial.reference;
+        let details = &trial.details;
         let new = NewBooking {
             reference,
             reservation_id: reference,
@@ -514,15 +517,16 @@ impl Check<'_> {
         what: &str,
         wanted: impl Fn(&Lookup) -> bool,
     ) -> Lookup {
-        let (began, mut pause_ms) = (BootInstant::now(), 250);
+        let began = BootInstant::now();
+        let mut pause_ms = 250;
         loop {
             let mut left_ms = self.settings.timing.absent_after_ms - began.elapsed_ms();
             let found = self.look_up(trial).await;
             // After a withdrawal, a search that still shows it as pending lags.
             let waits = matches!(found, Lookup::Pending(_)) && !trial.is_pending;
             if waits {
-                (left_ms, pause_ms) =
-                    (left_ms.min(DECISION_MS - began.elapsed_ms()), pause_ms.min(3_000));
+                left_ms = left_ms.min(DECISION_MS - began.elapsed_ms());
+                pause_ms = pause_ms.min(3_000);
             }
             if wanted(&found)
                 || left_ms <= 0
@@ -630,7 +634,8 @@ impl Check<'_> {
         match self.system.change(&trial.context(), &key, &after).await {
             Sent::Done { .. } | Sent::Unknown(Fault::Undecided) => {
                 let _ = self.system.change(&trial.context(), &key, &after).await;
-                (trial.details, trial.was_changed) = (after, true);
+                trial.details = after;
+                trial.was_changed = true;
             }
             refused @ Sent::Refused(_) => {
                 step(format_args!("    callers get {}", said(&refused)));

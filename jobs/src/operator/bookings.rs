@@ -126,7 +126,8 @@ impl Operator {
     ) -> Result<Vec<Listed>, OperatorError> {
         const PAGE: u64 = 1000;
         let booked: HashSet<&str> = list.iter().map(|listed| &*listed.booking_id).collect();
-        let (mut after, mut missing) = (oldest.to_owned(), Vec::new());
+        let mut after = oldest.to_owned();
+        let mut missing = Vec::new();
         loop {
             let page = reservation::confirmed(self.keys.db(), &after, newest, PAGE).await?;
             let Some((last, _)) = page.last() else { return Ok(missing) };
@@ -227,7 +228,8 @@ impl Operator {
             let is_stored = self.keys.adopt(&new, booked_as, action).await?;
             return if is_stored { Ok(details) } else { Err(OperatorError::Exists) };
         };
-        (new.extras, new.created_at_ms) = (request.1.clone(), seen.created_at_ms);
+        new.extras = request.1.clone();
+        new.created_at_ms = seen.created_at_ms;
         let booking = Booking { booking_id: new.booking_id.clone(), shown };
         let (response, _) = booked(&self.settings.public_base, &seen, request, booking);
         let retention_ms = millis(self.settings.retention);

@@ -116,8 +116,8 @@ impl Operator {
         }
         let booking = self.booking.clone().ok_or(Cause::from(&OperatorError::NoBookingSystem))?;
         if here_only && self.settings.capabilities.lookup {
-            let (booking, history) =
-                (adapter::of(booking), change_history::of(self.keys.db(), &seen.id).await?);
+            let booking = adapter::of(booking);
+            let history = change_history::of(self.keys.db(), &seen.id).await?;
             let (is_active, stamp) = stands(&*booking, &seen, history.now_ms).await;
             if is_active {
                 let text = "the booking system still has this booking, so cancel it there too";

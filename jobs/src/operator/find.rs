@@ -141,8 +141,8 @@ impl Operator {
                 .map(|operation| KeyDigest::of(account, operation, name))
         };
         let digests: Vec<_> = accounts.iter().flat_map(digest).collect();
-        let (mut keys, mut orders) =
-            (self.stored(&digests).await?, self.stored(&orders_of(name)).await?);
+        let mut keys = self.stored(&digests).await?;
+        let mut orders = self.stored(&orders_of(name)).await?;
         // An operator may settle what is found, so of several none is chosen.
         if keys.len() + orders.len() > 1 {
             return Err(OperatorError::Ambiguous);
@@ -196,11 +196,9 @@ impl Operator {
         operation: Operation,
         name: &str,
     ) -> Result<KeyTrace, OperatorError> {
-        let (db, digest, may_be_order) = (
-            self.keys.db(),
-            KeyDigest::of(account, operation, name),
-            operation == Operation::Create,
-        );
+        let db = self.keys.db();
+        let digest = KeyDigest::of(account, operation, name);
+        let may_be_order = operation == Operation::Create;
         let digests: Vec<_> = [digest]
             .into_iter()
             .chain(may_be_order.then(|| KeyDigest::of_order(account, name)))

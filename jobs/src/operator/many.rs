@@ -190,7 +190,8 @@ impl Operator {
         for listed in &list.ours {
             bookings.entry(listed.reference.clone()).or_default().insert(listed.booking_id.clone());
         }
-        let (cancelled, unconfirmed) = (list.cancelled.clone(), list.unconfirmed.clone());
+        let cancelled = list.cancelled.clone();
+        let unconfirmed = list.unconfirmed.clone();
         Ok(Evidence {
             bookings,
             cancelled,

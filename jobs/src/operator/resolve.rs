@@ -49,8 +49,8 @@ impl Operator {
         };
         let (request, extras) =
             key.as_ref().and_then(|key| representation::stored_creation(key).ok()).unzip();
-        let (reference, extras) =
-            (self.booked_as(reservation_id).await?, extras.unwrap_or_default());
+        let reference = self.booked_as(reservation_id).await?;
+        let extras = extras.unwrap_or_default();
         let context =
             Context::of(&reference, request.as_ref(), reservation.as_ref()).or_extras(&extras);
         let may_be_cancelled = match &key {
@@ -280,7 +280,8 @@ impl Operator {
         finding: &Finding,
         action: &OperatorAction,
     ) -> Result<Transition, OperatorError> {
-        let (keys, settings) = (&self.keys, &self.settings);
+        let keys = &self.keys;
+        let settings = &self.settings;
         let retention_ms = millis(settings.retention);
         // The last send may still arrive, whatever the operator found out.
         let situation = Situation::of(seen, 0, settings.capabilities, &settings.timing);

@@ -131,7 +131,8 @@ impl From<&Cause> for FailureCause {
 
 impl From<&Reservation> for Listed {
     fn from(reservation: &Reservation) -> Self {
-        let (account, version) = (reservation.account.clone(), Some(reservation.version));
+        let account = reservation.account.clone();
+        let version = Some(reservation.version);
         Self { account, reservation: reservation.into(), version }
     }
 }
@@ -231,7 +232,8 @@ impl Operator {
     /// `None` if there is no such reservation, not even in a key.
     #[doc(hidden)]
     pub async fn story(&self, id: &str) -> Result<Option<Story>, OperatorError> {
-        let (db, id) = (self.keys.db(), id_of(id));
+        let db = self.keys.db();
+        let id = id_of(id);
         let keys = self.keys.of_reservation(&id).await?;
         let reservation = reservation::find_any(db, &id).await?;
         let creation = keys.iter().find(|key| key.operation == Operation::Create);

@@ -24,7 +24,8 @@ pub(super) fn complete(
     // The versions that only a key or the audit tells of, and those that are not kept.
     let mut told = later.iter().filter(|step| is_change(step)).count() as i64
         + i64::from(creation.values.is_some());
-    let (mut lost, mut before) = (0, None::<&Version>);
+    let mut lost = 0;
+    let mut before = None::<&Version>;
     // An erasure makes a version with the time and the values of the one before.
     let mut states = versions.chunk_by(|one, next| one.at_ms == next.at_ms).peekable();
     while let Some(same) = states.next() {
@@ -40,14 +41,15 @@ pub(super) fn complete(
             lost += gap;
         }
         if !is_first && !is_cancellation {
-            let (at, until) =
-                (time(version), states.peek().and_then(|next| next.first()).map(time));
+            let at = time(version);
+            let until = states.peek().and_then(|next| next.first()).map(time);
             let is_this = |step: &&mut Step| match &*step.result {
                 "done" | "erased" => step.what == "change" && step.at == at,
                 FOLLOWED => step.at >= at && until.is_none_or(|until| step.at < until),
                 _ => false,
             };
-            let (what, result) = ("change".into(), "done".into());
+            let what = "change".into();
+            let result = "done".into();
             let values = values(version, before.filter(|_| gap == 0));
             match later.iter_mut().find(is_this) {
                 Some(step) if step.result == "erased" => {

@@ -33,7 +33,8 @@ mod tests {
 
     #[test]
     fn one_line_of_each_kind_passes_per_minute() {
-        let (quiet, now) = (<LogLimiter>::default(), BootInstant::now());
+        let quiet = <LogLimiter>::default();
+        let now = BootInstant::now();
         let passed = [("a", 0), ("a", 1), ("b", 1), ("a", 2), ("a", 60_000), ("a", 60_001)]
             .map(|(kind, ms)| quiet.pass(kind, now.plus_ms(ms)));
         assert_eq!(passed, [Some(0), None, Some(0), None, Some(2), None]);

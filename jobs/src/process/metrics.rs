@@ -224,7 +224,8 @@ impl Exposition {
         let keys = self.keys.clone();
         // A statement must not be cancelled half-way, so it runs in a task of its own.
         let reading = tokio::spawn(async move {
-            let (backlog, runs) = (keys.backlog().await?, job_run::all(keys.db()).await?);
+            let backlog = keys.backlog().await?;
+            let runs = job_run::all(keys.db()).await?;
             let oldest_event_ms = webhook::oldest_waiting_ms(keys.db()).await?;
             let disabled_webhooks = webhook::count_disabled(keys.db()).await?;
             Ok::<_, StoreError>(Reading {

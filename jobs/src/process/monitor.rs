@@ -59,7 +59,8 @@ fn live() -> Response {
 
 #[handler]
 async fn ready(monitor: Data<&Arc<Monitor>>) -> Response {
-    let (health, patience) = (monitor.health.clone(), monitor.patience.clone());
+    let health = monitor.health.clone();
+    let patience = monitor.patience.clone();
     // A statement must not be cancelled half-way, so it runs in a task of its own.
     let check =
         tokio::spawn(

@@ -55,7 +55,8 @@ pub(crate) fn until_next(pattern: &Cron) -> Option<Duration> {
 
 /// How long ago the last run but one was due, of those that have had `time_to_end`.
 fn since_last_but_one(schedule: &str, time_to_end: Duration) -> Option<Duration> {
-    let (pattern, now) = (parse(schedule)?, utc_now());
+    let pattern = parse(schedule)?;
+    let now = utc_now();
     let last = pattern.find_previous_occurrence(&(now - time_to_end), true).ok()?;
     (now - pattern.find_previous_occurrence(&last, false).ok()?).to_std().ok()
 }

@@ -107,7 +107,8 @@ pub(crate) fn start_with(program: &'static str, directives: &str) -> Result<Tele
     let _ = DROPPED_LINES.set(writer.error_counter());
     let panics = writer.clone();
     std::panic::set_hook(Box::new(move |panic| {
-        let (thread, trace) = (std::thread::current(), std::backtrace::Backtrace::capture());
+        let thread = std::thread::current();
+        let trace = std::backtrace::Backtrace::capture();
         let trace = if trace.status() == BacktraceStatus::Captured {
             format!("\n{trace}")
         } else {

@@ -57,7 +57,9 @@ impl DeleteExpiredKeys {
     /// [`StoreError`]: the next run goes on.
     pub async fn run_once(&self, stop: &CancellationToken) -> Result<u64, StoreError> {
         let began = BootInstant::now();
-        let (db, retention_ms, rows) = (self.keys.db(), millis(self.retention), self.batch * 10);
+        let db = self.keys.db();
+        let retention_ms = millis(self.retention);
+        let rows = self.batch * 10;
         broken_promise::delete_ended(db).await?;
         self.keys.forget_decided().await?;
         let deleted =

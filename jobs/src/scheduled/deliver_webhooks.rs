@@ -69,7 +69,9 @@ impl DeliverWebhooks {
     /// [`StoreError`]: the next run goes on.
     pub async fn run_once(&self, stop: &CancellationToken) -> Result<DeliveryReport, StoreError> {
         let began = BootInstant::now();
-        let (mut report, mut failed, mut calls) = (DeliveryReport::default(), None, Calls::new());
+        let mut report = DeliveryReport::default();
+        let mut failed = None;
+        let mut calls = Calls::new();
         let mut postponed_at: Option<BootInstant> = None;
         loop {
             let is_over = began.elapsed_ms() >= millis(self.time_limit);
@@ -117,8 +119,8 @@ impl DeliverWebhooks {
             }
             for event in webhook::take(&self.db, id, free.available_permits(), millis(HOLD)).await?
             {
-                let (receiver, permit) =
-                    (receiver.clone(), Arc::clone(&free).acquire_owned().await);
+                let receiver = receiver.clone();
+                let permit = Arc::clone(&free).acquire_owned().await;
                 calls.spawn(async move {
                     let _permit = permit;
                     let answer = match receiver {
@@ -169,8 +171,9 @@ impl DeliverWebhooks {
     }
 
     async fn store(&self, answers: Vec<(Event, Answer)>) -> Result<(), StoreError> {
-        let (mut noted, mut busy_s, mut gone) =
-            (Vec::new(), BTreeMap::<i64, i64>::new(), BTreeSet::new());
+        let mut noted = Vec::new();
+        let mut busy_s = BTreeMap::<i64, i64>::new();
+        let mut gone = BTreeSet::new();
         for (event, Answer { text, verdict }) in answers {
             let next = match verdict {
                 Verdict::Delivered => Next::Delivered,

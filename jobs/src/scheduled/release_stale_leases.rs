@@ -96,7 +96,8 @@ impl ReleaseStaleLeases {
             waiting_until: began.plus_ms(millis(self.time_limit) / 12 * 11),
         };
         // When the last batch was taken, and how long the next one may wait for calls to end.
-        let (mut taken_at, mut pause) = (BootInstant::now(), Duration::ZERO);
+        let mut taken_at = BootInstant::now();
+        let mut pause = Duration::ZERO;
         loop {
             let may_take = failed.is_none()
                 && !stop.is_cancelled()
@@ -176,7 +177,8 @@ impl ReleaseStaleLeases {
         running: &mut JoinSet<Done>,
         report: &mut ReleaseReport,
     ) -> Result<(), StoreError> {
-        let (keys, lease_ms) = (self.settler.keys(), millis(self.settler.settings().lease));
+        let keys = self.settler.keys();
+        let lease_ms = millis(self.settler.settings().lease);
         let full = running.len() + free;
         let room = |running: &JoinSet<Done>| {
             Some(full.saturating_sub(running.len()) as u64).filter(|left| *left > 0)
@@ -198,7 +200,8 @@ impl ReleaseStaleLeases {
         if let Some(left) = room(running) {
             for record in keys.take_final_checks(lease_ms, left).await? {
                 report.final_checks += 1;
-                let (settler, slots) = (self.settler.clone(), Arc::clone(&shares.keys));
+                let settler = self.settler.clone();
+                let slots = Arc::clone(&shares.keys);
                 running.spawn(async move {
                     Done::FinalChecked(settler.run_final_check(&record, &slots).await)
                 });
@@ -226,7 +229,8 @@ impl ReleaseStaleLeases {
             }
         }
         if let Some(left) = room(running) {
-            let (token, paused) = (token(), shares.keys.items_to_pass_over());
+            let token = token();
+            let paused = shares.keys.items_to_pass_over();
             let take = keys.take_over_unsent(&token, lease_ms, left, &paused);
             report.taken_over += self.settle(take, shares, running).await?;
         }
@@ -266,7 +270,8 @@ impl ReleaseStaleLeases {
         let Ok(slot) = Arc::clone(&shares.waiting).try_acquire_owned() else {
             return Ok(());
         };
-        let (lease_ms, sent_at) = (millis(self.settler.settings().lease), BootInstant::now());
+        let lease_ms = millis(self.settler.settings().lease);
+        let sent_at = BootInstant::now();
         if let Some(leased) = self.settler.keys().take_waiting(&token(), lease_ms).await? {
             let attempt = self.attempt(leased, sent_at, shares);
             running.spawn(async move {

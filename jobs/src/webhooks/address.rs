@@ -91,7 +91,8 @@ fn is_public(ip: IpAddr) -> bool {
             let [first, second, .., high, low] = ip.segments();
             if (first, second) == (0x64, 0xff9b) {
                 // NAT64 leads to the IPv4 address at the end.
-                let ([a, b], [c, d]) = (high.to_be_bytes(), low.to_be_bytes());
+                let [a, b] = high.to_be_bytes();
+                let [c, d] = low.to_be_bytes();
                 return is_public(Ipv4Addr::new(a, b, c, d).into());
             }
             // Everything public is in 2000::/3.

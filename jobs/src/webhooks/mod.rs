@@ -102,7 +102,8 @@ impl Receiver {
         let Ok(body) = serde_json::to_string(&payload) else {
             return failed("the event cannot be written");
         };
-        let (id, timestamp) = (event.message_id(), event.now_ms / 1000);
+        let id = event.message_id();
+        let timestamp = event.now_ms / 1000;
         let secrets = [Some(&self.webhook.secret), self.webhook.old_secret.as_ref()];
         let signature = signature::sign(secrets.into_iter().flatten(), &id, timestamp, &body);
         let request =
@@ -113,7 +114,8 @@ impl Receiver {
             .header("webhook-signature", signature);
         match call_webhook(request).await {
             Ok(response) => {
-                let (status, headers) = (response.status(), response.headers());
+                let status = response.status();
+                let headers = response.headers();
                 let verdict = match status.as_u16() {
                     200..=299 => Verdict::Delivered,
                     410 => Verdict::Gone,

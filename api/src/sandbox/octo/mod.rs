@@ -389,7 +389,8 @@ async fn confirm(
         }
         booking.full_name =
             members.contact.and_then(|contact| contact.full_name).or(booking.full_name);
-        (booking.confirmed_at_ms, booking.cancelled_at_ms) = (Some(now_ms), None);
+        booking.confirmed_at_ms = Some(now_ms);
+        booking.cancelled_at_ms = None;
         (ok(&booking, now_ms), Some(booking))
     });
     let confirmed = confirmed.await.map_err(failed)?;

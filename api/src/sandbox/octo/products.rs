@@ -129,8 +129,8 @@ pub(super) fn availabilities(
     let opens = hours.is_empty();
     let all_day = opens && dialect == Dialect::Standard;
     // The standard allows both members for a product with start times, too.
-    let (shows_all_day, shows_hours) =
-        (all_day || product == "day-trip", opens || product == "boat-tour");
+    let shows_all_day = all_day || product == "day-trip";
+    let shows_hours = opens || product == "boat-tour";
     let tour_hours = if product == "walking-tour" { 2 } else { 4 };
     let starts = days.flat_map(|day| {
         if opens {
@@ -185,7 +185,8 @@ pub(super) fn find(
             .or_else(|_| DateTime::parse_from_str(id, "%Y-%m-%dT%H:%M%:z"))
             .ok()
     };
-    let (at, (zone, _)) = (start(id)?, schedule(product)?);
+    let at = start(id)?;
+    let (zone, _) = schedule(product)?;
     let day = in_zone(zone, at.timestamp())?.date_naive();
     availabilities(now, dialect, product, day, day)
         .into_iter()

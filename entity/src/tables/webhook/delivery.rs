@@ -173,7 +173,8 @@ pub async fn answered(db: &Database, answers: &[(Event, String, Next)]) -> Resul
     answers.sort_by_key(|(event, ..)| event.id);
     let done = answers.iter().filter(|(.., next)| !matches!(next, Next::Again { .. }));
     let done = done.map(|(event, ..)| -> [Value; 4] {
-        let (reservation, order) = (event.reservation_id.clone(), event.client_reference.clone());
+        let reservation = event.reservation_id.clone();
+        let order = event.client_reference.clone();
         [event.id.into(), event.webhook_id.into(), reservation.into(), order.into()]
     });
     let done: Vec<_> = done.collect();

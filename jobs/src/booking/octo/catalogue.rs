@@ -52,7 +52,8 @@ impl Catalogue {
     /// Finds the product of each item in the supplier's list. Also returns the mistakes, one line
     /// each; their items cannot be booked.
     pub(super) fn new(items: &Items, products: &[Value]) -> (Self, Vec<String>) {
-        let (mut found, mut mistakes) = (BTreeMap::new(), Vec::new());
+        let mut found = BTreeMap::new();
+        let mut mistakes = Vec::new();
         for (code, item) in &items.0 {
             match bookable(item, products) {
                 Ok(bookable) => drop(found.insert(code.clone(), bookable)),
@@ -484,7 +485,8 @@ mod tests {
 
     #[test]
     fn the_type_of_a_product_decides_and_only_a_missing_one_is_guessed() {
-        let (ten, midnight) = ("2031-07-01T10:00:00+01:00", "2031-07-01T00:00:00+01:00");
+        let ten = "2031-07-01T10:00:00+01:00";
+        let midnight = "2031-07-01T00:00:00+01:00";
         let until_two = json!({"localDateTimeEnd": "2031-07-01T14:00:00+01:00"});
         let mut open = until_two.clone();
         open["openingHours"] = json!([{"from": "09:00", "to": "17:00"}]);
@@ -524,7 +526,8 @@ mod tests {
         let refused = chosen(&museum, &found, "2031-07-05T12:00:00Z").unwrap_err();
         assert_eq!(refused, "This item cannot be booked for 2031-07-05T13:00:00+01:00.");
         let slot = |start: &str, end: &str| time(start, &json!({"localDateTimeEnd": end}));
-        let (nine, one) = ("2031-07-01T09:00:00+01:00", "2031-07-01T13:00:00+01:00");
+        let nine = "2031-07-01T09:00:00+01:00";
+        let one = "2031-07-01T13:00:00+01:00";
         let slots = [slot(nine, one), slot(one, "2031-07-01T17:00:00+01:00")];
         for (starts_at, expected) in [
             (nine, Some(nine)),

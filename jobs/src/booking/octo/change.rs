@@ -49,7 +49,8 @@ impl OctoBookingSystem {
         // An item without dates takes no time, whatever its booking shows.
         let details = &Details { starts_at: details.starts_at.and(kept.starts_at), ..kept };
 
-        let (units, quantity) = (before.units(), i64::from(details.quantity));
+        let units = before.units();
+        let quantity = i64::from(details.quantity);
         let more = quantity - count(&before);
         // The booking may show no time that we can read, and staff may have moved it.
         let moves =

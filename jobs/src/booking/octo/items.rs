@@ -184,10 +184,8 @@ mod tests {
             std::fs::write(folder.path().join("items.toml"), bytes).unwrap();
             Items::read(&folder.path().join("items.toml"))
         };
-        let (text, items) = (
-            TOUR.replace("TOUR", "\"Führung\""),
-            Items::parse(&TOUR.replace("TOUR", "\"Führung\"")),
-        );
+        let text = TOUR.replace("TOUR", "\"Führung\"");
+        let items = Items::parse(&TOUR.replace("TOUR", "\"Führung\""));
         let utf_16 = text.encode_utf16().flat_map(u16::to_le_bytes);
         for bytes in [
             format!("\u{feff}{text}").into_bytes(),

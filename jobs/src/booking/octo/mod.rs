@@ -156,7 +156,8 @@ impl Adapter for OctoBookingSystem {
     /// Makes a hold. Nothing before its request has an effect.
     async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> Sent<Created> {
         let extras = context.extras;
-        let (details, quantity) = (new.details, i64::from(new.details.quantity));
+        let details = new.details;
+        let quantity = i64::from(new.details.quantity);
         if !self.items.0.contains_key(&details.item_code) {
             let detail = format!("There is no item `{}`.", details.item_code);
             return Sent::Refused(Refusal::before_sending(Reason::NotAvailable, detail));

@@ -43,7 +43,8 @@ impl Schedule {
     /// is booked only for its start.
     pub(super) fn period(&self, availability: &Availability) -> Option<Range<DateTime<Utc>>> {
         let start = self.start(availability)?;
-        let (day, start) = (self.day_of(start)?, start.to_utc());
+        let day = self.day_of(start)?;
+        let start = start.to_utc();
         let all_day = availability.all_day == Some(true);
         let is_period = match self.kind {
             // The standard lets a tour have `openingHours`, and the only tour of a day `allDay`.

@@ -31,7 +31,8 @@ impl RestBookingSystem {
             .as_ref()
             .ok_or_else(|| refused("The booking system cannot change a booking.".into()))?;
         let before = context.details.ok_or(Unanswered::NoEffect(Fault::NotBuilt))?;
-        let (old, new) = (json!(before), json!(after));
+        let old = json!(before);
+        let new = json!(after);
         let names = [&old, &new]
             .into_iter()
             .filter_map(Value::as_object)
@@ -99,7 +100,8 @@ impl RestBookingSystem {
         }
         let scope = self.scope(context, Some(&sent));
         let response = self.send_to(&row, Purpose::Change, call, &scope, context, key).await?;
-        let (status, reference) = (response.status, self.form_of(context.reference));
+        let status = response.status;
+        let reference = self.form_of(context.reference);
         // Some systems accept a change and ignore it. A body that is no booking says nothing.
         // Systems shorten texts, so a note may differ for good.
         let still_differs = |row: &Row| {
@@ -116,8 +118,8 @@ impl RestBookingSystem {
             }
         };
         let writes = Writes { answered_at_ms: Some(context.now_ms), ..context.writes };
-        let (is_response, is_believed) =
-            (stamp.is_none(), stamp.is_none_or(|stamp| writes.explain_values(stamp)));
+        let is_response = stamp.is_none();
+        let is_believed = stamp.is_none_or(|stamp| writes.explain_values(stamp));
         match changed.clone().map(|row| row.into_lookup(context)) {
             Some(Lookup::Pending(Booking { booking_id, shown })) => {
                 // The old value of a changed field confirms nothing, and a search may show any.

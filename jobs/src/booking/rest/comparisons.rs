@@ -22,7 +22,9 @@ pub(super) fn rewrite(mut source: &str, is_strict: bool) -> String {
 
 /// Consumes `rest` up to and including the bracket that closes the group.
 fn rewrite_group(rest: &mut &str, is_strict: bool, is_group_negated: bool) -> String {
-    let (mut done, mut term, mut compares) = (String::new(), String::new(), false);
+    let mut done = String::new();
+    let mut term = String::new();
+    let mut compares = false;
     let mut is_negated = is_group_negated;
     loop {
         let token = next_token(rest);
@@ -86,7 +88,9 @@ pub(super) fn next_token<'a>(rest: &mut &'a str) -> &'a str {
 /// `needs_numbers` is the operator with which that would prove a list complete.
 pub(super) fn compare(chain: &Value, is_strict: bool, needs_numbers: &str) -> Result<bool, Error> {
     for link in Vec::from_iter(chain.try_iter()?).windows(3).step_by(2) {
-        let (left, operator, right) = (&link[0], link[1].as_str().unwrap_or_default(), &link[2]);
+        let left = &link[0];
+        let operator = link[1].as_str().unwrap_or_default();
+        let right = &link[2];
         if left.is_undefined() || right.is_undefined() {
             return Err(ErrorKind::UndefinedError.into());
         }

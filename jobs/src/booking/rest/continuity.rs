@@ -110,10 +110,8 @@ pub async fn check_continuity(
     booking: &dyn BookingSystem,
     mapping: Option<&Mapping>,
 ) -> Result<(), Box<dyn Error>> {
-    let (noted, ours) = (
-        booking_system::noted(keys.db()).await?.and_then(|noted| noted.mapping),
-        mapping.map(Mapping::sample_reference),
-    );
+    let noted = booking_system::noted(keys.db()).await?.and_then(|noted| noted.mapping);
+    let ours = mapping.map(Mapping::sample_reference);
     if noted == ours {
         return Ok(());
     }

@@ -95,7 +95,8 @@ fn default(state: &State, value: &Value, arguments: Rest<Value>) -> Result<Value
 fn pick(list: &Value, path: &str, wanted: &Value) -> Result<Value, Error> {
     let all = elements(list, "`pick` got no list")?;
     let wanted = text_of(wanted)?.to_lowercase();
-    let (mut picked, mut is_known) = (None, all.is_empty());
+    let mut picked = None;
+    let mut is_known = all.is_empty();
     for one in all {
         let member = path.split('.').try_fold(one.clone(), |whole, name| whole.get_attr(name));
         let Some(member) = member.ok().filter(|member| !member.is_undefined()) else { continue };
@@ -195,7 +196,8 @@ fn time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Error> 
         .as_str()
         .and_then(|text| DateTime::parse_from_rfc3339(text).ok())
         .ok_or_else(|| failure_on("`time` got no time", value))?;
-    let (mut at, zone) = (at.to_utc(), zone(zone_name)?);
+    let mut at = at.to_utc();
+    let zone = zone(zone_name)?;
     let day = zone.local(at).date_naive();
     let is_beyond = day.year() > 9999 || zone.start_of(day).is_none_or(|start| start.year() < 0);
     // Seconds since 1970 have no year, and are the same in every zone.
@@ -210,7 +212,8 @@ fn time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Error> 
     let text = zone.write(at, format).ok_or_else(|| failure("the format has an unknown %"))?;
     let reads_the_same = |other| zone.write(other, format).is_some_and(|other| other == text);
     // A format without minutes, such as that of a day, is vague on purpose.
-    let (minute, local) = (TimeDelta::minutes(1), zone.local(at).naive_local());
+    let minute = TimeDelta::minutes(1);
+    let local = zone.local(at).naive_local();
     if !reads_the_same(at + minute) && !reads_the_same(at - minute) {
         if local.second() != 0 && reads_the_same(at - TimeDelta::seconds(local.second().into())) {
             remarks::unfit("The booking system takes only times in whole minutes.");
@@ -231,7 +234,8 @@ fn read_time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Er
     if value.is_none() {
         return Ok(value.clone());
     }
-    let (text, zone) = (value.to_string(), zone(zone_name)?);
+    let text = value.to_string();
+    let zone = zone(zone_name)?;
     if has_partial_time(&text, format) {
         let hint = "the format of `read_time` has only a part of a time, so it reads only the day; \
              write %H:%M, or %I:%M with %p";
@@ -242,7 +246,8 @@ fn read_time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Er
     }
     let day = || {
         let day = NaiveDate::parse_from_str(&text, format).ok()?;
-        let (start, end) = (zone.start_of(day)?, zone.start_of(day.succ_opt()?)?);
+        let start = zone.start_of(day)?;
+        let end = zone.start_of(day.succ_opt()?)?;
         remarks::day(Day {
             us: start.timestamp_micros()..end.timestamp_micros(),
             zone: zone.clone(),

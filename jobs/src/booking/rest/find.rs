@@ -57,7 +57,9 @@ impl RestBookingSystem {
         };
         let row_count = rows.len();
         rows.retain(|row| !self.has_other_id(row, &scope, context));
-        let (mut ours, mut unreadable, mut has_others) = (Vec::new(), None::<Mistake>, false);
+        let mut ours = Vec::new();
+        let mut unreadable = None::<Mistake>;
+        let mut has_others = false;
         let mut doubtful = None;
         for row in rows {
             match self.mapping.booking.owner(row, &reference, &scope, needed) {

@@ -80,7 +80,8 @@ impl Item {
         let mut table = node.open_table()?;
         let mut members =
             |name| table.list(name).iter().map(optional_member).collect::<Result<Vec<_>, _>>();
-        let (mut requires, mut forbids) = (members("requires")?, members("forbids")?);
+        let mut requires = members("requires")?;
+        let mut forbids = members("forbids")?;
         // Otherwise the service would confirm a time or a quantity that the booking system never
         // heard of.
         forbids.extend(

@@ -130,10 +130,8 @@ fn refuse_none_as_text(code: &str) -> Result<(), String> {
         return Ok(());
     }
     for (at, _) in code.match_indices('~') {
-        let (left, right) = (
-            code[..at].trim_end().rsplit(|c| !is_of_name(c)).next(),
-            code[at + 1..].trim_start().split(|c| !is_of_name(c)).next(),
-        );
+        let left = code[..at].trim_end().rsplit(|c| !is_of_name(c)).next();
+        let right = code[at + 1..].trim_start().split(|c| !is_of_name(c)).next();
         let may_be_none = |name: &&str| super::items::OPTIONAL.contains(name);
         if let Some(name) = left.into_iter().chain(right).find(may_be_none) {
             return Err(format!("joins `{name}`, which may be none; write ({name} or '')"));
@@ -144,7 +142,9 @@ fn refuse_none_as_text(code: &str) -> Result<(), String> {
 
 /// An expression without what stands in quotes.
 pub(super) fn without_texts(source: &str) -> String {
-    let (mut code, mut quote, mut chars) = (String::new(), None, source.chars());
+    let mut code = String::new();
+    let mut quote = None;
+    let mut chars = source.chars();
     while let Some(c) = chars.next() {
         match (quote, c) {
             (None, '\'' | '"') => quote = Some(c),

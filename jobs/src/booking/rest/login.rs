@@ -162,7 +162,8 @@ impl Session {
         };
         let client =
             url.map_or_else(|| Ok(booking.clone()), |url| Client::for_login(settings, url))?;
-        let (seconds, secrets) = (login.seconds.clone(), secrets.clone());
+        let seconds = login.seconds.clone();
+        let secrets = secrets.clone();
         let token_fields = login.token_fields.clone();
         Ok(Self { client, credentials, seconds, token_fields, secrets, state: Mutex::default() })
     }

@@ -289,7 +289,8 @@ impl Call {
         credentials: &[&str],
         uses: &mut Uses,
     ) -> Result<Self, Mistake> {
-        let (names, mut sends) = ([&BOOKING[..], &OPTIONAL, own].concat(), Uses::default());
+        let names = [&BOOKING[..], &OPTIONAL, own].concat();
+        let mut sends = Uses::default();
         let request = Request::read(table, &[&names, credentials].concat(), &mut sends)?;
         let mut used = Uses::default();
         used.add(&sends);

@@ -21,7 +21,8 @@ pub(super) fn change_waits(context: &Context<'_>, shown: &Shown) -> bool {
 impl Row {
     /// What the row says about the request of this context.
     pub(super) fn into_lookup(self, context: &Context<'_>) -> Lookup {
-        let (is_ours, shown) = (self.has_id(context.booking_id), &self.booking.shown);
+        let is_ours = self.has_id(context.booking_id);
+        let shown = &self.booking.shown;
         match self.state {
             State::Booked => Lookup::Found(self.booking),
             State::Pending if !context.has_reservation && context.awaits_decision => {

@@ -45,7 +45,8 @@ impl ReferenceForm {
 
     /// The digits of the SHA-256 in the base of the alphabet, the lowest first.
     pub(super) fn of(&self, uuid: &str) -> String {
-        let (mut number, base) = (Sha256::digest(uuid), self.alphabet.len());
+        let mut number = Sha256::digest(uuid);
+        let base = self.alphabet.len();
         let mut next_digit = || {
             number.iter_mut().fold(0, |rest, byte| {
                 let part = rest * 256 + usize::from(*byte);

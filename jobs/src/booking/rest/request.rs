@@ -56,7 +56,9 @@ impl Request {
         let headers = Headers::read(table, names, uses)?;
         let mut read =
             |name| table.optional(name).map(|node| Template::read(node, names, uses)).transpose();
-        let (query, json, form) = (read("query")?, read("json")?, read("form")?);
+        let query = read("query")?;
+        let json = read("json")?;
+        let form = read("form")?;
         if let (Some(_), Some(form)) = (&json, &form) {
             return Err(form.place.mistake("cannot stand beside `json`"));
         }

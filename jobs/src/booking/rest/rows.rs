@@ -132,7 +132,8 @@ impl RowReader {
             "booked, pending, cancelled, expired or refused",
             |value| STATES.iter().find(|(name, _)| value == *name).map(|(_, state)| *state),
         )?;
-        let (mut shown, mut days) = (Map::new(), Vec::new());
+        let mut shown = Map::new();
+        let mut days = Vec::new();
         for (name, template) in &self.shown {
             let (expected, fits): (&str, fn(&Value) -> bool) = match *name {
                 "quantity" => ("an integer", Value::is_i64),

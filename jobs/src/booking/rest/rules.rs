@@ -249,7 +249,8 @@ impl Response {
         if !self.is_page {
             return mistake.into();
         }
-        let (status, line) = (self.status, mistake.line);
+        let status = self.status;
+        let line = mistake.line;
         if !transcript::doubt(format_args!("the response is not JSON, so line {line} fails")) {
             tracing::error!(status, line, "the response of the booking system is not JSON");
         }

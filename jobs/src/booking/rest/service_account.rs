@@ -81,7 +81,8 @@ impl Members {
         if let Ok(id) = member("private_key_id") {
             header["kid"] = id.into();
         }
-        let (email, scope) = (member("client_email")?, text_of(&self.scope)?);
+        let email = member("client_email")?;
+        let scope = text_of(&self.scope)?;
         let mut claims = json!({"iss": email, "scope": scope, "aud": AUDIENCE});
         if let Some(subject) = &self.subject {
             claims["sub"] = text_of(subject)?.into();

@@ -52,7 +52,8 @@ pub(super) fn log_cause(rule: &Rule, status: u16) {
     if let (Meaning::Busy | Meaning::Misconfigured, Some(when)) = (&rule.meaning, &rule.when_text)
         && let Some(left_out) = rule.logs.pass(rule.word, BootInstant::now())
     {
-        let (line, is) = (rule.place.line, rule.word);
+        let line = rule.place.line;
+        let is = rule.word;
         tracing::warn!(status, line, when, is, left_out, "a rule of BOOKING_MAPPING has matched");
     }
 }

@@ -156,7 +156,8 @@ impl AcceptedRequest {
     /// Records that the request waits for approval. The statement that stored this has removed the
     /// mark *not sent*.
     pub(super) const fn has_arrived(&mut self) {
-        (self.effects, self.may_be_marked) = (Effects::Any, false);
+        self.effects = Effects::Any;
+        self.may_be_marked = false;
     }
 
     /// Records that the last call certainly had no effect.

@@ -286,8 +286,8 @@ impl<'a, 'b> Approval<'a, 'b> {
         // Restrict the stored adjustment again, because a worker of 0.8.0 may have stored any
         // quantity.
         let adjusted = self.allowed_adjustment(adjusted);
-        let (mut others, unadjusted) =
-            (shown.differences(self.details), shown.differences(&adjusted));
+        let mut others = shown.differences(self.details);
+        let unadjusted = shown.differences(&adjusted);
         others.retain(|field| *field != "note");
         let context = self.attempt.context(self.request);
         // Compare the fields that we did not change too. A manager may approve a new quantity for
@@ -346,8 +346,8 @@ impl<'a, 'b> Approval<'a, 'b> {
     }
 
     fn facts(&self, stamp: Stamp) -> Waiting {
-        let (is_change, writes) =
-            (self.attempt.before.is_some(), self.attempt.writes(self.request));
+        let is_change = self.attempt.before.is_some();
+        let writes = self.attempt.writes(self.request);
         Waiting { is_change, is_unwanted: false, writes, stamp }
     }
 

@@ -51,7 +51,8 @@ impl Attempt<'_> {
     }
 
     pub(super) fn writes(&self, request: Request<'_>) -> Writes {
-        let (before, row) = (self.before.as_deref(), self.waiting.as_deref());
+        let before = self.before.as_deref();
+        let row = self.waiting.as_deref();
         // Without a history, assume that the previous change happened as late as possible: at the
         // claim of this key.
         let was_changed = before.is_some_and(|it| it.version > 1);
@@ -174,7 +175,8 @@ impl Attempt<'_> {
     }
 
     pub(super) async fn look_up(&mut self, turn: Turn, request: Request<'_>) -> (Lookup, Stamp) {
-        let (began, context) = (BootInstant::now(), self.context(request));
+        let began = BootInstant::now();
+        let context = self.context(request);
         let lookup = lookups::look_up(self.settler.booking().as_ref(), &context, context.now_ms);
         let (found, stamp) = turn.call(lookup).await;
         report::call(self, EntryKind::LookUp, lookup_entry(&found), began);

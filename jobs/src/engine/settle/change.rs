@@ -57,7 +57,8 @@ impl Update<'_> {
     /// Whether the change may return to the values of an earlier version. It assumes so if the
     /// history is incomplete.
     async fn may_go_back(self, db: &Database) -> bool {
-        let (old, new) = (&self.before.details, self.details);
+        let old = &self.before.details;
+        let new = self.details;
         let has_values = |version: &Version| {
             (old.quantity == new.quantity || version.quantity == new.quantity)
                 && (old.starts_at == new.starts_at || version.starts_at == new.starts_at)
@@ -94,14 +95,16 @@ enum LossCause {
 }
 
 pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
-    let (db, record) = (attempt.settler.keys().db(), Arc::clone(&attempt.record));
+    let db = attempt.settler.keys().db();
+    let record = Arc::clone(&attempt.record);
     if attempt.before.is_none() {
         match reservation::find(db, &record.account, &record.reservation_id).await {
             Ok(found) => attempt.before = found.map(Arc::new),
             Err(error) => tracing::warn!(%error, "cannot read the reservation to change"),
         }
     }
-    let (before, details) = (attempt.before.clone(), representation::stored_details(&record));
+    let before = attempt.before.clone();
+    let details = representation::stored_details(&record);
     let update = match (&before, &details) {
         // A cancellation goes on even if the reservation could not be read. Adapters that need it
         // send nothing then.
@@ -127,7 +130,8 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
     };
     let patch = serde_json::from_slice::<Value>(&record.request).unwrap_or_default();
     let named = Vec::from_iter(CHANGEABLE.into_iter().filter(|name| patch.get(name).is_some()));
-    let (details, extras) = (update.map(|update| update.details), Extras::NONE);
+    let details = update.map(|update| update.details);
+    let extras = Extras::NONE;
     let request =
         Request { details, extras: &extras, named: &named, history: history.as_ref(), goes_back };
     Change { attempt, request, update }.run().await
@@ -161,7 +165,8 @@ impl Change<'_, '_> {
     /// In a system with approvals, looks up the result of an earlier call before repeating it.
     /// Returns `None` if the change may be sent.
     async fn instead_of_send(&mut self) -> Option<Round> {
-        let (update, attempt) = (self.update?, &mut *self.attempt);
+        let update = self.update?;
+        let attempt = &mut *self.attempt;
         if attempt.waiting.is_some() {
             return Some(self.wait(update, PendingSource::EarlierAttempt).await);
         }
@@ -223,9 +228,11 @@ impl Change<'_, '_> {
     }
 
     async fn send_once(&mut self) -> Round {
-        let (attempt, request) = (&mut *self.attempt, self.request);
+        let attempt = &mut *self.attempt;
+        let request = self.request;
         let Some(turn) = attempt.turn_to_send().await else { return Round::Stop };
-        let (system, key) = (attempt.settler.booking(), attempt.record.reference.clone());
+        let system = attempt.settler.booking();
+        let key = attempt.record.reference.clone();
         let (reply, write) = match request.details {
             None => attempt.cancel(turn, request, &key).await,
             Some(details) => {
@@ -263,7 +270,8 @@ impl Change<'_, '_> {
                     tokio::time::sleep(std::time::Duration::from_millis(250)).await;
                 }
                 attempt.marks.before_change = before;
-                let (keys, id) = (attempt.settler.keys(), &attempt.record.reservation_id);
+                let keys = attempt.settler.keys();
+                let id = &attempt.record.reservation_id;
                 let store = || async {
                     if before == BeforeChange::Edited {
                         change_history::store_overwritten_edit(keys.db(), id).await?;
@@ -369,7 +377,8 @@ impl Change<'_, '_> {
         {
             return attempt.stop().await;
         }
-        let (id, at_ms) = (attempt.record.reservation_id.clone(), attempt.record.created_at_ms);
+        let id = attempt.record.reservation_id.clone();
+        let at_ms = attempt.record.created_at_ms;
         attempt.finalize(representation::cancelled(), Effect::Cancel { id, at_ms }).await
     }
 
@@ -394,7 +403,8 @@ impl Change<'_, '_> {
 
     async fn store_change(&mut self, update: Update<'_>, applied: Applied) -> Outcome {
         self.forget_old_edit().await;
-        let (attempt, Update { before, details }) = (&mut *self.attempt, update);
+        let attempt = &mut *self.attempt;
+        let Update { before, details } = update;
         let repeats_changes = attempt.settler.booking().habits().repeats_changes;
         let delay = attempt.situation().delays_next_change_ms(attempt.timing(), repeats_changes);
         let busy_for_ms = if attempt.is_answered() { None } else { delay };
@@ -409,9 +419,11 @@ impl Change<'_, '_> {
             updated_at_ms: attempt.record.created_at_ms,
             ..before.clone()
         };
-        let (response, version) = (representation::changed(&after), after.version);
+        let response = representation::changed(&after);
+        let version = after.version;
         let outcome = attempt.finalize(response, Effect::Change { after, busy_for_ms }).await;
-        let (db, history) = (attempt.settler.keys().db(), self.request.history);
+        let db = attempt.settler.keys().db();
+        let history = self.request.history;
         if applied.was_unsent
             && matches!(outcome, Outcome::Completed(_))
             && let Some(history) = history
@@ -453,9 +465,11 @@ impl Change<'_, '_> {
         };
         let refusal = Refusal { detail: Some(detail.into()), ..Refusal::default() };
         let Attempt { settler, lease, .. } = &*self.attempt;
-        let (settings, lost) = (settler.settings(), (update.before, self.attempt.now_ms()));
+        let settings = settler.settings();
+        let lost = (update.before, self.attempt.now_ms());
         let response = representation::rejected(&settings.public_base, &update.before.id, &refusal);
-        let (keys, retention_ms) = (settler.keys(), millis(settings.retention));
+        let keys = settler.keys();
+        let retention_ms = millis(settings.retention);
         let finalize = || keys.finalize_and_cancel(lease, &response, lost, operation, retention_ms);
         let stored = self.attempt.store(finalize).await;
         if cause == LossCause::Withdrawn && stored == Some(Transition::Applied) {

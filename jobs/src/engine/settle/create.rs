@@ -97,9 +97,10 @@ impl Creation<'_, '_> {
             return Continue(Step::LookUp);
         }
         self.absent = self.attempt.accepted.is_looked_up;
-        Continue(match self.absent {
-            true => Step::Send,
-            false => self.attempt.situation().begin(self.attempt.origin, self.trigger_if_wanted),
+        Continue(if self.absent {
+            Step::Send
+        } else {
+            self.attempt.situation().begin(self.attempt.origin, self.trigger_if_wanted)
         })
     }
 
@@ -144,9 +145,10 @@ impl Creation<'_, '_> {
                     self.attempt.found_undecided().await;
                 }
                 self.attempt.call_failed(&why);
-                match self.attempt.retry_context().looks_up_again() {
-                    true => Continue(Step::LookUp),
-                    false => self.next_step().await,
+                if self.attempt.retry_context().looks_up_again() {
+                    Continue(Step::LookUp)
+                } else {
+                    self.next_step().await
                 }
             }
             found => self.conclude(found, &began).await,
@@ -242,7 +244,8 @@ impl Creation<'_, '_> {
             }
             Sent::Spent => self.after_spent(&before),
             Sent::Refused(refusal) if write.is_conclusive => {
-                let (reference, status) = (&self.attempt.record.reference, refusal.status);
+                let reference = &self.attempt.record.reference;
+                let status = refusal.status;
                 tracing::info!(%reference, status, "the booking system refused");
                 self.refused_or_booked(refusal, write).await
             }
@@ -278,7 +281,8 @@ impl Creation<'_, '_> {
         let attempt = &*self.attempt;
         if may_doubt(attempt) {
             self.is_doubted = true;
-            let (keys, reference) = (attempt.settler.keys(), attempt.booking_reference());
+            let keys = attempt.settler.keys();
+            let reference = attempt.booking_reference();
             attempt.repeat(|| keys.doubt(&attempt.lease, reference)).await;
         }
     }
@@ -394,11 +398,13 @@ impl Creation<'_, '_> {
         }
         self.has_new_reference = true;
         let Attempt { settler, lease, record, .. } = &*self.attempt;
-        let (db, reference) = (settler.keys().db(), uuid::Uuid::new_v4().to_string());
+        let db = settler.keys().db();
+        let reference = uuid::Uuid::new_v4().to_string();
         match booking_reference::note(db, lease, &record.reservation_id, &reference).await {
             Ok(true) => {
                 self.attempt.replacement_reference = Some(reference);
-                (self.absent, self.is_doubted) = (true, false);
+                self.absent = true;
+                self.is_doubted = false;
                 Step::Send
             }
             Ok(false) => Step::Stop,
@@ -439,7 +445,8 @@ pub(crate) fn booked(
     let mut others = booking.shown.differences(&details);
     others.retain(|member| *member != "note");
     if !others.is_empty() {
-        let (reference, members) = (&record.reference, others.join(", "));
+        let reference = &record.reference;
+        let members = others.join(", ");
         tracing::warn!(%reference, members, "the booking shows other values than were asked for");
     }
     let new = Reservation::new(

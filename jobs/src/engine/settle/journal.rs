@@ -43,8 +43,9 @@ impl Journal {
     #[must_use]
     pub fn start(db: Database, worker: String) -> Self {
         let (entries, waiting) = mpsc::channel(CAPACITY);
-        let (closing, writer, counts) =
-            (CancellationToken::new(), TaskTracker::new(), Counts::default());
+        let closing = CancellationToken::new();
+        let writer = TaskTracker::new();
+        let counts = Counts::default();
         writer.spawn(counts.clone().write(db.clone(), closing.clone()));
         writer.spawn(write(db, worker, waiting, closing.clone()));
         writer.close();

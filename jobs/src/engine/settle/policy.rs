@@ -262,9 +262,10 @@ impl Situation {
     #[doc(hidden)]
     #[must_use]
     pub fn after_absent(&self, is_doubted: bool, trigger: Trigger, timing: &Timing) -> Step {
-        match is_doubted {
-            true => self.after_spent(trigger, timing),
-            false => self.after_not_found(trigger, timing),
+        if is_doubted {
+            self.after_spent(trigger, timing)
+        } else {
+            self.after_not_found(trigger, timing)
         }
     }
 

@@ -82,7 +82,8 @@ fn log_unclaimed(attempt: &Attempt<'_>, why: &Fault) {
         }
         _ => "a request was not sent",
     };
-    let (logs, reference) = (attempt.settler.unclaimed_logs(), &attempt.record.reference);
+    let logs = attempt.settler.unclaimed_logs();
+    let reference = &attempt.record.reference;
     let Some(left_out) = logs.pass(text, BootInstant::now()) else { return };
     match why.class() {
         FaultClass::Misconfigured => {

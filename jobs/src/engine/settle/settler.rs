@@ -190,9 +190,10 @@ impl Settler {
         operation: Operation,
         reservation_id: &str,
     ) -> Result<Option<String>, StoreError> {
-        match self.booking().habits().holds || operation != Operation::Create {
-            true => booking_reference::latest(self.keys().db(), reservation_id).await,
-            false => Ok(None),
+        if self.booking().habits().holds || operation != Operation::Create {
+            booking_reference::latest(self.keys().db(), reservation_id).await
+        } else {
+            Ok(None)
         }
     }
 }

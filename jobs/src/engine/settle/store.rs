@@ -58,8 +58,10 @@ impl Attempt<'_> {
     pub(super) async fn release(&mut self) -> Outcome {
         let final_check =
             self.settings().capabilities.lookup.then(|| self.timing().settles_after_ms());
-        let (sent, retention_ms) = (self.last_sent_ms_ago(), millis(self.settings().retention));
-        let (keys, knows_202) = (self.settler.keys(), self.accepted.decide_202());
+        let sent = self.last_sent_ms_ago();
+        let retention_ms = millis(self.settings().retention);
+        let keys = self.settler.keys();
+        let knows_202 = self.accepted.decide_202();
         let release = || keys.try_release(&self.lease, sent, final_check, retention_ms, knows_202);
         let stored = self.store(release).await;
         self.tell_if_broken(&Outcome::Released).await;
@@ -74,7 +76,8 @@ impl Attempt<'_> {
     /// Marks the key `outcome_unknown`, and schedules its recheck. A change is rechecked after
     /// `least_pause_ms` at the earliest.
     pub(super) async fn mark_unknown(&mut self, least_pause_ms: i64) -> Outcome {
-        let (situation, now_ms) = (self.situation(), self.now_ms());
+        let situation = self.situation();
+        let now_ms = self.now_ms();
         let next_check = match (&self.waiting, self.record.operation) {
             (Some(row), _) => Some(approval_policy::next_look_in_ms(
                 now_ms < row.slow_from_ms,
@@ -107,7 +110,8 @@ impl Attempt<'_> {
     }
 
     pub(super) async fn end_lease_in(&mut self, leave_for: Duration) -> Outcome {
-        let (keys, sent) = (self.settler.keys(), self.last_sent_ms_ago());
+        let keys = self.settler.keys();
+        let sent = self.last_sent_ms_ago();
         let stored = self.store(|| keys.end_lease_in(&self.lease, sent, millis(leave_for))).await;
         ended(stored, Outcome::Pending)
     }

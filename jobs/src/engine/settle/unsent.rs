@@ -31,7 +31,8 @@ impl Attempt<'_> {
         if self.origin == Origin::AfterRelease {
             return;
         }
-        let (promises, retry_for) = (self.settler.promises(), self.settler.retry_for());
+        let promises = self.settler.promises();
+        let retry_for = self.settler.retry_for();
         let is_marked = self.marks.is_unsent && self.record.maybe_sent_until_ms.is_none();
         self.accepted.is_looked_up = promises.looked_up.take(&self.record.reference) && is_marked;
         // The mark *not sent* implies a 202, because an earlier release did not store
@@ -46,7 +47,8 @@ impl Attempt<'_> {
         self.accepted.is_promised =
             is_marked || (has_202 && left_ms.unwrap_or(millis(retry_for)) > 0);
         if is_marked {
-            (self.accepted.effects, self.accepted.may_be_marked) = (Effects::None, true);
+            self.accepted.effects = Effects::None;
+            self.accepted.may_be_marked = true;
             let age_ms = (self.record.now_ms - self.record.created_at_ms).unsigned_abs();
             let claimed = self.arrived.checked_sub(Duration::from_millis(age_ms));
             self.arrived = claimed.unwrap_or(self.arrived);
@@ -85,7 +87,8 @@ impl Attempt<'_> {
     /// Completes once the circuit breaker has blocked this request for `RETRY_ACCEPTED_FOR`. A
     /// blocked request makes no call, so no failure of its own would ever end it.
     async fn pause_lasts_too_long(&self) -> Fault {
-        let (gate, lane) = (self.settler.gate(), self.lane(Kind::Send));
+        let gate = self.settler.gate();
+        let lane = self.lane(Kind::Send);
         loop {
             sleep(Duration::from_secs(1)).await;
             let Some(paused_for) = gate.paused_for(lane) else { continue };
@@ -100,7 +103,8 @@ impl Attempt<'_> {
     /// Queues for the next call. The booking call of an unsent key counts as a new request: it
     /// keeps its order of arrival, and its failure can open a circuit breaker.
     pub(super) fn line_up(&self, kind: Kind) -> Place {
-        let (gate, lane) = (self.settler.gate(), self.lane(kind));
+        let gate = self.settler.gate();
+        let lane = self.lane(kind);
         if kind == Kind::Lookup || !self.accepted.may_be_marked {
             return gate.line_up(lane, Priority::Settling);
         }
@@ -172,7 +176,8 @@ impl Attempt<'_> {
 
     /// Returns the pause after a failure that opens no circuit breaker, such as a 401.
     fn own_pause(&self) -> Option<Duration> {
-        let (fault, left) = (self.accepted.last_fault.as_ref()?, self.accepted.give_up_at?.left());
+        let fault = self.accepted.last_fault.as_ref()?;
+        let left = self.accepted.give_up_at?.left();
         let pause = pause_after(fault, self.settler.retry_for().saturating_sub(left))?;
         Some(pause.mul_f64(rand::random_range(1.0..1.25)).min(left))
     }

@@ -43,8 +43,8 @@ async fn conditions(
     let Some(number) = details.client_reference.clone() else {
         return Ok(conditions);
     };
-    let (keys, order) =
-        (attempt.settler.keys(), OrderId { account: attempt.record.account.clone(), number });
+    let keys = attempt.settler.keys();
+    let order = OrderId { account: attempt.record.account.clone(), number };
     let is_key_of_order = order.digest() == attempt.record.digest;
     conditions.is_closed = closed_at_ms(attempt, &order).await?.is_some();
     if is_key_of_order {

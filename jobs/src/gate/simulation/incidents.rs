@@ -76,7 +76,8 @@ fn after_an_incident_the_gate_is_never_worse_than_a_restart() {
         let begins = dice.random_range(3.0..40.0);
         let ends = begins + dice.random_range(0.0..4.1_f64).exp();
         let (mut world, call_time) = ordinary_day(seed, dice, ends + 90.0);
-        (world.incident, world.spares_lookups) = (Some((failure, begins..ends)), dice.random());
+        world.incident = Some((failure, begins..ends));
+        world.spares_lookups = dice.random();
         let [wait, yardstick] = [false, true].map(|restarts| {
             let seen = World { restarts, ..world.clone() }.run(seed);
             let from = seen.recovered_at.unwrap();
@@ -126,7 +127,8 @@ fn a_failure_stays_where_it_is() {
 /// Returns two means over 20 seeds: the time to serve all selected callers, and the number of
 /// unknown outcomes.
 fn served(what: &str, world: &World, is_meant: impl Fn(&Caller) -> bool) -> (f64, f64) {
-    let (mut seconds, mut unknown) = (0.0, 0.0);
+    let mut seconds = 0.0;
+    let mut unknown = 0.0;
     for seed in seeds().take(20) {
         let seen = world.run(seed);
         let meant = || world.callers.iter().zip(&seen.answered_at).filter(|(c, _)| is_meant(c));

@@ -122,9 +122,10 @@ impl System {
             let refuses = if dice.random_bool(0.25) { dice.random_range(0.0..0.5) } else { 0.0 };
             let processes: usize = if dice.random() { 1 } else { dice.random_range(2..=5) };
             let workers = if is_wide { WIDE } else { scale(dice, 1.0, 65.0) as usize };
-            let load = match is_wide {
-                true => Steady(scale(dice, 2.0, 30.0), 120.0),
-                false => Burst(((workers as f64 / mean * 120.0) as usize).clamp(200, 3000)),
+            let load = if is_wide {
+                Steady(scale(dice, 2.0, 30.0), 120.0)
+            } else {
+                Burst(((workers as f64 / mean * 120.0) as usize).clamp(200, 3000))
             };
             let first_queue = (8 * processes).saturating_sub(workers) as f64 / workers as f64;
             if first_queue * mean + slowest <= 9.5 {
@@ -137,7 +138,8 @@ impl System {
 #[test]
 #[ignore = "slow"]
 fn typical_systems_are_used_in_full_and_lose_few_calls() {
-    let (quick, half) = (About(0.2), Between(0.4, 0.6));
+    let quick = About(0.2);
+    let half = Between(0.4, 0.6);
     let steady = |takes, rate| system(WIDE, takes, Steady(rate, 120.0));
     let slows = |from, to, rate| System {
         later: Some((20.0, to)),

@@ -277,7 +277,8 @@ impl Run<'_> {
         }
         self.seen.recovered_at = Some(self.now.as_secs_f64());
         if self.world.restarts {
-            (self.gates, self.has_restarted) = (self.world.gates(), true);
+            self.gates = self.world.gates();
+            self.has_restarted = true;
             for index in 0..self.progress.len() {
                 if self.progress[index].is_waiting {
                     self.line_up(index);
@@ -303,7 +304,8 @@ impl Run<'_> {
 
     /// Simulates a call. Returns its duration, and its result as the limiter classifies it.
     fn call(&mut self, index: usize) -> (Duration, Call) {
-        let (wish, step) = (self.world.callers[index].wish, self.progress[index].step);
+        let wish = self.world.callers[index].wish;
+        let step = self.progress[index].step;
         let (took, result) = self.respond(index);
         if step == Step::LookUp || wish == Wish::Ticket {
             let ending = Ending::of(&result, took, true);
@@ -379,7 +381,8 @@ impl Run<'_> {
         {
             self.was_answered_since |= self.now >= took + seconds(time.end);
         }
-        let (wish, progress) = (self.world.callers[index].wish, &mut self.progress[index]);
+        let wish = self.world.callers[index].wish;
+        let progress = &mut self.progress[index];
         // A worker pauses for 0.1 s, 0.2 s, ... 3.2 s.
         let pause = Duration::from_millis(100 << progress.pauses.min(5));
         let next = match (call.ending, progress.step) {
@@ -399,8 +402,8 @@ impl Run<'_> {
         };
         match next {
             Some((step, pause)) => {
-                (progress.step, progress.pauses) =
-                    (step, progress.pauses + u32::from(!pause.is_zero()));
+                progress.step = step;
+                progress.pauses = progress.pauses + u32::from(!pause.is_zero());
                 self.after(pause, Event::LinesUp(index));
             }
             None => self.seen.answered_at[index] = self.now.as_secs_f64(),

@@ -250,7 +250,8 @@ impl Columns {
             return Err(Flaw::Fields { found: cells.len(), expected: self.names.len() });
         }
         let cell = |at: usize| unquoted(&cells[at]);
-        let (named, booking_id) = (cell(self.reference), cell(self.booking_id[0]).to_owned());
+        let named = cell(self.reference);
+        let booking_id = cell(self.booking_id[0]).to_owned();
         let mut references = forms.references(named);
         match references.pop().or_else(|| forms.fits(named).then(|| named.to_owned())) {
             None if begins_a_reference(named) => Err(Flaw::BrokenReference),

@@ -160,7 +160,8 @@ pub fn examine_with(
     };
     let columns = Columns::find(&table, format)?;
     let mut export = columns.describe();
-    let (mut not_cancelled, mut listed) = (BTreeSet::new(), BTreeSet::new());
+    let mut not_cancelled = BTreeSet::new();
+    let mut listed = BTreeSet::new();
     for (place, cells) in &table.rows {
         // JSON may escape a reference, so the text does not show all of them.
         let in_row = cells.iter().flat_map(|cell| forms.references(cell));

@@ -266,8 +266,8 @@ fn a_column_is_known_by_its_name_or_named() {
             },
             status_column: status.map(Into::into),
         };
-    let (german, json) =
-        ("Referenz,Gast,Buchung\n@,Hanako,BK-2", r#"{"results":[{"ref":"@","code":"BK-2"}]}"#);
+    let german = "Referenz,Gast,Buchung\n@,Hanako,BK-2";
+    let json = r#"{"results":[{"ref":"@","code":"BK-2"}]}"#;
     for (text, format, message) in [
         (
             german,

@@ -105,8 +105,8 @@ async fn try_settings(
         print_error(format_args!("warning: {warning}"));
     }
     let address = url.as_str().trim_end_matches('/').to_owned();
-    let (system, settings) =
-        (config::booking_system(booking, url, None)?, config::settle_settings(booking, keys));
+    let system = config::booking_system(booking, url, None)?;
+    let settings = config::settle_settings(booking, keys);
     // With 1, a system that never gets the quantity would seem to have booked it.
     let quantity =
         |item| booking.rest.mapping().map_or(1, |mapping| mapping.max_quantity(item).min(2));
@@ -119,7 +119,8 @@ async fn try_settings(
         && booking.rest.mapping().is_some_and(|mapping| mapping.needs_times(&details.item_code))
         && let Some(near) = sample(&details.item_code)
     {
-        (details.starts_at, details.ends_at) = (near.starts_at, near.ends_at);
+        details.starts_at = near.starts_at;
+        details.ends_at = near.ends_at;
     }
     let mapping: Option<&Mapping> = booking.rest.mapping().map(AsRef::as_ref);
     let items: Vec<_> =
@@ -272,10 +273,8 @@ fn request(
         request[name] = value.clone();
     }
     let wrong = |error| format!("--with: {error}");
-    let (details, extras) = (
-        Details::deserialize(&request).map_err(wrong)?,
-        Extras::deserialize(&request).map_err(wrong)?,
-    );
+    let details = Details::deserialize(&request).map_err(wrong)?;
+    let extras = Extras::deserialize(&request).map_err(wrong)?;
     let kept = [json!(details), json!(extras)];
     match with
         .iter()

@@ -47,7 +47,8 @@ pub async fn run(
     if let Some((place, flaw)) = skipped.iter().find(|(_, flaw)| may_hide_a_booking(flaw)) {
         return Err(format!("{place} cannot be read: {flaw}").into());
     }
-    let (mut text, mut differences) = (String::new(), 0);
+    let mut text = String::new();
+    let mut differences = 0;
     for (place, flaw) in &skipped {
         let _ = writeln!(text, "skipped {place}: {flaw}");
     }

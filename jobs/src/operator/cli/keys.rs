@@ -227,8 +227,9 @@ pub(super) fn operation(name: &str) -> Result<Operation, String> {
 pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, Box<dyn Error>> {
     match command {
         KeysCommand::List { state, account, older_than, limit, after } => {
-            let (account, older_than_ms, after) =
-                (account.clone(), older_than.map(millis), after.clone());
+            let account = account.clone();
+            let older_than_ms = older_than.map(millis);
+            let after = after.clone();
             let filter = KeyFilter {
                 state: *state,
                 account,
@@ -348,8 +349,8 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
             let (reference, form) = reservation_id(operator, reference).await?;
             let listed = Listed { reference: reference.clone(), booking_id: booking_id.clone() };
             let said = (!action.dry_run).then(|| action.said("adopted"));
-            let (known_as, given) =
-                (booking_reference.as_deref().or(form), booked.as_ref().map(Into::into));
+            let known_as = booking_reference.as_deref().or(form);
+            let given = booked.as_ref().map(Into::into);
             let details = operator
                 .adopt(
                     listed,
@@ -457,7 +458,8 @@ fn show(key: &Record) -> String {
             )
         }
         State::Completed { response, completed_at_ms, expires_at_ms } => {
-            let (completed, expires) = (at(*completed_at_ms), at(*expires_at_ms));
+            let completed = at(*completed_at_ms);
+            let expires = at(*expires_at_ms);
             format!(
                 "response          {}\ncompleted         {completed}\nexpires           {expires}\n",
                 response.status
@@ -495,8 +497,9 @@ fn show_history(History { journal, actions }: &History) -> String {
         );
     }
     for action in actions {
-        let (operator, said, reason) =
-            (printable(&action.operator), printable(&action.said), printable(&action.reason));
+        let operator = printable(&action.operator);
+        let said = printable(&action.said);
+        let reason = printable(&action.reason);
         let _ = writeln!(
             text,
             "\n{} operator {operator} said \"{said}\": {reason}",

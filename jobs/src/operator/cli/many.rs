@@ -94,8 +94,9 @@ pub(super) async fn look_again(
 ) -> Result<String, Box<dyn Error>> {
     let name = operator_name();
     let by = (!action.dry_run).then_some((&*action.reason, &*name));
-    let (mut text, mut count, mut filter) =
-        (String::new(), 0, unknown(which.account.as_ref(), which.older_than));
+    let mut text = String::new();
+    let mut count = 0;
+    let mut filter = unknown(which.account.as_ref(), which.older_than);
     loop {
         let page = operator.next_page(&mut filter).await?;
         if page.is_empty() {
@@ -128,9 +129,10 @@ pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<Strin
     let evidence = operator.evidence_of(&export, settle.listed_at).await?;
     let name = operator_name();
     let by = settle.reason.as_deref().filter(|_| settle.apply).map(|reason| (reason, &*name));
-    let (mut text, mut filter) =
-        (how_it_was_read(&export), unknown(settle.account.as_ref(), settle.older_than));
-    let (mut settled, mut left) = (0, 0);
+    let mut text = how_it_was_read(&export);
+    let mut filter = unknown(settle.account.as_ref(), settle.older_than);
+    let mut settled = 0;
+    let mut left = 0;
     loop {
         let page = operator.next_page(&mut filter).await?;
         if page.is_empty() {

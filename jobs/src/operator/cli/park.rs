@@ -24,7 +24,8 @@ pub struct Park {
 }
 
 pub(super) async fn run(keys: &Keys, park: &Park) -> Result<String, StoreError> {
-    let (reason, operator) = (park.reason.clone(), operator_name());
+    let reason = park.reason.clone();
+    let operator = operator_name();
     let action = (!park.dry_run).then(|| OperatorAction { said: PARKED.into(), reason, operator });
     let parked = keys.park(action.as_ref()).await?;
     let mut text = if parked.is_empty() { String::new() } else { super::keys::list(&parked) };

@@ -61,7 +61,8 @@ pub(super) async fn run(
              BOOKING_MAPPING), so it cannot be asked"
             .into());
     }
-    let (name, would) = (operator_name(), if dry_run { "would be " } else { "" });
+    let name = operator_name();
+    let would = if dry_run { "would be " } else { "" };
     let options =
         Options { follows_changes: follow_changes, asked_by: (!dry_run).then_some(&*name) };
     let ask = async |one: &Reservation| refresher.run(one, options).await;

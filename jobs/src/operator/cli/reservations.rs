@@ -122,7 +122,8 @@ pub(super) async fn run(
         }
         ReservationsCommand::Cancel { id, here_only, action } => {
             let seen = operator.cancellable(id, None, *here_only).await?;
-            let (reason, by) = (action.reason.clone(), operator_name());
+            let reason = action.reason.clone();
+            let by = operator_name();
             match (action.dry_run, here_only) {
                 (true, _) => {}
                 (false, true) => operator.cancel_here(&seen, reason, by).await?,
@@ -191,11 +192,14 @@ fn worker(
 ) -> Result<(Settler, Journal), Box<dyn Error>> {
     let url = booking.booking_url.clone().ok_or(OperatorError::NoBookingSystem)?;
     let system = config::booking_system(booking, url, None)?;
-    let (keys, settings) = (operator.keys.clone(), operator.settings.clone());
+    let keys = operator.keys.clone();
+    let settings = operator.settings.clone();
     let journal = Journal::start(keys.db().clone(), worker_id());
-    let (gate, tasks) = (config::gate(booking), TaskTracker::new());
+    let gate = config::gate(booking);
+    let tasks = TaskTracker::new();
     // No caller has a 202 from this process.
-    let (system, retry_accepted_for) = (crate::booking::adapter::of(system), Duration::ZERO);
+    let system = crate::booking::adapter::of(system);
+    let retry_accepted_for = Duration::ZERO;
     let settler =
         Settler::of_parts(keys, system, gate, settings, retry_accepted_for, journal.clone(), tasks);
     Ok((settler, journal))

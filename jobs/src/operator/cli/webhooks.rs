@@ -93,7 +93,8 @@ pub async fn run(
     };
     Ok(match command {
         WebhookCommand::Create { account, url, allow_private } => {
-            let (secret, hint) = (sender::new_secret(), why_no_events(db, account).await?);
+            let secret = sender::new_secret();
+            let hint = why_no_events(db, account).await?;
             let id = webhook::create(db, account, url, &secret, *allow_private).await?;
             let made = format!(
                 "webhook {id} gets the events of {account} from now on; try it with \

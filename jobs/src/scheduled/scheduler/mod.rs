@@ -94,9 +94,11 @@ impl ScheduledJob {
         worker: String,
         stop: CancellationToken,
     ) -> Self {
-        let (time_limit, hangs_after) = (job.time_limit, job.takes_at_most() + DATABASE_MAY_TAKE);
+        let time_limit = job.time_limit;
+        let hangs_after = job.takes_at_most() + DATABASE_MAY_TAKE;
         let run: Run = Arc::new(move |stop| {
-            let (mut job, follower) = (job.clone(), follower.clone());
+            let mut job = job.clone();
+            let follower = follower.clone();
             Box::pin(async move {
                 if let Some(follower) = follower {
                     job.follow(&follower).await?;
@@ -129,8 +131,8 @@ impl ScheduledJob {
         worker: String,
         stop: CancellationToken,
     ) -> Self {
-        let (time_limit, hangs_after) =
-            (job.time_limit, job.time_limit.saturating_add(DATABASE_MAY_TAKE));
+        let time_limit = job.time_limit;
+        let hangs_after = job.time_limit.saturating_add(DATABASE_MAY_TAKE);
         let run: Run = Arc::new(move |stop| {
             let job = job.clone();
             Box::pin(async move {
@@ -156,8 +158,9 @@ impl ScheduledJob {
     /// Wraps the webhook job. `worker` names this process in the table `job_run`.
     #[must_use]
     pub fn webhooks(job: DeliverWebhooks, worker: String, stop: CancellationToken) -> Self {
-        let (db, time_limit, hangs_after) =
-            (job.db.clone(), job.time_limit, job.time_limit + CALL_TIMEOUT + DATABASE_MAY_TAKE);
+        let db = job.db.clone();
+        let time_limit = job.time_limit;
+        let hangs_after = job.time_limit + CALL_TIMEOUT + DATABASE_MAY_TAKE;
         let run: Run = Arc::new(move |stop| {
             let job = job.clone();
             Box::pin(async move {

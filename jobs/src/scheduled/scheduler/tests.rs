@@ -30,7 +30,9 @@ async fn job(
     let runs = Arc::new(AtomicUsize::new(0));
     let counted = Arc::clone(&runs);
     let run: Run = Arc::new(move |_| run(counted.fetch_add(1, Ordering::SeqCst)));
-    let (name, db, stop) = (RELEASE, database(folder).await, CancellationToken::new());
+    let name = RELEASE;
+    let db = database(folder).await;
+    let stop = CancellationToken::new();
     (
         ScheduledJob {
             name,
