@@ -19,15 +19,15 @@ use crate::storage;
 
 /// How to make a token, for messages. `cargo run` builds only `api`, so its user has no
 /// `reservation-ctl`.
-pub(crate) const CREATE_TOKEN: &str = "`reservation-ctl token create --account NAME` (in the \
+pub(crate) const CREATE_TOKEN_ADVICE: &str = "`reservation-ctl token create --account NAME` (in the \
      repository: `cargo run --bin api token create --account NAME`)";
 
 pub const LOCAL_ACCOUNT: &str = api_token::LOCAL_ACCOUNT;
 /// A token stays valid for this long after the beginning of its last check, however long the check
 /// took. So every process refuses a revoked token within 5 s.
-const TOKEN_VALID: Duration = Duration::from_secs(4);
-/// How often a process notes in the database that it uses a token.
-const NOTE_USE_EVERY: Duration = Duration::from_secs(60);
+const TOKEN_CACHE_TTL: Duration = Duration::from_secs(4);
+/// How often a process records in the database that it uses a token.
+const RECORD_USE_EVERY: Duration = Duration::from_secs(60);
 
 /// The authenticated caller. Every operation takes it first, so nothing else is read before.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,7 +41,7 @@ pub struct Caller {
 /// every caller on its machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OperatorCaller {
-    /// For the audit: the fingerprint of the token, or `local`.
+    /// For the audit log: the fingerprint of the token, or `local`.
     pub name: String,
 }
 
@@ -79,8 +79,8 @@ pub struct Authenticator {
     storage_timeout: Duration,
     /// A graceful stop waits for these.
     tasks: TaskTracker,
-    known: KnownTokens,
-    /// Tokens whose use was noted lately.
+    known: TokenCache,
+    /// Tokens whose use was recorded lately.
     noted: Cache<[u8; 32], ()>,
     /// Tells the uses of this process from those of others.
     process: i64,
@@ -89,11 +89,11 @@ pub struct Authenticator {
 /// Checked tokens by their SHA-256, with the time until which they are valid. The text of a token
 /// is kept nowhere.
 #[derive(Debug)]
-struct KnownTokens(Cache<[u8; 32], (BootInstant, Principal)>);
+struct TokenCache(Cache<[u8; 32], (BootInstant, Principal)>);
 
-impl KnownTokens {
+impl TokenCache {
     fn new() -> Self {
-        Self(Cache::builder().max_capacity(10_000).time_to_live(TOKEN_VALID).build())
+        Self(Cache::builder().max_capacity(10_000).time_to_live(TOKEN_CACHE_TTL).build())
     }
 
     fn find(&self, digest: &[u8; 32], now: BootInstant) -> Option<Principal> {
@@ -102,7 +102,7 @@ impl KnownTokens {
     }
 
     fn insert(&self, digest: [u8; 32], checked_at: BootInstant, principal: Principal) {
-        self.0.insert(digest, (checked_at.plus_ms(millis(TOKEN_VALID)), principal));
+        self.0.insert(digest, (checked_at.plus_ms(millis(TOKEN_CACHE_TTL)), principal));
     }
 }
 
@@ -110,13 +110,13 @@ impl Authenticator {
     /// `open`: the server takes callers without a token.
     #[must_use]
     pub fn new(open: bool, db: Database, storage_timeout: Duration, tasks: TaskTracker) -> Self {
-        let noted = Cache::builder().max_capacity(10_000).time_to_live(NOTE_USE_EVERY).build();
+        let noted = Cache::builder().max_capacity(10_000).time_to_live(RECORD_USE_EVERY).build();
         Self {
             open,
             db,
             storage_timeout,
             tasks,
-            known: KnownTokens::new(),
+            known: TokenCache::new(),
             noted,
             process: rand::random(),
         }
@@ -162,13 +162,13 @@ impl Authenticator {
         .await?;
         if let Some(principal) = &found {
             self.known.insert(digest, checked_at, principal.clone());
-            self.note_use(digest);
+            self.record_use(digest);
         }
         Ok(found.map(caller))
     }
 
     /// No request waits for this.
-    fn note_use(&self, digest: [u8; 32]) {
+    fn record_use(&self, digest: [u8; 32]) {
         if self.noted.entry(digest).or_insert(()).is_fresh() {
             let db = self.db.clone();
             let noted = self.noted.clone();
@@ -222,7 +222,7 @@ mod tests {
 
     #[test]
     fn a_token_is_valid_from_the_beginning_of_its_check() {
-        let known = KnownTokens::new();
+        let known = TokenCache::new();
         let checked_at = BootInstant::now();
         let principal = Principal { account: "a".into(), role: Role::Client };
         known.insert([1; 32], checked_at, principal.clone());

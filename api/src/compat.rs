@@ -10,7 +10,7 @@ use jobs::process::boot_clock::BootInstant;
 
 use crate::config::Settings;
 use crate::idempotency::flow;
-use crate::idempotency::keyed::{Intent, KeyedRequest};
+use crate::idempotency::keyed::{KeyedRequest, RequestIntent};
 use crate::idempotency::prefer::Preference;
 use crate::idempotency::response::KeyedResponse;
 use crate::problem::Problem;
@@ -106,12 +106,14 @@ pub async fn respond(
 ) -> Result<KeyedResponse, Problem> {
     let IdempotentRequest { account, action, digest, body, fingerprints } = request.clone();
     let intent = match (action, digest.order(&account, &body)) {
-        (Action::Create(details), None) => Intent::Create { item_code: details.item_code },
+        (Action::Create(details), None) => RequestIntent::Create { item_code: details.item_code },
         (Action::Create(details), Some(number)) => {
-            Intent::Order { number, item_code: details.item_code }
+            RequestIntent::Order { number, item_code: details.item_code }
         }
-        (Action::Change { id, change, if_match }, _) => Intent::Change { id, change, if_match },
-        (Action::Cancel { id, if_match }, _) => Intent::Cancel { id, if_match },
+        (Action::Change { id, change, if_match }, _) => {
+            RequestIntent::Change { id, change, if_match }
+        }
+        (Action::Cancel { id, if_match }, _) => RequestIntent::Cancel { id, if_match },
     };
     let request = KeyedRequest {
         account,
@@ -119,10 +121,10 @@ pub async fn respond(
         digest,
         body,
         fingerprints,
-        is_admitted: false,
+        skips_rate_limit: false,
         keeps_refusal: false,
     };
-    flow::answer(service, &request, preference).await
+    flow::handle_request(service, &request, preference).await
 }
 
 /// Serves until SIGTERM or SIGINT.
@@ -137,6 +139,6 @@ impl Service {
     /// Called once the attempt of a request has ended.
     pub fn attempt_ended(&self, record: &Record, outcome: &Outcome, claim_sent_at: BootInstant) {
         let is_order = record.digest.order(&record.account, &record.request).is_some();
-        self.note_outcome(record, is_order, outcome, claim_sent_at);
+        self.record_outcome(record, is_order, outcome, claim_sent_at);
     }
 }

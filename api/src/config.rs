@@ -276,18 +276,18 @@ fn cache_size(text: &str) -> Result<CacheSize, String> {
 }
 
 fn size_bytes(text: &str) -> Result<usize, String> {
-    size(text)
+    parse_size(text)
         .filter(|bytes| *bytes <= 64 << 20)
         .ok_or_else(|| "must be a size from 1 byte to 64MiB, such as 65536, 64KiB or 1MiB".into())
 }
 
 fn memory_size(text: &str) -> Result<usize, String> {
-    size(text)
+    parse_size(text)
         .filter(|bytes| (1 << 20..=1 << 40).contains(bytes))
         .ok_or_else(|| "must be a size of at least 1MiB, such as 256MiB".into())
 }
 
-fn size(text: &str) -> Option<usize> {
+fn parse_size(text: &str) -> Option<usize> {
     let digits = text.len() - text.trim_start_matches(|c: char| c.is_ascii_digit()).len();
     let factor = match text[digits..].trim() {
         "" | "B" => 1,

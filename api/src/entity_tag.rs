@@ -66,7 +66,7 @@ impl Condition {
     /// Whether the condition has `current` with a suffix inside its quotes, weak or not. Apache
     /// appends `-gzip` or `-br` when it compresses. Our own tags all have the same length, so none
     /// of them extends another.
-    pub(crate) fn names_with_suffix(&self, current: &str) -> bool {
+    pub(crate) fn contains_with_suffix(&self, current: &str) -> bool {
         let Self::Tags(tags) = self else { return false };
         let unclosed = current.trim_end_matches('"').as_bytes();
         tags.iter().any(|tag| {

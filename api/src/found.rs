@@ -9,15 +9,18 @@ use jobs::engine::representation::UnreadableRequest;
 use crate::problem::{Code, Problem};
 use crate::state::Service;
 
+// Programs written for earlier releases use this name.
+pub use self::FoundReservation as Found;
+
 /// A reservation of the caller's account.
-pub enum Found {
+pub enum FoundReservation {
     /// Confirmed or cancelled.
     Permanent(Arc<Reservation>),
     /// Pending, rejected or released. It exists only in the record of the key that creates it.
     KeyOnly(Box<Record>),
 }
 
-impl Found {
+impl FoundReservation {
     /// # Errors
     /// `not-found`, or as [`Service::storage`].
     pub async fn find(service: &Service, account: &str, id: &str) -> Result<Self, Problem> {

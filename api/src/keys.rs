@@ -104,7 +104,7 @@ async fn find(
     operation: Operation,
     path: &str,
 ) -> Result<(IdempotencyKey, Record), Problem> {
-    for key in key::meant_by_path(path) {
+    for key in key::candidates_from_path(path) {
         let record =
             service.find(&KeyDigest::of(caller.account(), operation, key.as_str())).await?;
         if let Some(record) = record.filter(|record| !record.is_expired()) {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobs::process::metrics::Seconds;
+use jobs::process::metrics::DurationHistograms;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -10,7 +10,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct AnswerLabels {
+struct ResponseLabels {
     method: &'static str,
     status: u16,
     /// The code of a problem, otherwise empty.
@@ -25,8 +25,8 @@ struct MethodLabel {
 
 #[derive(Debug)]
 pub struct Metrics {
-    answers: Family<AnswerLabels, Counter>,
-    seconds: Family<MethodLabel, Histogram, Seconds>,
+    responses: Family<ResponseLabels, Counter>,
+    seconds: Family<MethodLabel, Histogram, DurationHistograms>,
     /// Replays that needed no database.
     pub replays_from_memory: Counter,
 }
@@ -34,8 +34,8 @@ pub struct Metrics {
 impl Default for Metrics {
     fn default() -> Self {
         Self {
-            answers: Family::default(),
-            seconds: Family::new_with_constructor(Seconds),
+            responses: Family::default(),
+            seconds: Family::new_with_constructor(DurationHistograms),
             replays_from_memory: Counter::default(),
         }
     }
@@ -52,8 +52,8 @@ impl Metrics {
         took: Duration,
     ) {
         let replayed = if replayed { "true" } else { "false" };
-        self.answers
-            .get_or_create(&AnswerLabels {
+        self.responses
+            .get_or_create(&ResponseLabels {
                 method,
                 status,
                 code: code.unwrap_or_default(),
@@ -67,7 +67,7 @@ impl Metrics {
         registry.register(
             "http_answers",
             "Responses by method, status, problem code and whether they were replays",
-            self.answers.clone(),
+            self.responses.clone(),
         );
         registry.register_with_unit(
             "http_request",

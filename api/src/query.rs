@@ -8,7 +8,7 @@ use poem::Request;
 use crate::problem::{FieldError, MAX_ERRORS, Problem};
 
 /// Longer names are cut when an error repeats them.
-const LONGEST_NAME: usize = 64;
+const MAX_NAME_LENGTH: usize = 64;
 
 #[derive(Debug, Clone, Default)]
 pub struct QueryParameters(Vec<(String, String)>);
@@ -24,7 +24,7 @@ impl QueryParameters {
         // Looking for repetitions of thousands of parameters would take long.
         for (i, (name, _)) in pairs.iter().enumerate().take(MAX_ERRORS + known.len()) {
             if !known.contains(&name.as_str()) {
-                let name: String = name.chars().take(LONGEST_NAME).collect();
+                let name: String = name.chars().take(MAX_NAME_LENGTH).collect();
                 errors.push(FieldError::new(
                     "",
                     format!("the query parameter `{name}` is not in the API description"),
@@ -54,7 +54,7 @@ pub fn invalid(name: &str, detail: &str) -> Problem {
 
 /// Reads RFC 3339, or what the SDKs of OpenAPI Generator put into a query:
 /// `2031-05-02T00:00:00.000000+0000` in Python, and `2031-05-02 00:00:00 UTC` or `+0900` in Ruby.
-pub(crate) fn timestamp(text: &str) -> Result<Timestamp, NotATimestamp> {
+pub(crate) fn parse_timestamp(text: &str) -> Result<Timestamp, NotATimestamp> {
     // A `+` that was not encoded arrives as a space.
     let text = text.replace(" UTC", " +0000").replace(' ', "+");
     let of_sdk = |format| {

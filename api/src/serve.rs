@@ -14,8 +14,8 @@ use jobs::booking::rest::{Mapping, refuse_bookings_of_sandbox};
 use jobs::config::{self as shared, AcceptedArgs, Protocol};
 use jobs::process::drain;
 use jobs::process::listener::{self, Limits};
-use jobs::scheduled::Patience;
-use jobs::wiring::{self, Work};
+use jobs::scheduled::JobDeadlines;
+use jobs::wiring::{self, WorkerRuntime};
 use poem::EndpointExt as _;
 use program::terminal::say;
 use program::{StopSignal, tell_systemd_ready};
@@ -23,11 +23,11 @@ use reqwest::Url;
 use tokio::net::{TcpListener, TcpSocket};
 use tokio_util::sync::CancellationToken;
 
-use crate::auth::CREATE_TOKEN;
+use crate::auth::CREATE_TOKEN_ADVICE;
 use crate::body::BodyLimits;
 pub use crate::compat::serve;
 use crate::config::{SchedulerMode, Settings};
-use crate::first_request::{self, PageExample};
+use crate::first_request::{self, SwaggerExample};
 use crate::openapi::swagger_ui::UsesSandbox;
 use crate::sandbox;
 use crate::server::app::{AppSettings, app};
@@ -35,25 +35,26 @@ use crate::server::middleware::is_loopback_name;
 use crate::server::warnings;
 use crate::state::Service;
 
-type Failure = Box<dyn std::error::Error>;
+type StartError = Box<dyn std::error::Error>;
 
 /// The default address of the sandbox.
-const SANDBOX: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 8001);
+const SANDBOX_ADDRESS: SocketAddr =
+    SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 8001);
 
 /// Serves until SIGTERM or SIGINT.
 ///
 /// # Errors
 /// One line for the user: why the service did not start.
 #[doc(hidden)]
-pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(), Failure> {
+pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(), StartError> {
     shared::check(&settings.booking, &settings.keys)?;
     let mut stop_signal = StopSignal::receive()?;
     let db = shared::open(&settings.database, &mut stop_signal).await?;
-    let has_token = stop_signal.unless("the tokens", has_token(&db, &settings)).await?;
-    let open = !has_token && is_for_this_machine(&settings)?;
+    let has_token = stop_signal.unless("the tokens", seed_and_check_tokens(&db, &settings)).await?;
+    let open = !has_token && may_run_without_tokens(&settings)?;
     stop_signal.unless("the database", warnings::log(&db, &settings, accepted)).await?;
     let api_listener = bind(settings.http.listen, "LISTEN")?;
-    let api_address = api_listener.local_addr()?;
+    let api_url = api_listener.local_addr()?;
 
     let stop_sandbox = CancellationToken::new();
     let mut sandbox = None;
@@ -76,10 +77,14 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
         Some(_) => {
             shared::booking_system(booking, booking_url.clone(), Some(sandbox::octo::ITEMS))?
         }
-        None => wiring::connect(&keys, booking, booking_url.clone(), &mut stop_signal).await?,
+        None => {
+            wiring::prepare_booking_system(&keys, booking, booking_url.clone(), &mut stop_signal)
+                .await?
+        }
     };
     let mut work =
-        Work::start(keys, system, booking, &settings.keys, accepted, &mut stop_signal).await?;
+        WorkerRuntime::start(keys, system, booking, &settings.keys, accepted, &mut stop_signal)
+            .await?;
     if sandbox.is_none() {
         let lookup = work.settler.settings().capabilities.lookup;
         let system = work.settler.gated_booking(jobs::gate::Priority::Settling);
@@ -87,17 +92,19 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
         stop_signal.unless("the booking system", refusal).await?;
         stop_signal.unless("the database", warn_of_other_origin(&db, &booking_url)).await?;
         let mapping = booking.rest.mapping().map(AsRef::as_ref);
-        stop_signal.unless("the database", note_booking_system(&db, &booking_url, mapping)).await?;
+        stop_signal
+            .unless("the database", record_booking_system(&db, &booking_url, mapping))
+            .await?;
     }
-    stop_signal.unless("the database", note_settings(&db, &settings, accepted)).await?;
+    stop_signal.unless("the database", record_settings(&db, &settings, accepted)).await?;
     match settings.http.scheduler {
-        SchedulerMode::Embedded => work.schedule(&settings.schedule).await?,
+        SchedulerMode::Embedded => work.start_scheduler(&settings.schedule).await?,
         SchedulerMode::Off => {}
     }
 
-    say(format_args!("API         http://{api_address}"));
-    say(format_args!("Swagger UI  http://{api_address}/docs"));
-    say(format_args!("Console     http://{api_address}/console"));
+    say(format_args!("API         http://{api_url}"));
+    say(format_args!("Swagger UI  http://{api_url}/docs"));
+    say(format_args!("Console     http://{api_url}/console"));
     match &sandbox {
         Some((url, _)) => say(format_args!(
             "Sandbox     {url} (a booking system to try with; BOOKING_URL names a real one)"
@@ -108,15 +115,15 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
             jobs::booking::zone::version()
         )),
     }
-    say(format_args!("Try         {}", first_request::curl(api_address, open, booking)));
+    say(format_args!("Try         {}", first_request::curl_example(api_url, open, booking)));
     if !open && !has_token {
         say(format_args!(
             "No token    Every request needs one, because PUBLIC_URL is open to others. Make one \
-             with {CREATE_TOKEN}"
+             with {CREATE_TOKEN_ADVICE}"
         ));
     }
 
-    let patience = Patience::new(&settings.schedule);
+    let patience = JobDeadlines::new(&settings.schedule);
     let service = Arc::new(Service::new(
         work.settler.clone(),
         open,
@@ -141,7 +148,7 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
         },
     )
     .data(UsesSandbox(sandbox.is_some()))
-    .data(PageExample::new(booking, open));
+    .data(SwaggerExample::new(booking, open));
     let grace = settings.schedule.shutdown_grace;
     let limits = Limits { idle_timeout: settings.http.idle_timeout, ..Limits::default() };
     let listening = tokio::spawn(listener::serve(
@@ -189,7 +196,7 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
 
 /// The sandbox would confirm bookings that nobody made, and cancel real ones only here. A new
 /// terminal without the settings is enough for that.
-async fn refuse_sandbox_for_real_bookings(db: &Database) -> Result<(), Failure> {
+async fn refuse_sandbox_for_real_bookings(db: &Database) -> Result<(), StartError> {
     let Some(used) = booking_system::used(db).await? else { return Ok(()) };
     Err(format!(
         "BOOKING_URL is not set, but this database was used with {used}. Set BOOKING_URL. \
@@ -200,11 +207,11 @@ async fn refuse_sandbox_for_real_bookings(db: &Database) -> Result<(), Failure> 
 }
 
 /// A database that cannot store the note can still replay responses, so the start goes on.
-async fn note_booking_system(
+async fn record_booking_system(
     db: &Database,
     url: &Url,
     mapping: Option<&Mapping>,
-) -> Result<(), Failure> {
+) -> Result<(), StartError> {
     if let Err(error) = booking_system::note(
         db,
         &url.origin().ascii_serialization(),
@@ -219,13 +226,14 @@ async fn note_booking_system(
     Ok(())
 }
 
-/// As [`note_booking_system`].
-async fn note_settings(
+/// Like [`record_booking_system`].
+async fn record_settings(
     db: &Database,
     settings: &Settings,
     accepted: AcceptedArgs,
-) -> Result<(), Failure> {
-    if let Err(error) = shared::note_settings(db, &settings.booking, &settings.keys, accepted).await
+) -> Result<(), StartError> {
+    if let Err(error) =
+        shared::record_settings(db, &settings.booking, &settings.keys, accepted).await
     {
         tracing::warn!(
             %error,
@@ -237,7 +245,7 @@ async fn note_settings(
 }
 
 /// Adds `API_TOKENS`, and checks whether there is a token at all.
-async fn has_token(db: &Database, settings: &Settings) -> Result<bool, Failure> {
+async fn seed_and_check_tokens(db: &Database, settings: &Settings) -> Result<bool, StartError> {
     for (account, token) in settings.http.api_tokens.iter().flat_map(|list| &list.0) {
         if !api_token::add(db, token, account, Role::Client).await? {
             return Err(format!(
@@ -252,7 +260,7 @@ async fn has_token(db: &Database, settings: &Settings) -> Result<bool, Failure> 
 /// Without a token, only this machine may call. A `PUBLIC_URL` elsewhere says that others call,
 /// too: through a proxy on this machine, their requests could look like our own. Then every request
 /// needs a token, even though there is none yet.
-fn is_for_this_machine(settings: &Settings) -> Result<bool, Failure> {
+fn may_run_without_tokens(settings: &Settings) -> Result<bool, StartError> {
     if settings
         .keys
         .public_url
@@ -266,16 +274,16 @@ fn is_for_this_machine(settings: &Settings) -> Result<bool, Failure> {
     if !listen.ip().is_loopback() {
         return Err(format!(
             "LISTEN ({listen}) must be a loopback address as long as there is no token; set \
-             API_TOKENS=ACCOUNT:TOKEN, or make one with {CREATE_TOKEN}"
+             API_TOKENS=ACCOUNT:TOKEN, or make one with {CREATE_TOKEN_ADVICE}"
         )
         .into());
     }
     Ok(true)
 }
 
-/// `TcpListener::bind` lets only 128 connections wait. In a rush, the kernel then drops the packets
-/// of further callers, and their requests come seconds late or never.
-fn bind(address: SocketAddr, setting: &str) -> Result<TcpListener, Failure> {
+/// `TcpListener::bind` lets only 128 connections wait. In a traffic spike, the kernel then drops
+/// the packets of further callers, and their requests come seconds late or never.
+fn bind(address: SocketAddr, setting: &str) -> Result<TcpListener, StartError> {
     const BACKLOG: u32 = 4096;
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() };
     let listener = socket.and_then(|socket| {
@@ -288,11 +296,11 @@ fn bind(address: SocketAddr, setting: &str) -> Result<TcpListener, Failure> {
 
 /// Uses `SANDBOX_LISTEN` if it is set. Otherwise the default address, or a free port if that is
 /// taken.
-fn sandbox_listener(settings: &Settings) -> Result<TcpListener, Failure> {
+fn sandbox_listener(settings: &Settings) -> Result<TcpListener, StartError> {
     let on = |address| bind(address, "SANDBOX_LISTEN");
     match settings.http.sandbox_listen {
         Some(address) => on(address),
-        None => on(SANDBOX).or_else(|_taken| on(SocketAddr::new(SANDBOX.ip(), 0))),
+        None => on(SANDBOX_ADDRESS).or_else(|_taken| on(SocketAddr::new(SANDBOX_ADDRESS.ip(), 0))),
     }
 }
 
@@ -300,10 +308,13 @@ fn sandbox_listener(settings: &Settings) -> Result<TcpListener, Failure> {
 ///
 /// # Errors
 /// One line for the user: why the sandbox did not start.
-pub async fn serve_sandbox(protocol: Option<Protocol>, settings: Settings) -> Result<(), Failure> {
+pub async fn serve_sandbox(
+    protocol: Option<Protocol>,
+    settings: Settings,
+) -> Result<(), StartError> {
     let protocol = protocol.unwrap_or(settings.booking.protocol());
     let mut stop_signal = StopSignal::receive()?;
-    let listener = bind(settings.http.sandbox_listen.unwrap_or(SANDBOX), "SANDBOX_LISTEN")?;
+    let listener = bind(settings.http.sandbox_listen.unwrap_or(SANDBOX_ADDRESS), "SANDBOX_LISTEN")?;
     say(format_args!("Sandbox     http://{}", listener.local_addr()?));
     let stop = CancellationToken::new();
     let storage = sandbox::file_beside(&settings.database.database_url, protocol);

@@ -12,7 +12,7 @@ use jobs::operator::Operator;
 use jobs::process::boot_clock::{BootInstant, millis};
 use jobs::process::log_limiter::LogLimiter;
 use jobs::process::metrics::Exposition;
-use jobs::scheduled::Patience;
+use jobs::scheduled::JobDeadlines;
 use moka::sync::Cache;
 use poem::Request;
 use tokio_util::sync::CancellationToken;
@@ -21,7 +21,7 @@ use crate::auth::Authenticator;
 use crate::config::{HttpArgs, OnDuplicate};
 use crate::idempotency::cache::ResponseCache;
 use crate::idempotency::key::KeySyntax;
-use crate::idempotency::response::Content;
+use crate::idempotency::response::ResponseContent;
 use crate::idempotency::waiters::KeyWaiters;
 use crate::idempotency::waiting_room::WaitingRoom;
 use crate::metrics::Metrics;
@@ -42,7 +42,7 @@ pub struct Service {
     pub known: Cache<[u8; 32], ()>,
     pub metrics: Metrics,
     pub exposition: Exposition,
-    pub patience: Patience,
+    pub patience: JobDeadlines,
     pub operator: Operator,
     /// `DATABASE_ACQUIRE_TIMEOUT`.
     pub storage_timeout: Duration,
@@ -57,7 +57,8 @@ pub struct Service {
     pub stopping: CancellationToken,
     pub(crate) waiting_room: Arc<WaitingRoom>,
     rate_limiter: Option<RateLimiter>,
-    /// Keys that the rate limiter has counted. Ten requests at once with one key count once.
+    /// Keys that the rate limiter has counted. Ten requests at the same time with one key count
+    /// once.
     admitted: Cache<[u8; 32], ()>,
     storage_faults: LogLimiter<10_000>,
 }
@@ -70,7 +71,7 @@ impl Service {
         open: bool,
         http: &HttpArgs,
         storage_timeout: Duration,
-        patience: Patience,
+        patience: JobDeadlines,
     ) -> Self {
         let recent_keys = || {
             Cache::builder().max_capacity(100_000).time_to_live(Duration::from_secs(300)).build()
@@ -122,7 +123,7 @@ impl Service {
     /// Runs a database operation with `DATABASE_ACQUIRE_TIMEOUT`.
     ///
     /// # Errors
-    /// As [`storage::run`].
+    /// Like [`storage::run`].
     pub async fn storage<T: Send + 'static>(
         &self,
         operation: impl Future<Output = Result<T, StoreError>> + Send + 'static,
@@ -134,7 +135,7 @@ impl Service {
     /// waiting for it at any time.
     ///
     /// # Errors
-    /// As [`Service::storage`].
+    /// Like [`Service::storage`].
     pub async fn find(&self, key: &KeyDigest) -> Result<Option<Record>, Problem> {
         let found = tokio::time::timeout(self.storage_timeout, self.keys.find(key)).await;
         found.map_err(|_elapsed| storage_unavailable())?.map_err(|error| storage_problem(&error))
@@ -146,7 +147,7 @@ impl Service {
         &self,
         key: KeyDigest,
         fingerprint: Fingerprint,
-        content: Content,
+        content: ResponseContent,
         read_at: BootInstant,
         expires_in_ms: i64,
     ) {
@@ -155,7 +156,7 @@ impl Service {
     }
 
     /// Tells the caches and the waiting duplicates how the attempt of a request has ended.
-    pub(crate) fn note_outcome(
+    pub(crate) fn record_outcome(
         &self,
         record: &Record,
         is_order: bool,
@@ -170,7 +171,7 @@ impl Service {
                 self.admitted.invalidate(record.digest.as_bytes());
             }
             Outcome::Completed(response) => {
-                let content = Content::new(response, &self.public_base);
+                let content = ResponseContent::new(response, &self.public_base);
                 // The retention begins with the completion, which is later than the claim.
                 let expires_in_ms = millis(self.settler.settings().retention);
                 self.remember(
@@ -193,7 +194,7 @@ impl Service {
     /// Checks that a booking could be stored, if lately one could not.
     ///
     /// # Errors
-    /// As [`Service::storage`].
+    /// Like [`Service::storage`].
     pub async fn check_suspect_storage(&self) -> Result<(), Problem> {
         let health = self.settler.health().clone();
         if !health.is_suspect() {

@@ -39,7 +39,7 @@ pub(crate) fn backoff() -> ExponentialBuilder {
 }
 
 /// Says whether to repeat a statement after an error.
-pub(crate) fn until(end: Instant) -> impl Fn(&StoreError) -> bool {
+pub(crate) fn retry_until(end: Instant) -> impl Fn(&StoreError) -> bool {
     move |error| matches!(error, StoreError::Unavailable(_)) && Instant::now() < end
 }
 

@@ -12,8 +12,8 @@ pub use crate::tables::{
 pub type Verdict = CommitDecision;
 
 impl Keys {
-    /// Takes the key if it is new, released or lapsed. Otherwise returns what it is, and writes
-    /// nothing.
+    /// Takes the key if it is new or released, or has a stale lease. Otherwise returns what it is,
+    /// and writes nothing.
     ///
     /// # Errors
     /// [`StoreError`]: the claim may or may not be stored. Claim again with the same token to find
@@ -26,10 +26,10 @@ impl Keys {
         self.claim_unless_refused(new, mode, &CommitDecision::default()).await
     }
 
-    /// As [`Keys::claim`], but a claim whose caller was refused does not commit.
+    /// Like [`Keys::claim`], but a claim whose caller was refused does not commit.
     ///
     /// # Errors
-    /// As [`Keys::claim`].
+    /// Like [`Keys::claim`].
     pub async fn claim_unless_refused(
         &self,
         new: &Arc<NewKey>,

@@ -1,7 +1,7 @@
-//! The optional members of a reservation that are not part of
+//! The optional fields of a reservation that are not part of
 //! [`Details`](crate::tables::reservation::Details).
 //!
-//! Adapters construct and destructure `Details`, so a new field there would break them. New members
+//! Adapters construct and destructure `Details`, so a new field there would break them. New fields
 //! come here instead.
 
 use std::collections::BTreeMap;
@@ -11,11 +11,11 @@ use serde::{Deserialize, Serialize};
 /// The caller gives them with the creation, and no change alters them. All of them count as
 /// personal data.
 ///
-/// They share one column as JSON, so a new member needs no migration. This struct grows: code
+/// They share one column as JSON, so a new field needs no migration. This struct grows: code
 /// outside this workspace reads its fields, and constructs it with `..Extras::default()`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Extras {
-    /// It has at least one member.
+    /// It has at least one field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contact: Option<Contact>,
     /// The caller's own key-value pairs.

@@ -12,14 +12,14 @@ use strum::VariantArray as _;
 const NONE: &str = "(none)";
 
 /// From (state, event) to a state, all by name.
-type Moves = BTreeMap<(String, String), String>;
+type Transitions = BTreeMap<(String, String), String>;
 
 fn name(state: Option<KeyState>) -> String {
     state.map_or(NONE, KeyState::as_str).to_owned()
 }
 
 /// What the code does, for all states and events.
-fn moves_of_the_code() -> Moves {
+fn moves_of_the_code() -> Transitions {
     let states = || std::iter::once(None).chain(KeyState::VARIANTS.iter().copied().map(Some));
     let pairs =
         states().flat_map(|from| Event::VARIANTS.iter().copied().map(move |event| (from, event)));
@@ -35,14 +35,14 @@ fn page(path: &str) -> String {
     std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-fn add(moves: &mut Moves, from: &str, event: &str, to: &str, line: &str) {
+fn add(moves: &mut Transitions, from: &str, event: &str, to: &str, line: &str) {
     let before = moves.insert((from.to_owned(), event.to_owned()), to.to_owned());
     assert!(before.is_none(), "said twice: {line}");
 }
 
 /// The rows of the table whose head begins with `| state | event | next state |`.
-fn moves_of_the_table(page: &str) -> Moves {
-    let mut moves = Moves::new();
+fn moves_of_the_table(page: &str) -> Transitions {
+    let mut moves = Transitions::new();
     let rows =
         page.lines().skip_while(|line| !line.starts_with("| state | event | next state |")).skip(2);
     for line in rows.take_while(|line| line.starts_with('|')) {
@@ -55,7 +55,7 @@ fn moves_of_the_table(page: &str) -> Moves {
 
 /// The arrows of the page's only state diagram; an arrow may carry several events, with commas
 /// between them.
-fn moves_of_the_diagram(page: &str) -> Moves {
+fn moves_of_the_diagram(page: &str) -> Transitions {
     let mut diagrams = page
         .split("```mermaid\n")
         .skip(1)
@@ -65,7 +65,7 @@ fn moves_of_the_diagram(page: &str) -> Moves {
         .and_then(|block| block.split("```").next())
         .expect("the page has a state diagram");
     assert!(diagrams.next().is_none(), "the page has more than one state diagram");
-    let mut moves = Moves::new();
+    let mut moves = Transitions::new();
     let state =
         |text: &str| if text.trim() == "[*]" { NONE.to_owned() } else { text.trim().to_owned() };
     for line in diagram.lines().filter(|line| line.contains("-->")) {
@@ -80,9 +80,9 @@ fn moves_of_the_diagram(page: &str) -> Moves {
 }
 
 /// What differs, one line each.
-fn differences(source: &str, said: &Moves, done: &Moves) -> Vec<String> {
+fn differences(source: &str, said: &Transitions, done: &Transitions) -> Vec<String> {
     let show =
-        |moves: &Moves, key| moves.get(key).map_or("not possible", String::as_str).to_owned();
+        |moves: &Transitions, key| moves.get(key).map_or("not possible", String::as_str).to_owned();
     let mut keys: Vec<_> = said.keys().chain(done.keys()).collect();
     keys.sort();
     keys.dedup();

@@ -8,45 +8,50 @@ use entity::lifecycle::{Keys, LeasedKey};
 use entity::tables::operator_action::OperatorAction;
 use tokio_util::task::TaskTracker;
 
-use crate::booking::adapter::{self, Fault, Lookup, Sent};
+use crate::booking::adapter::{self, Fault, Lookup, WriteReply};
 use crate::booking::{BookingSystem, LookupResult, SendResult, Standing};
 use crate::config::RETRY_ACCEPTED_FOR;
-use crate::engine::settle::journal::Journal;
-use crate::engine::settle::policy::Trigger;
-use crate::engine::settle::{Outcome, Promise, SettleSettings, Settler};
-use crate::gate::{CallResult, Concurrency, Gate, GateSettings, Kind, Priority, Signal, Ticket};
-use crate::operator::booking_list::{Export, ExportError, ExportFormat, Forms, examine_with};
+use crate::engine::settle::journal::CallLog;
+use crate::engine::settle::policy::{KeySituation, Timing, Trigger};
+use crate::engine::settle::{AttemptSetup, Outcome, SettleSettings, Settler};
+use crate::gate::{
+    CallKind, CallResult, Concurrency, ConcurrencyLimiter, Lane, LimiterSettings, LoadSignal,
+    Priority, QueuePlace, Slot, Ticket,
+};
+use crate::operator::booking_list::{
+    Export, ExportError, ExportFormat, ReferenceForms, examine_with,
+};
 use crate::operator::many::{Decision, Evidence};
 use crate::operator::{Cause, Contradiction, Finding, Operator, OperatorError};
 use crate::process::boot_clock::BootInstant;
 
 impl<T> CallResult for SendResult<T> {
-    const KIND: Kind = Kind::Send;
+    const KIND: CallKind = CallKind::Send;
 
-    fn signal(&self, took: Duration) -> Signal {
+    fn signal(&self, took: Duration) -> LoadSignal {
         let sent = match self {
-            Self::Done { status, .. } => Sent::Done { status: *status, result: () },
-            Self::Refused(refusal) => Sent::Refused(refusal.clone()),
-            Self::Spent => Sent::Spent,
-            Self::NoEffect(why) => Sent::NoEffect((*why).into()),
-            Self::Unknown(why) => Sent::Unknown(why.clone().into()),
+            Self::Done { status, .. } => WriteReply::Done { status: *status, result: () },
+            Self::Refused(refusal) => WriteReply::Refused(refusal.clone()),
+            Self::Spent => WriteReply::Spent,
+            Self::NoEffect(why) => WriteReply::NoEffect((*why).into()),
+            Self::Unknown(why) => WriteReply::Unknown(why.clone().into()),
         };
         sent.signal(took)
     }
 }
 
 impl CallResult for LookupResult {
-    const KIND: Kind = Kind::Lookup;
+    const KIND: CallKind = CallKind::Lookup;
 
-    fn signal(&self, took: Duration) -> Signal {
+    fn signal(&self, took: Duration) -> LoadSignal {
         Lookup::from(self.clone()).signal(took)
     }
 }
 
 impl CallResult for Standing {
-    const KIND: Kind = Kind::Lookup;
+    const KIND: CallKind = CallKind::Lookup;
 
-    fn signal(&self, took: Duration) -> Signal {
+    fn signal(&self, took: Duration) -> LoadSignal {
         match self {
             Self::Unknown(why) => Err(Fault::from(why.clone())),
             standing => Ok(standing.clone()),
@@ -55,19 +60,70 @@ impl CallResult for Standing {
     }
 }
 
+impl Timing {
+    /// The earlier name of [`Self::in_flight_window_ms`].
+    #[must_use]
+    pub const fn settles_after_ms(&self) -> i64 {
+        self.in_flight_window_ms()
+    }
+}
+
+impl KeySituation {
+    /// The earlier name of [`Self::no_call_in_doubt`].
+    #[must_use]
+    pub const fn may_unclaim(&self) -> bool {
+        self.no_call_in_doubt()
+    }
+}
+
+impl ConcurrencyLimiter {
+    /// The earlier name of [`Self::enqueue`].
+    #[must_use]
+    pub fn line_up(&self, lane: Lane, priority: Priority) -> QueuePlace {
+        self.enqueue(lane, priority)
+    }
+
+    /// The earlier name of [`Self::slot`].
+    pub async fn turn(&self, lane: Lane, priority: Priority, within: Duration) -> Option<Slot> {
+        self.slot(lane, priority, within).await
+    }
+}
+
+impl QueuePlace {
+    /// The earlier name of [`Self::has_slot`].
+    pub fn has_turn(&mut self) -> bool {
+        self.has_slot()
+    }
+
+    /// The earlier name of [`Self::slot`].
+    pub async fn turn(self) -> Option<Slot> {
+        self.slot().await
+    }
+}
+
 impl Settler {
-    /// As [`Settler::with_gate`], without a limit on calls.
+    /// The earlier name of [`Self::limiter`].
+    #[must_use]
+    pub fn gate(&self) -> &ConcurrencyLimiter {
+        self.limiter()
+    }
+
+    /// Like [`Settler::with_gate`], without a limit on calls.
     #[must_use]
     pub fn new(
         keys: Keys,
         booking: Arc<dyn BookingSystem>,
         settings: SettleSettings,
-        journal: Journal,
+        call_log: CallLog,
         tasks: TaskTracker,
     ) -> Self {
         let timeout = Duration::from_millis(settings.timing.booking_timeout_ms.unsigned_abs());
-        let gate = Gate::new(&GateSettings { concurrency: Concurrency::Off, rate: None, timeout });
-        Self::with_gate(keys, booking, gate, settings, journal, tasks)
+        let limiter = ConcurrencyLimiter::new(&LimiterSettings {
+            concurrency: Concurrency::Off,
+            rate: None,
+            timeout,
+        });
+        Self::with_gate(keys, booking, limiter, settings, call_log, tasks)
     }
 
     /// `tasks` counts the attempts, so that a graceful stop can wait for them.
@@ -75,23 +131,23 @@ impl Settler {
     pub fn with_gate(
         keys: Keys,
         booking: Arc<dyn BookingSystem>,
-        gate: Gate,
+        limiter: ConcurrencyLimiter,
         settings: SettleSettings,
-        journal: Journal,
+        call_log: CallLog,
         tasks: TaskTracker,
     ) -> Self {
         let booking = adapter::of(booking);
-        Self::of_parts(keys, booking, gate, settings, RETRY_ACCEPTED_FOR, journal, tasks)
+        Self::from_parts(keys, booking, limiter, settings, RETRY_ACCEPTED_FOR, call_log, tasks)
     }
 
-    /// The booking system for calls without a lease. Each waits for its turn, for at most
+    /// The booking system for calls without a lease. Each waits for a slot, for at most
     /// `ANSWER_WITHIN`.
     #[must_use]
     pub fn gated_booking(&self, priority: Priority) -> Arc<dyn BookingSystem> {
-        Arc::new(self.gated(priority))
+        Arc::new(self.limited_adapter(priority))
     }
 
-    /// As [`Settler::run`]. The first call uses the `ticket`, and waits for its turn however long
+    /// Like [`Settler::run`]. The first call uses the `ticket`, and waits for a slot however long
     /// that takes.
     pub async fn run_with_ticket(
         &self,
@@ -100,11 +156,11 @@ impl Settler {
         trigger: Trigger,
         mut ticket: Option<Ticket>,
     ) -> Outcome {
-        let promise = Promise::default();
-        // A request that was claimed before its turn has a 202.
-        let _is_made =
-            ticket.as_mut().is_some_and(|ticket| !ticket.has_turn()) && promise.acceptance.accept();
-        self.run_claim(leased, claim_sent_at, trigger, ticket, promise).await.outcome
+        let accepted_request = AttemptSetup::default();
+        // A request that was claimed before it got a slot has a 202.
+        let _is_made = ticket.as_mut().is_some_and(|ticket| !ticket.has_slot())
+            && accepted_request.acceptance.accept();
+        self.run_attempt(leased, claim_sent_at, trigger, ticket, accepted_request).await.outcome
     }
 }
 
@@ -119,8 +175,8 @@ impl Operator {
         self.recheck_soon(seen, action).await.map_err(|why| why.error)
     }
 
-    /// Settles an `outcome_unknown` key by hand, and stores the `action` in the audit. The key must
-    /// still be as it was `seen`. `force`: even if the booking system says otherwise.
+    /// Settles an `outcome_unknown` key by hand, and stores the `action` in the audit log. The key
+    /// must still be as it was `seen`. `force`: even if the booking system says otherwise.
     pub async fn resolve(
         &self,
         seen: &Record,
@@ -149,20 +205,20 @@ impl Operator {
         decision: &Decision,
         by: Option<(&str, &str)>,
     ) -> Result<KeyState, OperatorError> {
-        self.follow(seen, decision, by).await.map_err(|why| why.error)
+        self.apply_decision(seen, decision, by).await.map_err(|why| why.error)
     }
 
-    /// As [`Operator::decide`], for many keys. The results are in their order.
+    /// Like [`Operator::decide`], for many keys. The results are in their order.
     pub async fn decide_all(
         &self,
         decisions: Vec<(Record, Decision)>,
         by: Option<(&str, &str)>,
     ) -> Vec<(Record, Result<KeyState, OperatorError>)> {
-        let done = self.follow_all(decisions, by).await;
+        let done = self.apply_decisions(decisions, by).await;
         done.into_iter().map(|(key, done)| (key, done.map_err(|why| why.error))).collect()
     }
 
-    /// As [`Operator::settle_with_causes`], without the codes.
+    /// Like [`Operator::settle_with_causes`], without the codes.
     pub async fn settle_by(
         &self,
         evidence: &Evidence,
@@ -188,7 +244,7 @@ impl From<&OperatorError> for Cause {
     }
 }
 
-/// As [`examine_with`], for a list that has our references as they are.
+/// Like [`examine_with`], for a list that has our references as they are.
 pub fn examine(bytes: &[u8], format: &ExportFormat, complete: bool) -> Result<Export, ExportError> {
-    examine_with(bytes, format, complete, &Forms::default())
+    examine_with(bytes, format, complete, &ReferenceForms::default())
 }

@@ -14,9 +14,9 @@ use tokio_util::task::TaskTracker;
 
 use crate::booking::rest::check_continuity;
 use crate::booking::{BookingSystem, adapter};
-use crate::config::{self, AcceptedArgs, BookingArgs, Follower, KeyArgs, ScheduleArgs};
+use crate::config::{self, AcceptedArgs, BookingArgs, KeyArgs, ScheduleArgs, ServerSettingsReader};
 use crate::engine::settle::Settler;
-use crate::engine::settle::journal::Journal;
+use crate::engine::settle::journal::CallLog;
 use crate::process::drain::{drain, for_work};
 use crate::process::telemetry::worker_id;
 use crate::scheduled;
@@ -25,7 +25,7 @@ use crate::scheduled::scheduler::{ScheduledJob, Scheduler};
 
 /// Prepares the adapter of the booking system at `url`, unless it would not find the bookings of
 /// this database.
-pub async fn connect(
+pub async fn prepare_booking_system(
     keys: &Keys,
     settings: &BookingArgs,
     url: Url,
@@ -38,22 +38,22 @@ pub async fn connect(
 }
 
 /// The part of a process that works on keys, for its requests and for its scheduled jobs.
-pub struct Work {
+pub struct WorkerRuntime {
     pub settler: Settler,
     /// Tells the jobs to take no more keys.
     pub(crate) stop: CancellationToken,
-    pub(crate) journal: Journal,
-    /// Names this process in the journal and in the runs of jobs.
+    pub(crate) call_log: CallLog,
+    /// Names this process in the call log and in the runs of jobs.
     pub(crate) worker: String,
     /// Absent in `api`, whose own settings count.
-    pub(crate) follower: Option<Arc<Follower>>,
+    pub(crate) follower: Option<Arc<ServerSettingsReader>>,
     tasks: TaskTracker,
     recovery_calls: usize,
     key_retention: Duration,
     scheduler: Option<Scheduler>,
 }
 
-impl Work {
+impl WorkerRuntime {
     /// Checks the settings against the booking system first. A command of an operator does without
     /// that check, because it must work while the settings of another item are wrong.
     pub async fn start(
@@ -67,21 +67,21 @@ impl Work {
         stop_signal.unless("the booking system", config::check_booking_system(&*system)).await?;
         let worker = worker_id();
         let tasks = TaskTracker::new();
-        let journal = Journal::start(keys.db().clone(), worker.clone());
-        let gate = config::gate(booking);
+        let call_log = CallLog::start(keys.db().clone(), worker.clone());
+        let limiter = config::gate(booking);
         let settings = config::settle_settings(booking, key_settings);
         Ok(Self {
-            settler: Settler::of_parts(
+            settler: Settler::from_parts(
                 keys,
                 adapter::of(system),
-                gate,
+                limiter,
                 settings,
                 accepted.retry_accepted_for,
-                journal.clone(),
+                call_log.clone(),
                 tasks.clone(),
             ),
             stop: CancellationToken::new(),
-            journal,
+            call_log,
             worker,
             follower: None,
             tasks,
@@ -98,7 +98,7 @@ impl Work {
         let calls = self.recovery_calls;
         let db = settler.keys().db().clone();
         let job = ReleaseStaleLeases { settler, calls, time_limit: scheduled::RELEASE_TIME_LIMIT };
-        ScheduledJob::release_following(job, self.follower.clone(), db, worker, stop)
+        ScheduledJob::release_with_server_settings(job, self.follower.clone(), db, worker, stop)
     }
 
     pub(crate) fn webhook_job(&self) -> ScheduledJob {
@@ -108,7 +108,10 @@ impl Work {
     }
 
     /// Runs the jobs by their schedules until [`Self::drain`].
-    pub async fn schedule(&mut self, schedule: &ScheduleArgs) -> Result<(), JobSchedulerError> {
+    pub async fn start_scheduler(
+        &mut self,
+        schedule: &ScheduleArgs,
+    ) -> Result<(), JobSchedulerError> {
         let keys = self.settler.keys().clone();
         let worker = self.worker.clone();
         let cleanup = scheduled::cleanup_job(keys, self.key_retention, worker, self.stop.clone());
@@ -127,7 +130,7 @@ impl Work {
         stop_signal: &mut StopSignal,
     ) -> bool {
         self.stop.cancel();
-        self.settler.stop_within(for_work(grace));
+        self.settler.begin_shutdown(for_work(grace));
         let work = async {
             requests.await;
             if let Some(scheduler) = self.scheduler {
@@ -136,6 +139,6 @@ impl Work {
             self.tasks.close();
             self.tasks.wait().await;
         };
-        drain(grace, stop_signal, work, self.journal.close()).await
+        drain(grace, stop_signal, work, self.call_log.close()).await
     }
 }

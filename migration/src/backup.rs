@@ -13,8 +13,8 @@ use rustix::fs::{FlockOperation, fcntl_lock};
 use sea_orm_migration::sea_orm::sqlx::sqlite::{SqliteConnectOptions, SqliteConnection};
 use sea_orm_migration::sea_orm::sqlx::{self, ConnectOptions as _, Connection as _, Row as _};
 
-use crate::connect::{self, ConnectError, Place};
-use crate::sqlite_files::{beside, identity, used_by, with_temporary_folder};
+use crate::connect::{self, ConnectError, DatabaseLocation};
+use crate::sqlite_files::{any_lock_pids, identity, side_file, with_temporary_folder};
 
 /// Why there is no backup, or why the database is as it was before the restore.
 #[derive(Debug, thiserror::Error)]
@@ -59,7 +59,7 @@ pub async fn backup(database_url: &str, to: &Path) -> Result<(), BackupError> {
         return Err(BackupError::Exists(to.to_owned()));
     }
     let at = |error| BackupError::File(to.to_owned(), error);
-    let folder = folder(to);
+    let folder = parent_dir(to);
     // Only its owner may read this file, as it holds personal data.
     let part = tempfile::Builder::new().prefix(".backup-").tempfile_in(folder).map_err(at)?;
     let path = part
@@ -84,7 +84,7 @@ pub async fn backup(database_url: &str, to: &Path) -> Result<(), BackupError> {
             BackupError::Damaged(database.clone(), reason)
         }
     })?;
-    check(part.path()).await.map_err(|reason| BackupError::Damaged(database, reason))?;
+    check_integrity(part.path()).await.map_err(|reason| BackupError::Damaged(database, reason))?;
     part.as_file().sync_all().map_err(at)?;
     part.persist_noclobber(to).map_err(|error| at(error.error))?;
     sync_folder(folder).map_err(at)
@@ -108,7 +108,7 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
     if identity(from) == identity(&database) {
         return Err(BackupError::Itself(from.to_owned()));
     }
-    let folder = folder(&database);
+    let folder = parent_dir(&database);
     std::fs::create_dir_all(folder).map_err(at(folder))?;
 
     // The backup is copied into the same file system, so that one rename puts it in place.
@@ -116,11 +116,11 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
         tempfile::Builder::new().prefix(".restore-").tempdir_in(folder).map_err(at(folder))?;
     let new = part.path().join("new.db");
     // A copy of the files of a database that was running has its newest commits in the log.
-    let backup = behind_links(from);
-    for suffix in ["", "-wal"].into_iter().filter(|suffix| beside(&backup, suffix).exists()) {
-        let from = beside(&backup, suffix);
+    let backup = resolve_symlinks(from);
+    for suffix in ["", "-wal"].into_iter().filter(|suffix| side_file(&backup, suffix).exists()) {
+        let from = side_file(&backup, suffix);
         let mut source = File::open(&from).map_err(at(&from))?;
-        let to = beside(&new, suffix);
+        let to = side_file(&new, suffix);
         // Only the bytes are copied, because a backup may be read-only.
         let copied = tokio::task::spawn_blocking(move || {
             io::copy(
@@ -131,10 +131,10 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
         let copied = copied.await;
         copied.map_err(io::Error::other).flatten().map_err(at(folder))?;
     }
-    without_log(&new)
+    checkpoint_and_remove_wal(&new)
         .await
         .map_err(|error| BackupError::Damaged(from.to_owned(), connect::message(&error)))?;
-    check(&new).await.map_err(|reason| BackupError::Damaged(from.to_owned(), reason))?;
+    check_integrity(&new).await.map_err(|reason| BackupError::Damaged(from.to_owned(), reason))?;
     let (owner, group, mode) = match std::fs::metadata(&database) {
         Ok(replaced) => (replaced.uid(), replaced.gid(), replaced.mode()),
         Err(_) => std::fs::metadata(folder)
@@ -151,7 +151,7 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
     let (_lock, replaced) = if database.exists() {
         let lock = lock(&database).await?;
         let replaced = (1..)
-            .map(|n| beside(&database, &format!(".replaced-{n}")))
+            .map(|n| side_file(&database, &format!(".replaced-{n}")))
             .find(|file| !file.exists())
             .unwrap_or_default();
         // There is a database at every moment: otherwise a server that starts now would make an
@@ -159,18 +159,18 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
         if std::fs::hard_link(&database, &replaced).is_err() {
             // This file system has no links. The end of the copy also ends our lock.
             std::fs::copy(&database, &replaced).map_err(at(&replaced))?;
-            keep_others_out(&lock, &database)?;
+            try_lock_exclusive(&lock, &database)?;
         }
         (Some(lock), Some(replaced))
     } else {
         (None, None)
     };
     // Only a damaged or a missing database still has these files. They must never meet the new one.
-    for suffix in SIDE_FILES.into_iter().filter(|suffix| beside(&database, suffix).exists()) {
-        let file = beside(&database, suffix);
+    for suffix in SIDE_FILES.into_iter().filter(|suffix| side_file(&database, suffix).exists()) {
+        let file = side_file(&database, suffix);
         let aside = replaced.as_ref().map_or_else(
-            || beside(&database, &format!(".stray{suffix}")),
-            |replaced| beside(replaced, suffix),
+            || side_file(&database, &format!(".stray{suffix}")),
+            |replaced| side_file(replaced, suffix),
         );
         std::fs::rename(&file, aside).map_err(at(&file))?;
     }
@@ -180,19 +180,19 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
 }
 
 fn sqlite_file(database_url: &str) -> Result<PathBuf, BackupError> {
-    match Place::of(database_url)? {
-        Place::Sqlite(file) => Ok(behind_links(&file)),
-        Place::Postgres(_) => Err(BackupError::Postgres),
+    match DatabaseLocation::of(database_url)? {
+        DatabaseLocation::Sqlite(file) => Ok(resolve_symlinks(&file)),
+        DatabaseLocation::Postgres(_) => Err(BackupError::Postgres),
     }
 }
 
 /// Follows symbolic links, also to a file that is missing. SQLite keeps its log beside that file,
 /// and a rename would replace the link itself.
-pub(crate) fn behind_links(file: &Path) -> PathBuf {
+pub(crate) fn resolve_symlinks(file: &Path) -> PathBuf {
     // As many as Linux follows.
     const MAX_LINKS: usize = 40;
     let target =
-        |link: &PathBuf| std::fs::read_link(link).ok().map(|target| folder(link).join(target));
+        |link: &PathBuf| std::fs::read_link(link).ok().map(|target| parent_dir(link).join(target));
     std::iter::successors(Some(file.to_owned()), target).take(MAX_LINKS).last().unwrap_or_default()
 }
 
@@ -204,7 +204,7 @@ fn is_failed_write(error: &sqlx::Error) -> bool {
     )
 }
 
-pub(crate) fn folder(file: &Path) -> &Path {
+pub(crate) fn parent_dir(file: &Path) -> &Path {
     file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
@@ -222,7 +222,7 @@ async fn open(file: &Path) -> Result<SqliteConnection, sqlx::Error> {
 
 /// Puts the write-ahead log into the file and removes it. SQLite refuses while another process has
 /// the database open.
-async fn without_log(file: &Path) -> Result<(), sqlx::Error> {
+async fn checkpoint_and_remove_wal(file: &Path) -> Result<(), sqlx::Error> {
     let mut database = open(file).await?;
     let done = sqlx::query("PRAGMA journal_mode = DELETE").fetch_one(&mut database).await;
     database.close().await?;
@@ -230,7 +230,7 @@ async fn without_log(file: &Path) -> Result<(), sqlx::Error> {
 }
 
 /// Returns why this is no database of the service.
-async fn check(file: &Path) -> Result<(), String> {
+async fn check_integrity(file: &Path) -> Result<(), String> {
     let checked = async {
         let mut database = open(file).await?;
         let found: String =
@@ -252,25 +252,26 @@ async fn check(file: &Path) -> Result<(), String> {
 /// Makes sure that nobody has the database open, and keeps everybody out until the returned file is
 /// closed. The database is then a single file, unless it is damaged.
 async fn lock(database: &Path) -> Result<File, BackupError> {
-    if without_log(database).await.is_err_and(|error| connect::is_locked_file(&error)) {
-        return Err(in_use(database));
+    if checkpoint_and_remove_wal(database).await.is_err_and(|error| connect::is_locked_file(&error))
+    {
+        return Err(in_use_error(database));
     }
     let file = File::options()
         .read(true)
         .write(true)
         .open(database)
         .map_err(|error| BackupError::File(database.to_owned(), error))?;
-    keep_others_out(&file, database)?;
+    try_lock_exclusive(&file, database)?;
     Ok(file)
 }
 
 /// SQLite's own locks are of the same kind, and every process that has the database open holds one.
-fn keep_others_out(file: &File, database: &Path) -> Result<(), BackupError> {
-    fcntl_lock(file, FlockOperation::NonBlockingLockExclusive).map_err(|_| in_use(database))
+fn try_lock_exclusive(file: &File, database: &Path) -> Result<(), BackupError> {
+    fcntl_lock(file, FlockOperation::NonBlockingLockExclusive).map_err(|_| in_use_error(database))
 }
 
-fn in_use(database: &Path) -> BackupError {
-    let processes: Vec<_> = used_by(database).iter().map(u32::to_string).collect();
+fn in_use_error(database: &Path) -> BackupError {
+    let processes: Vec<_> = any_lock_pids(database).iter().map(u32::to_string).collect();
     let processes = if processes.is_empty() {
         String::new()
     } else {

@@ -10,7 +10,7 @@ use program::StopSignal;
 use crate::locks::LockWait;
 use crate::session::Sessions;
 use crate::start::Start;
-use crate::{Due, connect};
+use crate::{PendingMigrations, connect};
 
 #[derive(Debug, Subcommand)]
 pub enum MigrationCommand {
@@ -36,15 +36,17 @@ impl MigrationCommand {
         let mut options = connect::options(database_url)?;
         options.max_connections(1);
         let wait = if matches!(self, Self::Up) { LockWait::Unlimited } else { LockWait::Limited };
-        let connect = wait.to_connect(database_url).apply(connect::open(options, timeout));
+        let connect =
+            wait.for_connecting(database_url).run_with_timeout(connect::open(options, timeout));
         let db = start.step("the database", connect).await?;
         if matches!(self, Self::Up) {
-            let due = async { Ok::<_, Infallible>(Due::of(&db, sessions).await) };
+            let due = async { Ok::<_, Infallible>(PendingMigrations::of(&db, sessions).await) };
             let due = start.step("the database", due).await?;
-            start.step(due.awaited(), crate::up(&db, sessions)).await?;
+            start.step(due.wait_description(), crate::up(&db, sessions)).await?;
             start.step("the build of an index", crate::late_indexes::build(&db, sessions)).await?;
         }
-        let migrations = start.step("its schema", wait.apply(crate::status(&db, sessions))).await?;
+        let migrations =
+            start.step("its schema", wait.run_with_timeout(crate::status(&db, sessions))).await?;
         let mut text: String = migrations
             .iter()
             .map(|(name, applied)| {

@@ -13,7 +13,7 @@ use sea_orm_migration::sea_orm::{ConnectOptions, Database, DatabaseConnection, D
 
 use crate::session::Sessions;
 pub use crate::sqlite_files::{Identity as FileIdentity, identity};
-use crate::sqlite_files::{OpenedFile, unusable, with_temporary_folder};
+use crate::sqlite_files::{OpenedFile, find_unusable_file, with_temporary_folder};
 use crate::{postgres_advice, postgres_url, server};
 
 /// Why a database was not opened. The messages never contain the URL, because it may contain a
@@ -73,11 +73,11 @@ const WRITE_AHEAD_LIMIT: &str = "4194304";
 
 /// Longest time for each check of a PostgreSQL server at the start. It takes milliseconds, or
 /// `lock_timeout` if somebody has locked a table.
-pub(crate) const CHECK_WITHIN: Duration = Duration::from_secs(10);
+pub(crate) const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The database that a URL names.
 #[derive(Debug)]
-pub(crate) enum Place {
+pub(crate) enum DatabaseLocation {
     Sqlite(PathBuf),
     Postgres(Box<PgConnectOptions>),
 }
@@ -85,8 +85,8 @@ pub(crate) enum Place {
 /// The SQLite file of this URL with its whole path, if it does not exist yet.
 #[must_use]
 pub fn missing_file(url: &str) -> Option<PathBuf> {
-    match Place::of(url) {
-        Ok(Place::Sqlite(file)) if !file.exists() => {
+    match DatabaseLocation::of(url) {
+        Ok(DatabaseLocation::Sqlite(file)) if !file.exists() => {
             Some(std::path::absolute(&file).unwrap_or(file))
         }
         Ok(_) | Err(_) => None,
@@ -109,9 +109,13 @@ pub fn options(url: &str) -> Result<ConnectOptions, ConnectError> {
 /// (`PGPASSFILE`) anew.
 ///
 /// # Errors
-/// As [`options`].
+/// Like [`options`].
 pub fn postgres_options(url: &str) -> Result<PgConnectOptions, ConnectError> {
-    options(url)?.get_url().parse().map(plain).map_err(|error| unreadable(url, &error))
+    options(url)?
+        .get_url()
+        .parse()
+        .map(normalize_postgres_options)
+        .map_err(|error| redacted_url_error(url, &error))
 }
 
 /// Returns a copy of the options whose first connection reads the certificate files again. sqlx
@@ -142,11 +146,11 @@ pub async fn open(
     timeout: Duration,
 ) -> Result<DatabaseConnection, ConnectError> {
     let url = &options.get_url().to_owned();
-    let place = Place::of(url)?;
+    let place = DatabaseLocation::of(url)?;
     options.acquire_timeout(timeout).connect_timeout(timeout).sqlx_logging(false);
     let opened = Arc::new(OpenedFile::default());
-    options.map_sqlx_postgres_opts(plain);
-    if let Place::Sqlite(file) = &place {
+    options.map_sqlx_postgres_opts(normalize_postgres_options);
+    if let DatabaseLocation::Sqlite(file) = &place {
         if !url.contains("mode=rwc") && !file.exists() {
             return Err(ConnectError::NoFile(file.clone()));
         }
@@ -155,7 +159,7 @@ pub async fn open(
             std::fs::create_dir_all(folder)
                 .map_err(|error| ConnectError::Folder(folder.to_owned(), error))?;
         }
-        if let Some((file, reason)) = unusable(file) {
+        if let Some((file, reason)) = find_unusable_file(file) {
             return Err(ConnectError::Unreachable { place: file.display().to_string(), reason });
         }
         // Before the first connection: somebody may replace the file while it is opened.
@@ -195,17 +199,20 @@ pub async fn open(
     // Only SQLite reports these errors. `busy_timeout` does not apply while another process
     // switches a new file to a write-ahead log.
     let is_locked = |error: &DbErr| {
-        matches!(place, Place::Sqlite(_))
-            && (is_busy(error) || is_timeout(error) || is_replaced(error))
+        matches!(place, DatabaseLocation::Sqlite(_))
+            && (is_busy(error) || is_timeout(error) || is_file_replaced(error))
     };
-    let connection =
-        match (|| Database::connect(options.clone())).retry(backoff).when(is_locked).await {
-            Ok(connection) => connection,
-            Err(error) => {
-                return Err(postgres_advice::explain(url, place.unreachable(&error).await));
-            }
-        };
-    if let Place::Postgres(options) = &place {
+    let connection = match (|| Database::connect(options.clone()))
+        .retry(backoff)
+        .when(is_locked)
+        .await
+    {
+        Ok(connection) => connection,
+        Err(error) => {
+            return Err(postgres_advice::add_advice(url, place.diagnose_unreachable(&error).await));
+        }
+    };
+    if let DatabaseLocation::Postgres(options) = &place {
         let check =
             server::check(options, Sessions::of(url), backoff.with_total_delay(Some(timeout)));
         // The network may forget this connection too, and the start would wait forever.
@@ -213,7 +220,7 @@ pub async fn open(
             place: server::address(options),
             reason: "it does not respond".into(),
         };
-        if let Err(error) = tokio::time::timeout(timeout + CHECK_WITHIN, check)
+        if let Err(error) = tokio::time::timeout(timeout + CHECK_TIMEOUT, check)
             .await
             .unwrap_or_else(|_elapsed| Err(silent()))
         {
@@ -227,13 +234,13 @@ pub async fn open(
 /// Returns the file of a SQLite database, and `None` for any other URL.
 #[must_use]
 pub fn sqlite_file(database_url: &str) -> Option<PathBuf> {
-    match Place::of(database_url) {
-        Ok(Place::Sqlite(file)) => Some(file),
+    match DatabaseLocation::of(database_url) {
+        Ok(DatabaseLocation::Sqlite(file)) => Some(file),
         _ => None,
     }
 }
 
-impl Place {
+impl DatabaseLocation {
     pub(crate) fn of(url: &str) -> Result<Self, ConnectError> {
         if is_postgres(url) {
             return Ok(Self::Postgres(Box::new(postgres_options(url)?)));
@@ -248,7 +255,7 @@ impl Place {
             return Err(ConnectError::ReadOnly);
         }
         let options =
-            url.parse::<SqliteConnectOptions>().map_err(|error| unreadable(url, &error))?;
+            url.parse::<SqliteConnectOptions>().map_err(|error| redacted_url_error(url, &error))?;
         let file = options.get_filename();
         if file.file_name().is_none()
             || url.split('?').next().is_some_and(|path| path.ends_with('/'))
@@ -259,7 +266,7 @@ impl Place {
     }
 
     /// The pool reports only a timeout. For PostgreSQL, one more attempt finds out the reason.
-    async fn unreachable(&self, error: &DbErr) -> ConnectError {
+    async fn diagnose_unreachable(&self, error: &DbErr) -> ConnectError {
         match self {
             Self::Sqlite(file) => ConnectError::Unreachable {
                 place: file.display().to_string(),
@@ -283,7 +290,7 @@ impl Place {
 }
 
 /// By default sqlx sets `extra_float_digits`, which PgBouncer refuses. We store no floats.
-fn plain(mut options: PgConnectOptions) -> PgConnectOptions {
+fn normalize_postgres_options(mut options: PgConnectOptions) -> PgConnectOptions {
     // In libpq, `@` begins a socket in the abstract namespace, and no socket uses TLS.
     if let Some(name) = options.get_host().strip_prefix('@').map(|name| format!("\0{name}")) {
         options = options.socket(name);
@@ -300,7 +307,7 @@ fn is_postgres(url: &str) -> bool {
 
 /// Uses the message of sqlx only if it repeats no part of the URL, because that part may be a
 /// password.
-fn unreadable(url: &str, error: &sqlx::Error) -> ConnectError {
+fn redacted_url_error(url: &str, error: &sqlx::Error) -> ConnectError {
     let message = message(error);
     let is_fixed_text =
         matches!(error, sqlx::Error::Configuration(cause) if cause.is::<url::ParseError>());
@@ -313,17 +320,18 @@ fn unreadable(url: &str, error: &sqlx::Error) -> ConnectError {
 
 /// The pool gives up at the same time as a connection that waits for a lock.
 fn is_timeout(error: &DbErr) -> bool {
-    matches!(cause(error), Some(sqlx::Error::PoolTimedOut))
+    matches!(as_sqlx_error(error), Some(sqlx::Error::PoolTimedOut))
 }
 
 /// SQLITE_READONLY_DBMOVED: there is another file now, because a restore has ended.
-fn is_replaced(error: &DbErr) -> bool {
-    cause(error).and_then(|error| error.as_database_error()?.code()).as_deref() == Some("1032")
+fn is_file_replaced(error: &DbErr) -> bool {
+    as_sqlx_error(error).and_then(|error| error.as_database_error()?.code()).as_deref()
+        == Some("1032")
 }
 
 /// Whether another process has locked a SQLite file.
 pub(crate) fn is_busy(error: &DbErr) -> bool {
-    cause(error).is_some_and(is_locked_file)
+    as_sqlx_error(error).is_some_and(is_locked_file)
 }
 
 /// SQLITE_BUSY and its extended codes. PostgreSQL's codes are longer.
@@ -335,10 +343,10 @@ pub(crate) fn is_locked_file(error: &sqlx::Error) -> bool {
 }
 
 fn reason(error: &DbErr) -> String {
-    cause(error).map_or_else(|| error.to_string(), message)
+    as_sqlx_error(error).map_or_else(|| error.to_string(), message)
 }
 
-pub(crate) fn cause(error: &DbErr) -> Option<&sqlx::Error> {
+pub(crate) fn as_sqlx_error(error: &DbErr) -> Option<&sqlx::Error> {
     match error {
         DbErr::Conn(RuntimeErr::SqlxError(error))
         | DbErr::Exec(RuntimeErr::SqlxError(error))
@@ -407,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_as_providers_print_them_are_read() {
+    fn urls_as_providers_print_them_are_read() {
         let options = postgres_options(
             "postgresql://a%3Fb:c%23d@[::1]:6432/x?connect_timeout=10&channel_binding=prefer",
         )
@@ -473,14 +481,14 @@ mod tests {
             ("sqlite://?mode=rwc", "does not name a file"),
             ("sqlite://data/?mode=rwc", "does not name a file"),
         ] {
-            let error = Place::of(url).unwrap_err().to_string();
+            let error = DatabaseLocation::of(url).unwrap_err().to_string();
             assert!(error.contains(reason), "{url}: {error}");
             assert!(!error.contains("s3cret"), "{url}: {error}");
         }
-        assert!(Place::of("postgres://user:a,b@/x,y?host=/run/a,b").is_ok());
-        assert!(Place::of("sqlite://data/reservations.db?mode=rwc").is_ok());
+        assert!(DatabaseLocation::of("postgres://user:a,b@/x,y?host=/run/a,b").is_ok());
+        assert!(DatabaseLocation::of("sqlite://data/reservations.db?mode=rwc").is_ok());
         assert!(
-            Place::of(
+            DatabaseLocation::of(
                 "postgresql:///x?host=/run/postgresql&options=-c%20search_path%3Dy&options[geqo]=off"
             ).is_ok()
         );

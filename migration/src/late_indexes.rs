@@ -20,7 +20,7 @@ use crate::migrations::LATE_INDEXES;
 use crate::session::Sessions;
 use crate::{ADVISORY_LOCK, DEADLOCK, LOCK_TIMED_OUT};
 
-const LOOK_AGAIN_AFTER: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Clears only the timeouts that the server has: `transaction_timeout` is new in PostgreSQL 17.
 const CLEAR_TIMEOUTS: &str = "SELECT set_config(name, '0', false) FROM pg_settings \
      WHERE name IN ('lock_timeout', 'statement_timeout', 'transaction_timeout')";
@@ -38,7 +38,7 @@ pub(crate) struct LateIndex {
     "cannot build the index {index} ({why}), so some reads are slow: run `migration up` with the \
      role that owns the tables"
 )]
-pub struct NotBuilt {
+pub struct IndexBuildError {
     index: &'static str,
     why: String,
 }
@@ -46,14 +46,14 @@ pub struct NotBuilt {
 /// Returns once every index is valid, whichever process has built it. Call it after [`crate::up`].
 ///
 /// # Errors
-/// [`NotBuilt`]: the service works all the same.
-pub async fn build(db: &DatabaseConnection, sessions: Sessions) -> Result<(), NotBuilt> {
+/// [`IndexBuildError`]: the service works all the same.
+pub async fn build(db: &DatabaseConnection, sessions: Sessions) -> Result<(), IndexBuildError> {
     if db.get_database_backend() != DatabaseBackend::Postgres {
         return Ok(());
     }
     for index in LATE_INDEXES {
         let built = index.build(db.get_postgres_connection_pool(), sessions).await;
-        built.map_err(|error| NotBuilt { index: index.name, why: message(&error) })?;
+        built.map_err(|error| IndexBuildError { index: index.name, why: message(&error) })?;
     }
     Ok(())
 }
@@ -72,8 +72,8 @@ pub(crate) async fn missing(db: &DatabaseConnection) -> Result<Vec<&'static str>
 }
 
 impl LateIndex {
-    /// The part of its migration: builds it at once in an empty table, and on SQLite, which has no
-    /// other way.
+    /// The part of its migration: builds it immediately in an empty table, and on SQLite, which has
+    /// no other way.
     pub(crate) async fn migrate(&self, manager: &SchemaManager<'_>) -> Result<(), DbErr> {
         let Self { name, table, entries } = self;
         let create = format!("CREATE INDEX IF NOT EXISTS {name} ON {table} {entries}");
@@ -88,7 +88,7 @@ impl LateIndex {
     }
 
     async fn is_built(&self, pool: &PgPool) -> Result<bool, sqlx::Error> {
-        let state = sqlx::raw_sql(AssertSqlSafe(self.is_valid())).fetch_one(pool).await?;
+        let state = sqlx::raw_sql(AssertSqlSafe(self.is_valid_sql())).fetch_one(pool).await?;
         Ok(state.try_get::<Option<bool>, _>(0)? == Some(true))
     }
 
@@ -102,24 +102,24 @@ impl LateIndex {
             sqlx::raw_sql(CLEAR_TIMEOUTS).execute(&mut own).await?;
         }
         loop {
-            match self.take_step(&mut own).await {
+            match self.advance_build(&mut own).await {
                 Ok(true) => return own.close().await,
-                Err(error) if !met_another(&error) => return Err(error),
-                Ok(false) | Err(_) => tokio::time::sleep(LOOK_AGAIN_AFTER).await,
+                Err(error) if !is_lock_conflict(&error) => return Err(error),
+                Ok(false) | Err(_) => tokio::time::sleep(POLL_INTERVAL).await,
             }
         }
     }
 
     /// A query for whether the index is valid; null if there is none.
-    fn is_valid(&self) -> String {
+    fn is_valid_sql(&self) -> String {
         let name = self.name;
         format!("SELECT (SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass('{name}'))")
     }
 
     /// Drops the invalid index or builds the missing one, unless another process is at it: of two
-    /// builds at once, PostgreSQL would end one as a deadlock. Returns true if it finds the index
-    /// valid.
-    async fn take_step(&self, own: &mut PgConnection) -> Result<bool, sqlx::Error> {
+    /// builds at the same time, PostgreSQL would end one as a deadlock. Returns true if it finds
+    /// the index valid.
+    async fn advance_build(&self, own: &mut PgConnection) -> Result<bool, sqlx::Error> {
         let Self { name, table, entries } = self;
         // One process at a time looks, and only after a pause in which the one before has begun its
         // step. The two statements share a transaction, and each returns a row if it is our turn.
@@ -129,7 +129,7 @@ impl LateIndex {
              WHERE NOT EXISTS (SELECT FROM pg_locks JOIN pg_stat_activity USING (pid) \
              WHERE relation = '{table}'::regclass AND mode = 'ShareUpdateExclusiveLock' \
              AND datname = current_database() AND usesysid IS NOT NULL)",
-            self.is_valid()
+            self.is_valid_sql()
         );
         let rows = sqlx::raw_sql(AssertSqlSafe(look)).fetch_all(&mut *own).await?;
         let [_, index] = &rows[..] else { return Ok(false) };
@@ -144,7 +144,7 @@ impl LateIndex {
     }
 }
 
-fn met_another(error: &sqlx::Error) -> bool {
+fn is_lock_conflict(error: &sqlx::Error) -> bool {
     let code = error.as_database_error().and_then(|error| error.code());
     matches!(code.as_deref(), Some(DEADLOCK | LOCK_TIMED_OUT))
 }

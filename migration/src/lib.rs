@@ -1,10 +1,9 @@
 //! The schema, one file per migration. Never change the SQL of a migration that was released.
 //!
-//! Any number of processes may call [`up`] at once. All pending migrations run in one transaction,
-//! which begins as a writer (SQLite) or takes an advisory lock (PostgreSQL). The other processes
-//! wait for it and then find nothing to do.
-//! On PostgreSQL, a role that may not change the schema can start the service if the schema is
-//! complete.
+//! Any number of processes may call [`up`] at the same time. All pending migrations run in one
+//! transaction, which begins as a writer (SQLite) or takes an advisory lock (PostgreSQL). The other
+//! processes wait for it and then find nothing to do. On PostgreSQL, a role that may not change the
+//! schema can start the service if the schema is complete.
 
 use backon::{ConstantBuilder, Retryable as _};
 use sea_orm_migration::prelude::*;
@@ -16,8 +15,8 @@ use std::error::Error;
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
-use crate::connect::CHECK_WITHIN;
-use crate::locks::{GaveUp, LockWait};
+use crate::connect::CHECK_TIMEOUT;
+use crate::locks::{LockWait, LockWaitTimeout};
 use crate::session::Sessions;
 
 pub mod backup;
@@ -44,8 +43,8 @@ pub mod tls_advice;
 // Release 0.2.0 had these modules here.
 pub use program::{arguments, terminal};
 
-/// An arbitrary number. Every process of this service must use the same one. `late_indexes` uses the
-/// next.
+/// An arbitrary number. Every process of this service must use the same one. `late_indexes` uses
+/// the next.
 const ADVISORY_LOCK: i64 = 0x7265_7365_7276_6501;
 
 /// Error codes of PostgreSQL.
@@ -55,7 +54,7 @@ const DEADLOCK: &str = "40P01";
 /// Locks the tables that grow against a vacuum. Requests do not queue behind this lock, so it may
 /// wait longer than `deadlock_timeout`, after which PostgreSQL cancels an autovacuum. The stronger
 /// locks of a migration wait only briefly, and would fail until the vacuum is over.
-const KEEP_VACUUM_AWAY: &str = "DO $$ DECLARE name text; BEGIN
+const BLOCK_VACUUM_SQL: &str = "DO $$ DECLARE name text; BEGIN
     FOR name IN SELECT tablename FROM pg_tables WHERE schemaname = current_schema() AND tablename IN
         ('attempt_journal', 'booking_reference', 'idempotency_key', 'reservation', \
           'webhook_event') ORDER BY tablename
@@ -102,8 +101,8 @@ pub async fn up(db: &DatabaseConnection, sessions: Sessions) -> Result<(), Migra
     retry_up(db, sessions, LockWait::Unlimited).await
 }
 
-/// As [`up`], but it begins no further try once `wait` is over. A migration that has got its locks
-/// takes as long as it needs.
+/// Like [`up`], but it begins no further try once `wait` is over. A migration that has got its
+/// locks takes as long as it needs.
 ///
 /// # Errors
 /// One line for the user; the schema is unchanged.
@@ -113,8 +112,8 @@ pub async fn up_within(
     sessions: Sessions,
     wait: LockWait,
 ) -> Result<(), Box<dyn Error>> {
-    retry_up(db, sessions, wait).await.map_err(|error| match meets_a_lock(&error) {
-        true => GaveUp { holder: None }.into(),
+    retry_up(db, sessions, wait).await.map_err(|error| match is_lock_conflict(&error) {
+        true => LockWaitTimeout { holder: None }.into(),
         false => error.into(),
     })
 }
@@ -125,15 +124,15 @@ async fn retry_up(
     wait: LockWait,
 ) -> Result<(), MigrateError> {
     let began = Instant::now();
-    let goes_on = |error: &MigrateError| meets_a_lock(error) && !wait.is_over(began);
-    (|| try_up(db, sessions, wait)).retry(UNTIL_FREE).when(goes_on).await
+    let goes_on = |error: &MigrateError| is_lock_conflict(error) && !wait.has_elapsed(began);
+    (|| try_up(db, sessions, wait)).retry(LOCK_RETRY_BACKOFF).when(goes_on).await
 }
 
-fn meets_a_lock(error: &MigrateError) -> bool {
+fn is_lock_conflict(error: &MigrateError) -> bool {
     matches!(error, MigrateError::Database(error) if is_locked(error))
 }
 
-const UNTIL_FREE: ConstantBuilder =
+const LOCK_RETRY_BACKOFF: ConstantBuilder =
     ConstantBuilder::new().with_delay(Duration::from_millis(250)).without_max_times();
 
 async fn try_up(
@@ -141,15 +140,15 @@ async fn try_up(
     sessions: Sessions,
     wait: LockWait,
 ) -> Result<(), MigrateError> {
-    if unless_silent(db, is_ready(db, sessions)).await? {
+    if with_check_timeout(db, check_and_repair_schema(db, sessions)).await? {
         Ok(())
     } else {
-        apply(db, sessions, None, wait).await.map_err(|error| may_not_change(db, error))
+        apply(db, sessions, None, wait).await.map_err(|error| classify_ddl_error(db, error))
     }
 }
 
 /// The network may forget a connection to PostgreSQL, and the start would wait forever.
-async fn unless_silent<T, E: From<DbErr>>(
+async fn with_check_timeout<T, E: From<DbErr>>(
     db: &DatabaseConnection,
     check: impl Future<Output = Result<T, E>>,
 ) -> Result<T, E> {
@@ -157,10 +156,10 @@ async fn unless_silent<T, E: From<DbErr>>(
         return check.await;
     }
     let silent = || DbErr::Conn(RuntimeErr::Internal("the server does not respond".into()));
-    timeout(CHECK_WITHIN, check).await.map_err(|_elapsed| silent())?
+    timeout(CHECK_TIMEOUT, check).await.map_err(|_elapsed| silent())?
 }
 
-/// Somebody may hold a lock for longer than `CHECK_WITHIN`. Then the check fails earlier, and its
+/// Somebody may hold a lock for longer than `CHECK_TIMEOUT`. Then the check fails earlier, and its
 /// caller tries again.
 async fn begin_check(
     db: &DatabaseConnection,
@@ -175,14 +174,17 @@ async fn begin_check(
 
 /// Whether the schema is complete and this role may use it. A complete schema is repaired if a
 /// restore has left out a trigger.
-async fn is_ready(db: &DatabaseConnection, sessions: Sessions) -> Result<bool, MigrateError> {
+async fn check_and_repair_schema(
+    db: &DatabaseConnection,
+    sessions: Sessions,
+) -> Result<bool, MigrateError> {
     let tx = begin_check(db, sessions).await?;
-    let complete = is_complete(&tx).await.map_err(|error| may_not_use(db, error))?;
+    let complete = is_complete(&tx).await.map_err(|error| classify_access_error(db, error))?;
     if complete {
-        can_write(&tx, "UPDATE idempotency_key SET attempt = attempt WHERE false")
+        check_writable(&tx, "UPDATE idempotency_key SET attempt = attempt WHERE false")
             .await
-            .map_err(|error| may_not_use(db, error))?;
-        event_trigger::repair(&tx).await.map_err(|error| may_not_use(db, error))?;
+            .map_err(|error| classify_access_error(db, error))?;
+        event_trigger::repair(&tx).await.map_err(|error| classify_access_error(db, error))?;
     }
     tx.commit().await?;
     Ok(complete)
@@ -200,7 +202,7 @@ pub async fn up_to(db: &DatabaseConnection, steps: u32) -> Result<(), DbErr> {
 /// Whether a statement waited for a lock longer than `lock_timeout` or `busy_timeout` allows, or
 /// for a concurrent build of an index that waited for it in turn.
 fn is_locked(error: &DbErr) -> bool {
-    let code = connect::cause(error).and_then(|error| error.as_database_error()?.code());
+    let code = connect::as_sqlx_error(error).and_then(|error| error.as_database_error()?.code());
     connect::is_busy(error) || matches!(code.as_deref(), Some(LOCK_TIMED_OUT | DEADLOCK))
 }
 
@@ -227,7 +229,7 @@ async fn apply(
         .await?;
         // The process that had the lock before may have migrated, and now build an index.
         if !is_complete(&tx).await? {
-            tx.execute_unprepared(KEEP_VACUUM_AWAY).await?;
+            tx.execute_unprepared(BLOCK_VACUUM_SQL).await?;
         }
     }
     refuse_other_application(&tx).await?;
@@ -235,14 +237,14 @@ async fn apply(
     if steps.is_none() {
         event_trigger::repair(&tx).await?;
     }
-    can_write(&tx, "UPDATE seaql_migrations SET version = version WHERE false").await?;
+    check_writable(&tx, "UPDATE seaql_migrations SET version = version WHERE false").await?;
     tx.commit().await
 }
 
 /// Every SeaORM application calls its table `seaql_migrations`. The library would report the other
 /// one's migrations as missing files.
 async fn refuse_other_application(db: &impl ConnectionTrait) -> Result<(), DbErr> {
-    let applied = applied(db).await?;
+    let applied = applied_migrations(db).await?;
     if applied.is_empty() || Migrator::migrations().iter().any(|it| applied.contains(it.name())) {
         return Ok(());
     }
@@ -258,7 +260,7 @@ async fn refuse_other_application(db: &impl ConnectionTrait) -> Result<(), DbErr
 }
 
 /// Writes no row, but fails if the database is read-only, for example a standby.
-async fn can_write(db: &impl ConnectionTrait, statement: &str) -> Result<(), DbErr> {
+async fn check_writable(db: &impl ConnectionTrait, statement: &str) -> Result<(), DbErr> {
     db.execute_unprepared(statement).await.map(|_| ())
 }
 
@@ -269,12 +271,12 @@ async fn can_write(db: &impl ConnectionTrait, statement: &str) -> Result<(), DbE
 /// The schema may have migrations of the next release too. They remove nothing that this release
 /// needs, so that it can start again in the middle of an upgrade, or after it to go back.
 async fn is_complete(db: &impl ConnectionTrait) -> Result<bool, DbErr> {
-    let applied = applied(db).await?;
+    let applied = applied_migrations(db).await?;
     Ok(Migrator::migrations().iter().all(|migration| applied.contains(migration.name())))
 }
 
 /// The names of the applied migrations, also of those that this release does not know.
-async fn applied(db: &impl ConnectionTrait) -> Result<BTreeSet<String>, DbErr> {
+async fn applied_migrations(db: &impl ConnectionTrait) -> Result<BTreeSet<String>, DbErr> {
     let backend = db.get_database_backend();
     let ask = async |sql: &str| db.query_all_raw(Statement::from_string(backend, sql)).await;
     let table = match backend {
@@ -295,7 +297,7 @@ async fn applied(db: &impl ConnectionTrait) -> Result<BTreeSet<String>, DbErr> {
         .collect()
 }
 
-fn may_not_change(db: &impl ConnectionTrait, error: DbErr) -> MigrateError {
+fn classify_ddl_error(db: &impl ConnectionTrait, error: DbErr) -> MigrateError {
     permission_error(db, &error).map_or(MigrateError::Database(error), |message| {
         MigrateError::MayNotChange(match message.strip_prefix("permission denied for ") {
             Some(object) => format!("it needs CREATE on {object}"),
@@ -304,14 +306,14 @@ fn may_not_change(db: &impl ConnectionTrait, error: DbErr) -> MigrateError {
     })
 }
 
-fn may_not_use(db: &impl ConnectionTrait, error: DbErr) -> MigrateError {
+fn classify_access_error(db: &impl ConnectionTrait, error: DbErr) -> MigrateError {
     permission_error(db, &error).map_or(MigrateError::Database(error), MigrateError::MayNotUse)
 }
 
 /// Returns the message if the role lacks a right. PostgreSQL sends 3F000 if the role may see no
 /// schema at all.
 fn permission_error(db: &impl ConnectionTrait, error: &DbErr) -> Option<String> {
-    let error = connect::cause(error)?.as_database_error()?;
+    let error = connect::as_sqlx_error(error)?.as_database_error()?;
     let lacks_right = matches!(error.code().as_deref(), Some("42501" | "3F000"));
     (lacks_right && db.get_database_backend() == DatabaseBackend::Postgres)
         .then(|| error.message().to_owned())
@@ -328,10 +330,11 @@ pub async fn status(
 ) -> Result<Vec<(String, bool)>, DbErr> {
     let read = async || {
         let tx = begin_check(db, sessions).await?;
-        let applied = applied(&tx).await?;
+        let applied = applied_migrations(&tx).await?;
         tx.rollback().await.map(|()| applied)
     };
-    let applied = (|| unless_silent(db, read())).retry(UNTIL_FREE).when(is_locked).await?;
+    let applied =
+        (|| with_check_timeout(db, read())).retry(LOCK_RETRY_BACKOFF).when(is_locked).await?;
     let own = Migrator::migrations().iter().map(|migration| migration.name().to_owned()).collect();
     Ok(applied.union(&own).map(|name| (name.clone(), applied.contains(name))).collect())
 }
@@ -339,20 +342,20 @@ pub async fn status(
 /// Whether no release has ever used this database. It is false if the database cannot be asked:
 /// [`up`] says why.
 pub async fn is_empty(db: &DatabaseConnection, sessions: Sessions) -> bool {
-    Due::of(db, sessions).await == Due::All
+    PendingMigrations::of(db, sessions).await == PendingMigrations::All
 }
 
 /// The migrations that [`up`] would apply.
 #[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Due {
+pub enum PendingMigrations {
     /// Also if the database cannot be asked: [`up`] says why.
     Nothing,
     Part,
     All,
 }
 
-impl Due {
+impl PendingMigrations {
     /// Waits as long as somebody else has locked the database.
     pub async fn of(db: &DatabaseConnection, sessions: Sessions) -> Self {
         let migrations = status(db, sessions).await.unwrap_or_default();
@@ -365,7 +368,7 @@ impl Due {
 
     /// What a program waits for during [`up`].
     #[must_use]
-    pub fn awaited(self) -> &'static str {
+    pub fn wait_description(self) -> &'static str {
         if self == Self::Nothing { "the database" } else { "the migration of its schema" }
     }
 }

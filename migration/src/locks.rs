@@ -10,8 +10,8 @@ use sea_orm_migration::sea_orm::sqlx::{self, ConnectOptions as _, Connection as 
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::ADVISORY_LOCK;
-use crate::connect::{Place, message, sqlite_file};
-use crate::sqlite_files::locked_by;
+use crate::connect::{DatabaseLocation, message, sqlite_file};
+use crate::sqlite_files::write_lock_pids;
 
 const GIVE_UP_AFTER: Duration = Duration::from_secs(60);
 /// No statement gives up on a lock sooner, so a quicker failure has another cause.
@@ -22,7 +22,7 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 const QUERY_ATTEMPTS: u32 = 10;
 const QUERY_PAUSE: Duration = Duration::from_millis(100);
 /// Requests hold locks too, for milliseconds. A holder counts if so many queries in a row find it.
-const SIGHTINGS: u32 = 4;
+const REQUIRED_SAMPLES: u32 = 4;
 
 /// How long the start of a program waits behind a lock. Later statements have shorter limits of
 /// their own.
@@ -39,7 +39,7 @@ pub enum LockWait {
     "gave up after a minute behind a lock in the database, and did nothing: {}",
     .holder.as_deref().unwrap_or("this process cannot see who holds it")
 )]
-pub(crate) struct GaveUp {
+pub(crate) struct LockWaitTimeout {
     pub(crate) holder: Option<String>,
 }
 
@@ -55,14 +55,14 @@ impl LockWait {
         }
     }
 
-    pub(crate) fn is_over(self, began: Instant) -> bool {
+    pub(crate) fn has_elapsed(self, began: Instant) -> bool {
         began.elapsed() >= self.limit()
     }
 
     /// The wait for a connection. Only SQLite needs a lock for it, and the wait for a server is a
     /// setting.
     #[must_use]
-    pub fn to_connect(self, database_url: &str) -> Self {
+    pub fn for_connecting(self, database_url: &str) -> Self {
         if sqlite_file(database_url).is_some() { self } else { Self::Unlimited }
     }
 
@@ -70,11 +70,13 @@ impl LockWait {
     ///
     /// # Errors
     /// The limit is over, or the error of the step.
-    pub async fn apply<T, E: Into<Box<dyn Error>>>(
+    pub async fn run_with_timeout<T, E: Into<Box<dyn Error>>>(
         self,
         step: impl Future<Output = Result<T, E>>,
     ) -> Result<T, Box<dyn Error>> {
-        let done = timeout(self.limit(), step).await.map_err(|_elapsed| GaveUp { holder: None })?;
+        let done = timeout(self.limit(), step)
+            .await
+            .map_err(|_elapsed| LockWaitTimeout { holder: None })?;
         done.map_err(Into::into)
     }
 }
@@ -84,7 +86,7 @@ impl LockWait {
 ///
 /// # Errors
 /// The error of the command.
-pub async fn naming_holder<T>(
+pub async fn with_lock_holder_context<T>(
     database_url: &str,
     command: impl Future<Output = Result<T, Box<dyn Error>>>,
 ) -> Result<T, Box<dyn Error>> {
@@ -93,7 +95,7 @@ pub async fn naming_holder<T>(
         Err(error)
             if began.elapsed() >= SHORTEST_WAIT
                 && !error.is::<Stopped>()
-                && !error.is::<GaveUp>() =>
+                && !error.is::<LockWaitTimeout>() =>
         {
             let holder = find_holder(database_url).await;
             Err(holder.map(|holder| format!("{error}; {holder}").into()).unwrap_or(error))
@@ -104,10 +106,10 @@ pub async fn naming_holder<T>(
 
 /// Returns a sentence that says why the database does not answer, if that can be found out.
 pub(crate) async fn find_blocker(database_url: &str) -> Option<String> {
-    match Place::of(database_url).ok()? {
-        Place::Sqlite(file) => name_processes(&file, locked_by(&file)),
-        Place::Postgres(options) => {
-            ask_server(&options, blocking_sessions).await.unwrap_or_else(Some)
+    match DatabaseLocation::of(database_url).ok()? {
+        DatabaseLocation::Sqlite(file) => describe_locking_processes(&file, write_lock_pids(&file)),
+        DatabaseLocation::Postgres(options) => {
+            query_lock_holders(&options, blocking_sessions).await.unwrap_or_else(Some)
         }
     }
 }
@@ -115,34 +117,36 @@ pub(crate) async fn find_blocker(database_url: &str) -> Option<String> {
 /// Returns a sentence that says who keeps a lock that stops writers. Unlike with [`find_blocker`],
 /// nobody has to wait for that lock any more.
 pub async fn find_holder(database_url: &str) -> Option<String> {
-    match Place::of(database_url).ok()? {
-        Place::Sqlite(file) => {
-            let mut holders = locked_by(&file);
-            for _ in 1..SIGHTINGS {
+    match DatabaseLocation::of(database_url).ok()? {
+        DatabaseLocation::Sqlite(file) => {
+            let mut holders = write_lock_pids(&file);
+            for _ in 1..REQUIRED_SAMPLES {
                 sleep(QUERY_PAUSE).await;
-                let still = locked_by(&file);
+                let still = write_lock_pids(&file);
                 holders.retain(|holder| still.contains(holder));
             }
-            name_processes(&file, holders)
+            describe_locking_processes(&file, holders)
         }
-        Place::Postgres(options) => ask_server(&options, lasting_sessions).await.ok()?,
+        DatabaseLocation::Postgres(options) => {
+            query_lock_holders(&options, persistent_lock_holders).await.ok()?
+        }
     }
 }
 
-fn name_processes(file: &Path, holders: Vec<u32>) -> Option<String> {
+fn describe_locking_processes(file: &Path, holders: Vec<u32>) -> Option<String> {
     let holders: Vec<_> = holders.into_iter().map(|id| format!("process {id}")).collect();
     (!holders.is_empty())
         .then(|| format!("{} is locked by {}", file.display(), holders.join(" and ")))
 }
 
 /// The sentence about each holder, by its transaction and what it holds.
-type Holders = BTreeMap<(String, String), String>;
+type LockHolders = BTreeMap<(String, String), String>;
 
 /// Asks over a connection of its own, because those of the pool may be waiting. The error says why
 /// the server cannot be asked.
-async fn ask_server(
+async fn query_lock_holders(
     options: &sqlx::postgres::PgConnectOptions,
-    ask: impl AsyncFnOnce(&mut sqlx::PgConnection) -> Result<Holders, sqlx::Error>,
+    ask: impl AsyncFnOnce(&mut sqlx::PgConnection) -> Result<LockHolders, sqlx::Error>,
 ) -> Result<Option<String>, String> {
     let address = crate::server::address(options);
     let silent = |_elapsed| format!("{address} does not respond");
@@ -156,7 +160,7 @@ async fn ask_server(
 
 /// The sessions that hold a lock which another session of this database is waiting for. It ignores
 /// row locks, because a start never waits for one.
-async fn blocking_sessions(session: &mut sqlx::PgConnection) -> Result<Holders, sqlx::Error> {
+async fn blocking_sessions(session: &mut sqlx::PgConnection) -> Result<LockHolders, sqlx::Error> {
     let high = ADVISORY_LOCK >> 32;
     let low = ADVISORY_LOCK & 0xffff_ffff;
     let locks = format!(
@@ -166,18 +170,20 @@ async fn blocking_sessions(session: &mut sqlx::PgConnection) -> Result<Holders, 
          OR locktype = 'advisory' AND classid::bigint = {high} AND objid::bigint = {low})"
     );
     for _ in 1..QUERY_ATTEMPTS {
-        let holders = describe(session, &locks).await?;
+        let holders = describe_holders(session, &locks).await?;
         if !holders.is_empty() {
             return Ok(holders);
         }
         sleep(QUERY_PAUSE).await;
     }
-    describe(session, &locks).await
+    describe_holders(session, &locks).await
 }
 
 /// The sessions that keep tables of our schema, or rows of them, locked in one transaction. A dump,
 /// a vacuum and a concurrent build of an index stop no writer.
-async fn lasting_sessions(session: &mut sqlx::PgConnection) -> Result<Holders, sqlx::Error> {
+async fn persistent_lock_holders(
+    session: &mut sqlx::PgConnection,
+) -> Result<LockHolders, sqlx::Error> {
     let locks = format!(
         "SELECT CASE WHEN bool_and(mode IN ('RowShareLock', 'RowExclusiveLock')) \
          THEN 'a lock on rows of ' WHEN count(DISTINCT relname) = 1 THEN 'the table ' \
@@ -187,10 +193,10 @@ async fn lasting_sessions(session: &mut sqlx::PgConnection) -> Result<Holders, s
          WHERE nspname = current_schema()) \
          AND mode NOT IN ('AccessShareLock', 'ShareUpdateExclusiveLock') GROUP BY pid"
     );
-    let mut holders = describe(session, &locks).await?;
-    for _ in 1..SIGHTINGS {
+    let mut holders = describe_holders(session, &locks).await?;
+    for _ in 1..REQUIRED_SAMPLES {
         sleep(QUERY_PAUSE).await;
-        let still = describe(session, &locks).await?;
+        let still = describe_holders(session, &locks).await?;
         holders.retain(|holder, _| still.contains_key(holder));
     }
     Ok(holders)
@@ -199,8 +205,12 @@ async fn lasting_sessions(session: &mut sqlx::PgConnection) -> Result<Holders, s
 const IN_THIS_DATABASE: &str =
     "database = (SELECT oid FROM pg_database WHERE datname = current_database())";
 
-/// `locks` selects what is held, and the session. Sessions that are waiting themselves are left out.
-async fn describe(session: &mut sqlx::PgConnection, locks: &str) -> Result<Holders, sqlx::Error> {
+/// `locks` selects what is held, and the session. Sessions that are waiting themselves are left
+/// out.
+async fn describe_holders(
+    session: &mut sqlx::PgConnection,
+    locks: &str,
+) -> Result<LockHolders, sqlx::Error> {
     let ask = format!(
         "SELECT held, pid, coalesce(nullif(application_name, ''), '-'), coalesce(usename, '-'), \
          coalesce(nullif(state, ''), 'not shown'), extract(epoch FROM now() - xact_start)::bigint, \
@@ -208,7 +218,7 @@ async fn describe(session: &mut sqlx::PgConnection, locks: &str) -> Result<Holde
          FROM ({locks}) AS locks (held, pid) JOIN pg_stat_activity AS holder USING (pid) \
          WHERE NOT EXISTS (SELECT FROM pg_locks WHERE pid = holder.pid AND NOT granted)"
     );
-    let mut holders = Holders::new();
+    let mut holders = LockHolders::new();
     // This is not a prepared statement, because a pooler may run each statement in another session.
     for row in sqlx::raw_sql(sqlx::AssertSqlSafe(ask)).fetch_all(session).await? {
         let (held, id, application): (String, i32, String) =

@@ -54,6 +54,6 @@ pub async fn find(db: &DatabaseConnection, sessions: Sessions) -> Result<Vec<Str
             tx.query_all_raw(Statement::from_string(DatabaseBackend::Postgres, FIND)).await?;
         tx.rollback().await.map(|()| rows)
     };
-    let rows = crate::unless_silent(db, read).await?;
+    let rows = crate::with_check_timeout(db, read).await?;
     rows.iter().map(|row| row.try_get("", "name")).collect()
 }

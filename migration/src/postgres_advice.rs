@@ -4,14 +4,14 @@
 use sea_orm_migration::sea_orm::sqlx::postgres::PgSslMode;
 
 use crate::connect::{ConnectError, postgres_options};
-use crate::postgres_url::{ROOT_CERTIFICATE, decode, environment, for_sqlx, parameter};
+use crate::postgres_url::{ROOT_CERTIFICATE, decode, for_sqlx, non_empty_env_var, parameter};
 use crate::tls_advice;
 
 /// Returns a warning if the URL or the environment names a CA that nothing uses.
 #[must_use]
-pub fn unchecked_certificate(url: &str) -> Option<&'static str> {
+pub fn unchecked_certificate_warning(url: &str) -> Option<&'static str> {
     let has_ca =
-        parameter(url, &ROOT_CERTIFICATE).is_some() || environment("PGSSLROOTCERT").is_some();
+        parameter(url, &ROOT_CERTIFICATE).is_some() || non_empty_env_var("PGSSLROOTCERT").is_some();
     let is_unchecked =
         matches!(ssl_mode(url)?, PgSslMode::Allow | PgSslMode::Prefer | PgSslMode::Require);
     (has_ca && is_unchecked).then_some(
@@ -21,7 +21,7 @@ pub fn unchecked_certificate(url: &str) -> Option<&'static str> {
 }
 
 /// Adds the likely cause to a failed connection.
-pub(crate) fn explain(url: &str, mut error: ConnectError) -> ConnectError {
+pub(crate) fn add_advice(url: &str, mut error: ConnectError) -> ConnectError {
     if let ConnectError::Unreachable { reason, .. } = &mut error
         && let Some(advice) =
             ca_file_advice(url, reason).or_else(|| advice(url, reason).map(Into::into))
@@ -37,7 +37,7 @@ fn ca_file_advice(url: &str, reason: &str) -> Option<String> {
     }
     let url = for_sqlx(url).ok()?;
     let in_url = parameter(&url, &ROOT_CERTIFICATE).map(decode);
-    let file = in_url.or_else(|| environment("PGSSLROOTCERT"))?;
+    let file = in_url.or_else(|| non_empty_env_var("PGSSLROOTCERT"))?;
     let advice = tls_advice::for_ca_file(&std::fs::read(&file).ok()?)?;
     Some(format!("{file} {advice}"))
 }

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 /// sqlx reads these parameters. It would ignore any other and log its value, which may be a
 /// misspelled password.
-const OF_SQLX: [&str; 18] = [
+const SQLX_PARAMETERS: [&str; 18] = [
     "application_name",
     "dbname",
     "host",
@@ -27,11 +27,11 @@ const OF_SQLX: [&str; 18] = [
     "user",
 ];
 /// sqlx does not get these. `DATABASE_ACQUIRE_TIMEOUT` limits the time to connect.
-const ONLY_OF_LIBPQ: [&str; 2] = ["channel_binding", "connect_timeout"];
+const LIBPQ_ONLY_PARAMETERS: [&str; 2] = ["channel_binding", "connect_timeout"];
 const SSL_MODE: [&str; 2] = ["sslmode", "ssl-mode"];
 pub(crate) const ROOT_CERTIFICATE: [&str; 3] = ["sslrootcert", "ssl-root-cert", "ssl-ca"];
 
-const ESCAPE: &str =
+const ESCAPE_ADVICE: &str =
     "in a password or a name, write ? as %3F, # as %23, / as %2F, @ as %40 and & as %26";
 
 /// Returns the URL for sqlx, or what is wrong with it.
@@ -47,27 +47,27 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     if url.contains('#')
         || (path.contains('@') && (path.contains('/') || !authority.contains('@') || !has_host))
     {
-        return Err(ESCAPE.into());
+        return Err(ESCAPE_ADVICE.into());
     }
     if let Some(at) = parameters.iter().position(|(name, _)| !is_known(name)) {
         let may_be_secret =
             query.contains('@') || parameters[..at].iter().any(|(name, _)| *name == "password");
         return Err(if may_be_secret {
-            format!("one of its parameters is unknown; {ESCAPE}")
+            format!("one of its parameters is unknown; {ESCAPE_ADVICE}")
         } else {
             format!("its parameter {} is unknown", parameters[at].0)
         });
     }
-    if value(&parameters, &["channel_binding"])
+    if last_value(&parameters, &["channel_binding"])
         .is_some_and(|wanted| !matches!(wanted, "prefer" | "disable"))
     {
         return Err("channel binding is not supported: remove channel_binding and set \
              sslmode=verify-full, which also proves that the server is the right one"
             .into());
     }
-    parameters.retain(|(name, _)| !ONLY_OF_LIBPQ.contains(name));
-    let addresses = ["host", "hostaddr", "port"].map(|name| value(&parameters, &[name]));
-    if is_list(server) || addresses.into_iter().flatten().any(is_list) {
+    parameters.retain(|(name, _)| !LIBPQ_ONLY_PARAMETERS.contains(name));
+    let addresses = ["host", "hostaddr", "port"].map(|name| last_value(&parameters, &[name]));
+    if lists_several_servers(server) || addresses.into_iter().flatten().any(lists_several_servers) {
         return Err("it takes one host, not a list; use a DNS name or a proxy that always leads \
              to the primary"
             .into());
@@ -86,18 +86,18 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     parameters.retain(|parameter| *parameter != ("host", ""));
     replace_host_by_address(&mut parameters);
     // Our programs rename `PGHOSTADDR` at their start, but one that uses this library may not.
-    let default_address = environment("PGHOSTADDR");
+    let default_address = non_empty_env_var("PGHOSTADDR");
     if let Some(address) = &default_address
-        && value(&parameters, &["hostaddr"]).is_none()
+        && last_value(&parameters, &["hostaddr"]).is_none()
     {
-        if has_host || value(&parameters, &["host"]).is_some() {
+        if has_host || last_value(&parameters, &["host"]).is_some() {
             return Err("PGHOSTADDR could override its host, so unset PGHOSTADDR".into());
         }
         parameters.extend([("host", address.as_str()), ("hostaddr", address.as_str())]);
     }
 
     let setting = |names: &[&str], variable| {
-        value(&parameters, names).map(str::to_owned).or_else(|| environment(variable))
+        last_value(&parameters, names).map(str::to_owned).or_else(|| non_empty_env_var(variable))
     };
     let roots = match setting(&ROOT_CERTIFICATE, "PGSSLROOTCERT").as_deref() {
         Some("system") if setting(&SSL_MODE, "PGSSLMODE").as_deref() != Some("disable") => {
@@ -107,7 +107,7 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
                 return Err("sslrootcert=system needs sslmode=verify-full".into());
             }
             parameters.push(("sslmode", "verify-full"));
-            let file = environment("SSL_CERT_FILE")
+            let file = non_empty_env_var("SSL_CERT_FILE")
                 .map(PathBuf::from)
                 .or_else(|| openssl_probe::probe().cert_file);
             Some(file.ok_or(
@@ -116,7 +116,7 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
             )?)
         }
         Some(_) => None,
-        None => environment("SSL_CERT_FILE").map(PathBuf::from),
+        None => non_empty_env_var("SSL_CERT_FILE").map(PathBuf::from),
     };
     let roots: Option<String> = roots
         .map(|file| form_urlencoded::byte_serialize(file.as_os_str().as_encoded_bytes()).collect());
@@ -129,10 +129,10 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     let moved = [("user", user), ("password", password), ("port", server.trim_start_matches(':'))]
         .into_iter()
         .filter(|(_, value)| !has_host && !value.is_empty())
-        .map(|(name, value)| format!("{name}={}", as_parameter(value)));
+        .map(|(name, value)| format!("{name}={}", escape_parameter(value)));
     let kept = parameters.iter().map(|(name, value)| match *name {
-        "host" => format!("host={}", as_parameter(value)),
-        "user" | "password" if !has_host => format!("{name}={}", as_parameter(value)),
+        "host" => format!("host={}", escape_parameter(value)),
+        "user" | "password" if !has_host => format!("{name}={}", escape_parameter(value)),
         _ => format!("{name}={value}"),
     });
     let query = Vec::from_iter(moved.chain(kept)).join("&");
@@ -152,7 +152,7 @@ fn replace_host_by_address(parameters: &mut Vec<(&str, &str)>) {
 }
 
 /// Whether this encoded host or port lists several servers. A socket's folder may contain a comma.
-fn is_list(encoded: &str) -> bool {
+fn lists_several_servers(encoded: &str) -> bool {
     let text = decode(encoded);
     if is_socket(&text) { text.contains(",/") } else { text.contains(',') }
 }
@@ -167,7 +167,7 @@ pub(crate) fn decode(value: &str) -> String {
 }
 
 /// sqlx reads a `+` in a parameter as a space.
-fn as_parameter(value: &str) -> String {
+fn escape_parameter(value: &str) -> String {
     value.replace('&', "%26").replace('+', "%2B")
 }
 
@@ -178,18 +178,20 @@ fn pairs(query: &str) -> Vec<(&str, &str)> {
 
 /// The value as the URL has it, still encoded.
 pub(crate) fn parameter<'a>(url: &'a str, names: &[&str]) -> Option<&'a str> {
-    value(&pairs(url.split_once('?')?.1), names)
+    last_value(&pairs(url.split_once('?')?.1), names)
 }
 
 fn is_known(name: &str) -> bool {
-    OF_SQLX.contains(&name) || ONLY_OF_LIBPQ.contains(&name) || name.starts_with("options[")
+    SQLX_PARAMETERS.contains(&name)
+        || LIBPQ_ONLY_PARAMETERS.contains(&name)
+        || name.starts_with("options[")
 }
 
 /// The last parameter with one of these names counts.
-fn value<'a>(parameters: &[(&str, &'a str)], names: &[&str]) -> Option<&'a str> {
+fn last_value<'a>(parameters: &[(&str, &'a str)], names: &[&str]) -> Option<&'a str> {
     parameters.iter().rev().find(|(name, _)| names.contains(name)).map(|(_, value)| *value)
 }
 
-pub(crate) fn environment(name: &str) -> Option<String> {
+pub(crate) fn non_empty_env_var(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }

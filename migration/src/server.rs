@@ -15,7 +15,7 @@ const OLDEST_VERSION: i32 = 14;
 
 /// The major version, the encoding, the schema in which new tables are made, and the schema in
 /// which our statements would find their tables.
-const DESCRIBE: &str = "SELECT current_setting('server_version_num')::int / 10000, \
+const SERVER_INFO_SQL: &str = "SELECT current_setting('server_version_num')::int / 10000, \
      current_setting('server_encoding'), current_schema()::text, (SELECT nspname::text \
      FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace \
      WHERE pg_class.oid = to_regclass('idempotency_key') AND EXISTS (SELECT FROM pg_class AS own \
@@ -56,7 +56,7 @@ async fn find_problem(
 ) -> Result<Option<ConnectError>, sqlx::Error> {
     let unsuitable =
         |reason| Ok(Some(ConnectError::Unreachable { place: address(options), reason }));
-    let server = sqlx::raw_sql(DESCRIBE).fetch_one(&mut *one).await?;
+    let server = sqlx::raw_sql(SERVER_INFO_SQL).fetch_one(&mut *one).await?;
     let (version, encoding): (i32, String) = (server.try_get(0)?, server.try_get(1)?);
     if version < OLDEST_VERSION {
         return unsuitable(format!(
@@ -85,7 +85,7 @@ async fn find_problem(
         begun => begun?,
     };
     sqlx::raw_sql("ROLLBACK").execute(&mut *one).await?;
-    if sessions == Sessions::Own && is_shared(one, options).await? {
+    if sessions == Sessions::Own && shares_sessions(one, options).await? {
         return Ok(Some(ConnectError::TransactionMode));
     }
     Ok(None)
@@ -94,7 +94,7 @@ async fn find_problem(
 /// Whether two connections use the same session of the server. A pooler reuses the session that it
 /// got back last, so the first try usually shows it. If the transaction of another client comes
 /// between, a later try does.
-async fn is_shared(
+async fn shares_sessions(
     one: &mut PgConnection,
     options: &PgConnectOptions,
 ) -> Result<bool, sqlx::Error> {
@@ -113,11 +113,11 @@ async fn is_shared(
     let mut seen = HashSet::new();
     let mut shared = false;
     for _ in 0..TRIES {
-        seen.insert(session(one).await?);
+        seen.insert(backend_pid(one).await?);
         sqlx::raw_sql("BEGIN").execute(&mut other).await?;
         // Without a pooler, `one` keeps its session, so a second session in `seen` also shows that
         // a pooler is there.
-        shared = seen.contains(&session(&mut other).await?) || seen.len() > 1;
+        shared = seen.contains(&backend_pid(&mut other).await?) || seen.len() > 1;
         sqlx::raw_sql("ROLLBACK").execute(&mut other).await?;
         if shared {
             break;
@@ -127,6 +127,6 @@ async fn is_shared(
     Ok(shared)
 }
 
-async fn session(connection: &mut PgConnection) -> Result<i32, sqlx::Error> {
+async fn backend_pid(connection: &mut PgConnection) -> Result<i32, sqlx::Error> {
     sqlx::raw_sql("SELECT pg_backend_pid()").fetch_one(connection).await?.try_get(0)
 }

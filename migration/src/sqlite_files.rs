@@ -12,7 +12,7 @@ use rustix::fs::{Access, Dev, access, major, minor};
 use rustix::io::Errno;
 use sea_orm_migration::sea_orm::sqlx::sqlite::SqliteConnectOptions;
 
-use crate::backup::{behind_links, folder};
+use crate::backup::{parent_dir, resolve_symlinks};
 
 /// Device and inode of the file that has this name now.
 #[must_use]
@@ -24,10 +24,10 @@ pub type Identity = (u64, u64);
 
 /// The file that the connections of a pool have open. Somebody may put another one in its place.
 #[derive(Debug, Default)]
-pub(crate) struct OpenedFile(Mutex<Seen>);
+pub(crate) struct OpenedFile(Mutex<ObservedFile>);
 
 #[derive(Debug, Default)]
-struct Seen {
+struct ObservedFile {
     file: Option<Identity>,
     /// When another file was noticed. Older connections may have the earlier one open.
     replaced_at: Option<Instant>,
@@ -35,14 +35,15 @@ struct Seen {
 
 impl OpenedFile {
     pub(crate) fn set(&self, file: Option<Identity>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Seen { file, replaced_at: None };
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) =
+            ObservedFile { file, replaced_at: None };
     }
 
     /// Whether a connection of this age has the file open that is there now.
     pub(crate) fn is_current(&self, now: Option<Identity>, age: Duration) -> bool {
         let mut seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if seen.file != now {
-            *seen = Seen { file: now, replaced_at: Some(Instant::now()) };
+            *seen = ObservedFile { file: now, replaced_at: Some(Instant::now()) };
         }
         seen.replaced_at.is_none_or(|at| age < at.elapsed())
     }
@@ -51,18 +52,19 @@ impl OpenedFile {
 /// Finds a file that keeps SQLite from working, and the reason: a database that we may only read,
 /// or a file beside it that SQLite cannot use, or that it would overwrite although it belongs to
 /// another program. SQLite's own errors do not name such a file.
-pub(crate) fn unusable(database: &Path) -> Option<(PathBuf, String)> {
+pub(crate) fn find_unusable_file(database: &Path) -> Option<(PathBuf, String)> {
     // The database is checked first, because SQLite gives the files beside it the same permissions.
-    if refused(database, Access::READ_OK).is_none() && refused(database, Access::WRITE_OK).is_some()
+    if access_error(database, Access::READ_OK).is_none()
+        && access_error(database, Access::WRITE_OK).is_some()
     {
         return Some((database.to_owned(), "it is read-only for this user".into()));
     }
     ["-wal", "-shm", "-journal"].iter().find_map(|suffix| {
-        let file = beside(database, suffix);
+        let file = side_file(database, suffix);
         let metadata = std::fs::metadata(&file).ok()?;
         let reason = if !metadata.is_file() {
             "it is not a file".into()
-        } else if let Some(error) = refused(&file, Access::READ_OK | Access::WRITE_OK) {
+        } else if let Some(error) = access_error(&file, Access::READ_OK | Access::WRITE_OK) {
             error.to_string()
         } else if *suffix == "-wal" && metadata.len() > 0 && !is_write_ahead_log(&file) {
             "it is not a write-ahead log of SQLite".into()
@@ -75,7 +77,7 @@ pub(crate) fn unusable(database: &Path) -> Option<(PathBuf, String)> {
 
 /// The reason why we may not use a file. One that is gone by now is no obstacle: another process
 /// deletes its journal after each commit.
-fn refused(file: &Path, wanted: Access) -> Option<io::Error> {
+fn access_error(file: &Path, wanted: Access) -> Option<io::Error> {
     access(file, wanted).err().filter(|error| *error != Errno::NOENT).map(io::Error::from)
 }
 
@@ -94,8 +96,8 @@ pub(crate) fn with_temporary_folder(options: SqliteConnectOptions) -> SqliteConn
     if usual.any(|folder| is_writable(folder.as_ref())) {
         return options;
     }
-    let database = behind_links(options.get_filename());
-    match folder(&database).to_str().filter(|own| is_writable(own.as_ref())) {
+    let database = resolve_symlinks(options.get_filename());
+    match parent_dir(&database).to_str().filter(|own| is_writable(own.as_ref())) {
         Some(own) => {
             options.pragma("temp_store_directory", format!("'{}'", own.replace('\'', "''")))
         }
@@ -103,7 +105,7 @@ pub(crate) fn with_temporary_folder(options: SqliteConnectOptions) -> SqliteConn
     }
 }
 
-pub(crate) fn beside(database: &Path, suffix: &str) -> PathBuf {
+pub(crate) fn side_file(database: &Path, suffix: &str) -> PathBuf {
     let mut name = OsString::from(database);
     name.push(suffix);
     name.into()
@@ -120,24 +122,24 @@ fn is_write_ahead_log(file: &Path) -> bool {
 
 /// Returns the ids of other processes that hold a write lock on the database. Only Linux has this
 /// information.
-pub(crate) fn locked_by(database: &Path) -> Vec<u32> {
-    holders(database, &["WRITE"])
+pub(crate) fn write_lock_pids(database: &Path) -> Vec<u32> {
+    lock_holder_pids(database, &["WRITE"])
 }
 
 /// Returns the ids of other processes that have the database open.
-pub(crate) fn used_by(database: &Path) -> Vec<u32> {
-    holders(database, &["READ", "WRITE"])
+pub(crate) fn any_lock_pids(database: &Path) -> Vec<u32> {
+    lock_holder_pids(database, &["READ", "WRITE"])
 }
 
-fn holders(database: &Path, locks: &[&str]) -> Vec<u32> {
-    let files: Vec<_> = [database.to_owned(), beside(database, "-shm")]
+fn lock_holder_pids(database: &Path, locks: &[&str]) -> Vec<u32> {
+    let files: Vec<_> = [database.to_owned(), side_file(database, "-shm")]
         .iter()
         .filter_map(|file| identity(file))
         .collect();
     let lines = std::fs::read_to_string("/proc/locks").unwrap_or_default();
-    let mut holders: Vec<_> = on_our_device(&lines, &files)
+    let mut holders: Vec<_> = filter_locks_by_device(&lines, &files)
         .into_iter()
-        .filter_map(|line| holder(line, &files, locks))
+        .filter_map(|line| parse_holder_pid(line, &files, locks))
         .filter(|id| *id != std::process::id())
         .collect();
     holders.sort_unstable();
@@ -147,7 +149,7 @@ fn holders(database: &Path, locks: &[&str]) -> Vec<u32> {
 
 /// A file of another device may have the same inode. But some file systems, such as Btrfs, show
 /// another device here than `stat` does, and then the inode has to do.
-fn on_our_device<'a>(lines: &'a str, files: &[Identity]) -> Vec<&'a str> {
+fn filter_locks_by_device<'a>(lines: &'a str, files: &[Identity]) -> Vec<&'a str> {
     let name = |(device, inode): &Identity| {
         format!(" {:02x}:{:02x}:{inode} ", major(*device as Dev), minor(*device as Dev))
     };
@@ -159,7 +161,7 @@ fn on_our_device<'a>(lines: &'a str, files: &[Identity]) -> Vec<&'a str> {
 /// Reads a line such as `1: POSIX  ADVISORY  WRITE 1234 fd:01:131090 120 120`, and returns the
 /// process if it has one of these locks on one of these files. Lines of waiting processes have an
 /// arrow after the first number, so they do not match.
-fn holder(line: &str, files: &[Identity], locks: &[&str]) -> Option<u32> {
+fn parse_holder_pid(line: &str, files: &[Identity], locks: &[&str]) -> Option<u32> {
     let mut words = line.split_whitespace().skip(1);
     let _kind = words.next()?;
     let _mode = words.next()?;
@@ -195,9 +197,9 @@ mod tests {
     fn a_journal_that_vanishes_during_the_check_is_no_obstacle() {
         let folder = tempfile::tempdir().unwrap();
         let database = folder.path().join("reservations.db");
-        let journal = beside(&database, "-journal");
+        let journal = side_file(&database, "-journal");
         std::thread::scope(|scope| {
-            let checks = scope.spawn(|| (0..100_000).find_map(|_| unusable(&database)));
+            let checks = scope.spawn(|| (0..100_000).find_map(|_| find_unusable_file(&database)));
             while !checks.is_finished() {
                 File::create(&journal).unwrap();
                 std::fs::remove_file(&journal).unwrap();
@@ -211,27 +213,43 @@ mod tests {
     fn the_same_inode_on_another_device_is_another_file() {
         let ours = "1: POSIX  ADVISORY  WRITE 1234 fd:01:7 120 120";
         let other = "2: FLOCK  ADVISORY  WRITE 99 00:2a:7 0 EOF";
-        assert_eq!(on_our_device(&format!("{ours}\n{other}"), &[(0xfd01, 7)]), [ours]);
-        assert_eq!(on_our_device(ours, &[(0x2b, 7)]), [ours]);
+        assert_eq!(filter_locks_by_device(&format!("{ours}\n{other}"), &[(0xfd01, 7)]), [ours]);
+        assert_eq!(filter_locks_by_device(ours, &[(0x2b, 7)]), [ours]);
     }
 
     #[test]
     fn only_a_write_lock_on_the_database_names_its_process() {
         let files = [(64769, 131_090)];
         assert_eq!(
-            holder("1: POSIX  ADVISORY  WRITE 1234 fd:01:131090 120 120", &files, &["WRITE"]),
+            parse_holder_pid(
+                "1: POSIX  ADVISORY  WRITE 1234 fd:01:131090 120 120",
+                &files,
+                &["WRITE"]
+            ),
             Some(1234)
         );
         assert_eq!(
-            holder("1: POSIX  ADVISORY  READ 1234 fd:01:131090 120 120", &files, &["WRITE"]),
+            parse_holder_pid(
+                "1: POSIX  ADVISORY  READ 1234 fd:01:131090 120 120",
+                &files,
+                &["WRITE"]
+            ),
             None
         );
         assert_eq!(
-            holder("2: POSIX  ADVISORY  WRITE 1234 fd:01:131091 120 120", &files, &["WRITE"]),
+            parse_holder_pid(
+                "2: POSIX  ADVISORY  WRITE 1234 fd:01:131091 120 120",
+                &files,
+                &["WRITE"]
+            ),
             None
         );
         assert_eq!(
-            holder("1: -> POSIX  ADVISORY  WRITE 99 fd:01:131090 120 120", &files, &["WRITE"]),
+            parse_holder_pid(
+                "1: -> POSIX  ADVISORY  WRITE 99 fd:01:131090 120 120",
+                &files,
+                &["WRITE"]
+            ),
             None
         );
     }

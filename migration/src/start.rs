@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use program::terminal;
 
-use crate::locks::{self, GaveUp};
+use crate::locks::{self, LockWaitTimeout};
 
 pub use program::{StopSignal, Stopped, tell_systemd_ready};
 
@@ -40,10 +40,10 @@ impl Start<'_> {
                 never = report_waiting(database_url, awaited, &mut blocker) => match never {},
             };
             match done {
-                Err(error) if error.is::<GaveUp>() => {
+                Err(error) if error.is::<LockWaitTimeout>() => {
                     // A reader blocks only a migration, so it shows only while that waits.
                     let holder = locks::find_holder(database_url).await.or(blocker);
-                    Err(GaveUp { holder }.into())
+                    Err(LockWaitTimeout { holder }.into())
                 }
                 done => done,
             }

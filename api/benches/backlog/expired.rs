@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use crate::arguments::Arguments;
 use crate::common::booking_system::System;
-use crate::live::{self, Live};
-use crate::process::Setup;
+use crate::live::{self, LiveTraffic};
+use crate::process::ProcessSetup;
 use crate::store::Store;
 
 const LIMIT: Duration = Duration::from_secs(1800);
@@ -20,12 +20,12 @@ pub const HEAD: &str = "| database | expired keys | deleted in s | per second | 
 
 pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
     let (_, url) = System::start(crate::CALL_TIME);
-    let setup = Setup::new(folder, store, url, arguments);
+    let setup = ProcessSetup::new(folder, store, url, arguments);
 
     let api = setup.api(&[("SCHEDULER", "off")]).await;
     store.add_expired(arguments.expired).await;
     let quiet = live::run(api.port, arguments.rate, arguments.quiet).await;
-    let live = Live::start(api.port, arguments.rate);
+    let live = LiveTraffic::start(api.port, arguments.rate);
     let mut processes: Vec<_> =
         (0..PROCESSES).map(|_| setup.jobs(&[("CLEANUP_SCHEDULE", "* * * * * *")])).collect();
     let (started, total) = (Instant::now(), store.expired().await);

@@ -1,4 +1,4 @@
-//! Measures how fast lapsed leases are cleared after an outage of the booking system in which the
+//! Measures how fast stale leases are cleared after an outage of the booking system in which the
 //! workers died. It also measures the concurrent lookups and the effect on live requests.
 
 use std::path::Path;
@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use crate::arguments::Arguments;
 use crate::common::booking_system::System;
-use crate::common::wire::Wire;
-use crate::live::{self, Live};
-use crate::process::{Process, Setup};
+use crate::common::wire::HttpConnection;
+use crate::live::{self, LiveTraffic};
+use crate::process::{Process, ProcessSetup};
 use crate::store::Store;
 
 /// The number of concurrent callers while the booking system is down.
@@ -22,7 +22,7 @@ pub const HEAD: &str = "| database | lapsed leases | cleared in s | per second |
 
 pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
     let (booking, url) = System::start(crate::CALL_TIME);
-    let setup = Setup::new(folder, store, url, arguments);
+    let setup = ProcessSetup::new(folder, store, url, arguments);
 
     let (api, jobs) = start_both(&setup).await;
     let before = live::run(api.port, arguments.rate, arguments.quiet).await;
@@ -36,7 +36,7 @@ pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
     booking.set_down(false);
 
     let (api, jobs) = start_both(&setup).await;
-    let live = Live::start(api.port, arguments.rate);
+    let live = LiveTraffic::start(api.port, arguments.rate);
     let started = Instant::now();
     while store.unsettled(until_ms).await > 0 {
         assert!(
@@ -52,7 +52,7 @@ pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
         store.of_state("completed", until_ms).await - others,
         store.of_state("released", until_ms).await,
     ];
-    let (peak, allowed) = (booking.counts().most_lookups_at_once, 2 * recovery_calls(arguments));
+    let (peak, allowed) = (booking.counts().max_concurrent_lookups, 2 * recovery_calls(arguments));
     let quiet = before.and(live::run(api.port, arguments.rate, arguments.quiet).await);
     println!(
         "| {} | {leases} | {took:.1} | {:.0} | {}, {} | {peak} ({allowed}) | {:.1}, {:.1} | {:.1}, \
@@ -79,19 +79,19 @@ pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
 }
 
 /// Starts a server with an embedded scheduler, and a separate scheduler.
-async fn start_both(setup: &Setup<'_>) -> (Process, Process) {
+async fn start_both(setup: &ProcessSetup<'_>) -> (Process, Process) {
     let api = setup.api(&[]).await;
     (api, setup.jobs(&[]))
 }
 
 /// Sends requests while the booking system is down and then kills the server. This leaves keys with
 /// an unknown outcome.
-async fn create_backlog(setup: &Setup<'_>, booking: &System, leases: usize) {
+async fn create_backlog(setup: &ProcessSetup<'_>, booking: &System, leases: usize) {
     booking.set_down(true);
     let short = [
         ("SCHEDULER", "off"),
         ("LEASE", "2s"),
-        // The gate would keep most requests from being sent.
+        // The concurrency limiter would keep most requests from being sent.
         ("BOOKING_CONCURRENCY", "off"),
         ("BOOKING_TIMEOUT", "100ms"),
         ("BOOKING_CONNECT_TIMEOUT", "100ms"),
@@ -101,7 +101,7 @@ async fn create_backlog(setup: &Setup<'_>, booking: &System, leases: usize) {
     let callers = (0..CALLERS).map(|caller| {
         let port = api.port;
         tokio::spawn(async move {
-            let mut wire = Wire::connect(port).await.expect("a connection to the server");
+            let mut wire = HttpConnection::connect(port).await.expect("a connection to the server");
             for number in (caller..leases).step_by(CALLERS) {
                 let status = live::exchange(&mut wire, &format!("left-{number:016x}")).await;
                 assert_eq!(
@@ -115,7 +115,7 @@ async fn create_backlog(setup: &Setup<'_>, booking: &System, leases: usize) {
         caller.expect("no panic");
     }
     api.kill();
-    // Wait until the remaining leases have lapsed.
+    // Wait until the remaining leases have expired.
     tokio::time::sleep(Duration::from_secs(3)).await;
 }
 

@@ -7,19 +7,19 @@ use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 
 use crate::common::reply::Reply;
-use crate::common::wire::{Unframed, Wire};
+use crate::common::wire::{HttpConnection, UnframedBody};
 
 static KEYS: AtomicU64 = AtomicU64::new(0);
 
 /// The latencies and failures of the requests in one period.
 #[derive(Default)]
-pub struct Figures {
+pub struct LatencyStats {
     latencies: Vec<Duration>,
     /// The number of responses other than 201.
     pub failed: usize,
 }
 
-impl Figures {
+impl LatencyStats {
     pub fn ms(&self, share: f64) -> f64 {
         let at = ((self.latencies.len() as f64 - 1.0) * share).max(0.0) as usize;
         self.latencies.get(at).map_or(f64::NAN, |l| l.as_secs_f64() * 1e3)
@@ -37,35 +37,35 @@ impl Figures {
     }
 }
 
-/// A stream of requests until [`Live::stop`].
-pub struct Live {
+/// A stream of requests until [`LiveTraffic::stop`].
+pub struct LiveTraffic {
     stopped: Arc<AtomicBool>,
-    sending: tokio::task::JoinHandle<Figures>,
+    sending: tokio::task::JoinHandle<LatencyStats>,
 }
 
-impl Live {
+impl LiveTraffic {
     pub fn start(port: u16, rate: u64) -> Self {
         let stopped = Arc::new(AtomicBool::new(false));
         let sending = tokio::spawn(send(port, rate, Arc::clone(&stopped)));
         Self { stopped, sending }
     }
 
-    pub async fn stop(self) -> Figures {
+    pub async fn stop(self) -> LatencyStats {
         self.stopped.store(true, Ordering::SeqCst);
         self.sending.await.expect("no panic")
     }
 }
 
 /// Sends live requests for this long.
-pub async fn run(port: u16, rate: u64, length: Duration) -> Figures {
-    let live = Live::start(port, rate);
+pub async fn run(port: u16, rate: u64, length: Duration) -> LatencyStats {
+    let live = LiveTraffic::start(port, rate);
     tokio::time::sleep(length).await;
     live.stop().await
 }
 
-async fn send(port: u16, rate: u64, stopped: Arc<AtomicBool>) -> Figures {
+async fn send(port: u16, rate: u64, stopped: Arc<AtomicBool>) -> LatencyStats {
     // Each request takes an idle connection, or opens a new one if there is none.
-    let idle = Arc::new(Mutex::new(Vec::<(Wire, Instant)>::new()));
+    let idle = Arc::new(Mutex::new(Vec::<(HttpConnection, Instant)>::new()));
     let mut due = tokio::time::interval(Duration::from_micros(1_000_000 / rate));
     let mut running = tokio::task::JoinSet::new();
     while !stopped.load(Ordering::SeqCst) {
@@ -82,7 +82,7 @@ async fn send(port: u16, rate: u64, stopped: Arc<AtomicBool>) -> Figures {
                 .filter(|(_, since)| since.elapsed() < Duration::from_secs(2));
             let mut wire = match connection {
                 Some((wire, _)) => wire,
-                None => Wire::connect(port).await.expect("a connection to the server"),
+                None => HttpConnection::connect(port).await.expect("a connection to the server"),
             };
             let key = format!("live-{:016x}", KEYS.fetch_add(1, Ordering::Relaxed));
             let status = exchange(&mut wire, &key).await;
@@ -91,7 +91,7 @@ async fn send(port: u16, rate: u64, stopped: Arc<AtomicBool>) -> Figures {
             (responded - at, status)
         });
     }
-    let mut figures = Figures::default();
+    let mut figures = LatencyStats::default();
     while let Some(done) = running.join_next().await {
         let (latency, status) = done.expect("a response");
         figures.latencies.push(latency);
@@ -102,7 +102,7 @@ async fn send(port: u16, rate: u64, stopped: Arc<AtomicBool>) -> Figures {
 }
 
 /// Creates a reservation under this key and returns the status.
-pub async fn exchange(wire: &mut Wire, key: &str) -> u16 {
+pub async fn exchange(wire: &mut HttpConnection, key: &str) -> u16 {
     const BODY: &str = r#"{"item_code":"ROOM-101","quantity":1,"reserved_by":"taro"}"#;
     let request = format!(
         "POST /reservations HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n\
@@ -110,5 +110,5 @@ pub async fn exchange(wire: &mut Wire, key: &str) -> u16 {
         BODY.len()
     );
     wire.write(request.as_bytes()).await.expect("the request is sent");
-    Reply::new(wire.read(Unframed::Empty).await.expect("a response")).status
+    Reply::new(wire.read(UnframedBody::Empty).await.expect("a response")).status
 }

@@ -1,5 +1,5 @@
 //! Measures how fast a large backlog is cleared, and what it costs live requests. One backlog is
-//! lapsed leases after an outage of the booking system, the other is expired keys. Each run also
+//! stale leases after an outage of the booking system, the other is expired keys. Each run also
 //! measures live requests without the backlog, so the ratio is comparable between machines.
 //!
 //! `make backlog` runs it. `docs/reference/benchmarks.md` explains the tables.
@@ -30,7 +30,7 @@ use tempfile::TempDir;
 const CALL_TIME: Duration = Duration::from_millis(20);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Part {
+enum BacklogKind {
     Leases,
     Expired,
 }
@@ -52,8 +52,8 @@ async fn run(arguments: &Arguments) {
         println!("{name}={value}");
     }
     for (part, head, rows) in [
-        (Part::Leases, leases::HEAD, arguments.leases),
-        (Part::Expired, expired::HEAD, arguments.expired),
+        (BacklogKind::Leases, leases::HEAD, arguments.leases),
+        (BacklogKind::Expired, expired::HEAD, arguments.expired),
     ] {
         if rows == 0 {
             continue;
@@ -63,8 +63,8 @@ async fn run(arguments: &Arguments) {
             let folder = TempDir::with_prefix("reservation-bench-").expect("a folder");
             let store = Store::create(engine, folder.path()).await;
             match part {
-                Part::Leases => leases::measure(arguments, &store, folder.path()).await,
-                Part::Expired => expired::measure(arguments, &store, folder.path()).await,
+                BacklogKind::Leases => leases::measure(arguments, &store, folder.path()).await,
+                BacklogKind::Expired => expired::measure(arguments, &store, folder.path()).await,
             }
             store.remove().await;
         }

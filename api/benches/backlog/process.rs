@@ -14,12 +14,12 @@ pub struct Process {
 }
 
 /// The log folder and the common settings of all processes of a part.
-pub struct Setup<'a> {
+pub struct ProcessSetup<'a> {
     folder: &'a Path,
     settings: BTreeMap<String, String>,
 }
 
-impl<'a> Setup<'a> {
+impl<'a> ProcessSetup<'a> {
     pub fn new(
         folder: &'a Path,
         store: &Store,

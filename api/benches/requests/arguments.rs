@@ -7,7 +7,7 @@ use clap::{Parser, Subcommand};
 
 use crate::common::database::Engine;
 use crate::common::process::pair;
-use crate::rush;
+use crate::traffic_spike;
 use crate::workload::Workload;
 
 /// Requests per second, latency, processor time and memory of `api`, next to limits measured in the
@@ -98,7 +98,7 @@ pub struct Arguments {
         require_equals = true,
         value_delimiter = ','
     )]
-    pub rush: Option<Vec<rush::Name>>,
+    pub rush: Option<Vec<traffic_spike::SpikeCaseName>>,
     /// Run the cases of a rush at the same time, for one server and database after the other
     #[arg(long, requires = "rush")]
     pub side_by_side: bool,
@@ -124,13 +124,13 @@ pub struct Arguments {
     #[arg(long, hide = true)]
     bench: bool,
     #[command(subcommand)]
-    pub role: Option<Role>,
+    pub role: Option<HelperProcess>,
 }
 
 /// Helper processes that this program starts from itself.
 #[derive(Debug, Clone, Copy, Subcommand)]
 #[command(disable_help_subcommand = true)]
-pub enum Role {
+pub enum HelperProcess {
     #[command(hide = true)]
     BookingSystem,
     #[command(hide = true)]
@@ -139,7 +139,7 @@ pub enum Role {
 
 /// A build of `api`.
 #[derive(Clone)]
-pub struct Build {
+pub struct ServerBuild {
     pub name: String,
     pub program: PathBuf,
 }
@@ -163,14 +163,17 @@ impl Arguments {
     }
 
     /// Paths are relative to the repository, where `make` runs.
-    pub fn builds(&self) -> Vec<Build> {
+    pub fn builds(&self) -> Vec<ServerBuild> {
         if self.server.is_empty() {
-            return vec![Build { name: "api".into(), program: env!("CARGO_BIN_EXE_api").into() }];
+            return vec![ServerBuild {
+                name: "api".into(),
+                program: env!("CARGO_BIN_EXE_api").into(),
+            }];
         }
         let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         self.server
             .iter()
-            .map(|(name, path)| Build { name: name.clone(), program: repository.join(path) })
+            .map(|(name, path)| ServerBuild { name: name.clone(), program: repository.join(path) })
             .collect()
     }
 }

@@ -4,10 +4,10 @@
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::Outcome;
+use crate::BenchResult;
 use crate::common::booking_system::{HELD_ITEM, SLOW_ITEM};
 use crate::http::{header, message_length};
-use crate::workload::Expected;
+use crate::workload::ExpectedResponse;
 
 const ITEM: &str = "ROOM-101";
 
@@ -25,7 +25,7 @@ pub struct Connection {
 }
 
 impl Connection {
-    pub async fn open(port: u16) -> Outcome<Self> {
+    pub async fn open(port: u16) -> BenchResult<Self> {
         let stream = TcpStream::connect(("127.0.0.1", port)).await?;
         stream.set_nodelay(true)?;
         let (request, held_request) = (Request::new(ITEM, ""), Request::new(HELD_ITEM, ""));
@@ -39,23 +39,25 @@ impl Connection {
     }
 
     /// Claims a key for a booking that never ends.
-    pub async fn hold(&mut self, key: u64) -> Outcome<()> {
+    pub async fn hold(&mut self, key: u64) -> BenchResult<()> {
         self.held_request = Request::new(HELD_ITEM, "Prefer: respond-async\r\n");
-        self.exchange(key, Expected::Accepted).await
+        self.exchange(key, ExpectedResponse::Accepted).await
     }
 
     /// Books an item for which the booking system takes long.
-    pub async fn book_slowly(&mut self, key: u64) -> Outcome<()> {
+    pub async fn book_slowly(&mut self, key: u64) -> BenchResult<()> {
         self.request = Request::new(SLOW_ITEM, "");
-        self.exchange(key, Expected::Created).await
+        self.exchange(key, ExpectedResponse::Created).await
     }
 
     /// Sends one request and checks its response.
-    pub async fn exchange(&mut self, key: u64, expected: Expected) -> Outcome<()> {
+    pub async fn exchange(&mut self, key: u64, expected: ExpectedResponse) -> BenchResult<()> {
         let request = match expected {
-            Expected::InProgress | Expected::Accepted => &mut self.held_request,
-            Expected::Created | Expected::Replay | Expected::Success => &mut self.request,
-            Expected::Ensured => &mut self.order,
+            ExpectedResponse::InProgress | ExpectedResponse::Accepted => &mut self.held_request,
+            ExpectedResponse::Created | ExpectedResponse::Replay | ExpectedResponse::Success => {
+                &mut self.request
+            }
+            ExpectedResponse::Ensured => &mut self.order,
         };
         self.stream.write_all(request.under(key)).await?;
         self.received.clear();
@@ -67,17 +69,19 @@ impl Connection {
         let status = self.received.get(9..12).unwrap_or_default();
         let is_replay = || header(&self.received, "idempotent-replayed") == Some(b"true");
         let as_expected = match expected {
-            Expected::Created | Expected::Ensured => status == b"201" && !is_replay(),
-            Expected::Replay => status == b"201" && is_replay(),
-            Expected::InProgress => status == b"409",
-            Expected::Accepted => status == b"202",
-            Expected::Success => status == b"200" || status == b"201",
+            ExpectedResponse::Created | ExpectedResponse::Ensured => {
+                status == b"201" && !is_replay()
+            }
+            ExpectedResponse::Replay => status == b"201" && is_replay(),
+            ExpectedResponse::InProgress => status == b"409",
+            ExpectedResponse::Accepted => status == b"202",
+            ExpectedResponse::Success => status == b"200" || status == b"201",
         };
         if as_expected { Ok(()) } else { Err(unexpected(expected, &self.received).into()) }
     }
 }
 
-fn unexpected(expected: Expected, response: &[u8]) -> String {
+fn unexpected(expected: ExpectedResponse, response: &[u8]) -> String {
     let text = String::from_utf8_lossy(response);
     let (head, body) = text.split_once("\r\n\r\n").unwrap_or((&text, ""));
     let replay = if header(response, "idempotent-replayed").is_some() { " (a replay)" } else { "" };

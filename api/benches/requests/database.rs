@@ -9,10 +9,10 @@ use entity::key::{KeyDigest, Operation};
 use jobs::booking::rest::Mapping;
 use sea_orm::{ConnectOptions, ConnectionTrait, DatabaseConnection, Statement};
 
-use crate::Outcome;
+use crate::BenchResult;
 use crate::common::database::{Database as Store, Engine};
 use crate::connection::{Connection, key_text};
-use crate::workload::Expected;
+use crate::workload::ExpectedResponse;
 
 pub struct Database {
     pub engine: Engine,
@@ -39,8 +39,8 @@ impl Database {
 
     /// Completes `count` keys. A request to the server makes the first one, the others are copies
     /// of its row.
-    pub async fn prepare_keys(&self, port: u16, count: u64) -> Outcome<()> {
-        Connection::open(port).await?.exchange(0, Expected::Created).await?;
+    pub async fn prepare_keys(&self, port: u16, count: u64) -> BenchResult<()> {
+        Connection::open(port).await?.exchange(0, ExpectedResponse::Created).await?;
         let connection = connect(&self.url).await?;
         let columns = match self.engine {
             Engine::Sqlite => "SELECT name FROM pragma_table_info('idempotency_key')",
@@ -83,9 +83,9 @@ impl Database {
 
     /// Gives each copied key a reservation, with a reference that no new order has, a guest, and a
     /// start in 2031. One in 400 starts in 2020 instead, as a night's work for an erasure by age. A
-    /// quarter of them belong to nine other accounts. The journal gets two entries for each,
+    /// quarter of them belong to nine other accounts. The call log gets two entries for each,
     /// because a search reads it too.
-    pub async fn prepare_reservations(&self) -> Outcome<()> {
+    pub async fn prepare_reservations(&self) -> BenchResult<()> {
         let connection = connect(&self.url).await?;
         let insert = r#"INSERT INTO reservation (id, account, status, item_code, quantity,
                 reserved_by, booking_id, created_at_ms, updated_at_ms, client_reference,
@@ -103,12 +103,12 @@ impl Database {
                     row_number() OVER (ORDER BY reference) AS n
                 FROM idempotency_key WHERE reference NOT LIKE '%-%') AS copied ORDER BY n"#;
         connection.execute_unprepared(insert).await?;
-        let journal = "INSERT INTO attempt_journal (reference, attempt, what, result,
+        let call_log = "INSERT INTO attempt_journal (reference, attempt, what, result,
                 duration_ms, at_ms, worker, request_id)
             SELECT id, 1, column1, column2, 1, created_at_ms,
                 'benchmark', CASE column1 WHEN 'attempt' THEN id END
             FROM reservation, (VALUES ('book', 'booked'), ('attempt', 'completed')) AS entries";
-        connection.execute_unprepared(journal).await?;
+        connection.execute_unprepared(call_log).await?;
         let tidy = match self.engine {
             // Otherwise the first booking would wait until this huge commit is copied from the log.
             Engine::Sqlite => "PRAGMA wal_checkpoint(TRUNCATE)",
@@ -120,7 +120,7 @@ impl Database {
 
     /// A server refuses a database that was used with another protocol. Here both make the same
     /// bookings.
-    pub async fn switch_to(&self, mapping: Option<&Mapping>) -> Outcome<()> {
+    pub async fn switch_to(&self, mapping: Option<&Mapping>) -> BenchResult<()> {
         let connection = connect(&self.url).await?;
         let noted = mapping
             .map_or_else(|| "NULL".into(), |mapping| format!("'{}'", mapping.sample_reference()));
@@ -131,7 +131,7 @@ impl Database {
     }
 
     /// A query for the digests and references of these keys.
-    fn copies(&self, keys: Range<u64>) -> Outcome<String> {
+    fn copies(&self, keys: Range<u64>) -> BenchResult<String> {
         if self.engine == Engine::Postgres {
             // As in `KeyDigest::of`. So the server makes ten million keys in minutes.
             let mut hashed = Vec::new();
@@ -180,14 +180,14 @@ pub fn has_postgres() -> bool {
 }
 
 /// Opens one connection just as the server does, with the same pragmas on SQLite.
-pub async fn connect(url: &str) -> Outcome<DatabaseConnection> {
+pub async fn connect(url: &str) -> BenchResult<DatabaseConnection> {
     let mut options = ConnectOptions::new(url);
     options.max_connections(1);
     Ok(migration::connect::open(options, Duration::from_secs(10)).await?)
 }
 
 /// Settings that decide how long a commit takes.
-pub async fn describe_postgres(url: &str) -> Outcome<String> {
+pub async fn describe_postgres(url: &str) -> BenchResult<String> {
     let connection = connect(url).await?;
     let mut settings = Vec::new();
     for name in ["server_version", "fsync", "synchronous_commit", "full_page_writes"] {

@@ -22,14 +22,14 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::Outcome;
+use crate::BenchResult;
 use crate::common::database::Engine;
 use crate::common::process::{self, Program};
 use crate::connection::Connection;
 use crate::http::message_length;
 use crate::process::Process;
 use crate::server::{Server, Servers};
-use crate::workload::{Expected, new_key};
+use crate::workload::{ExpectedResponse, new_key};
 
 const DAY: &str = "starts_from=2031-07-01T00:00:00Z&starts_before=2031-07-02T00:00:00Z";
 const FROM: &str = "starts_from=2031-01-01T00:00:00Z";
@@ -44,7 +44,8 @@ const LISTS: usize = 20;
 const CALLERS: usize = 4;
 const PAGES: usize = 101;
 const SCANS: usize = 3;
-/// No round after the first [`SCANS`] begins later, because an earlier build may scan for each page.
+/// No round after the first [`SCANS`] begins later, because an earlier build may scan for each
+/// page.
 const ROUNDS_WITHIN: Duration = Duration::from_secs(20);
 /// A later response counts as none.
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -63,7 +64,7 @@ const HEADS: [&str; 5] = [
 
 /// Prints medians. `Database::prepare_reservations` has made the guests. Bookings are sent for
 /// `length` alone, and as long again beside the scans.
-pub async fn run(servers: &Servers, length: Duration) -> Outcome<()> {
+pub async fn run(servers: &Servers, length: Duration) -> BenchResult<()> {
     let mut rows = Vec::new();
     for server in &servers.all {
         let process = servers.start(server, &[])?;
@@ -89,13 +90,13 @@ pub async fn run(servers: &Servers, length: Duration) -> Outcome<()> {
 }
 
 /// The ids of the prepared reservations are no UUIDs, but that of the newest one is.
-async fn newest_id(port: u16) -> Outcome<String> {
+async fn newest_id(port: u16) -> BenchResult<String> {
     let page = exchange(&mut connect(port).await?, &get("/reservations?limit=1")).await?;
     let id = &serde_json::from_str::<Value>(&page)?["items"][0]["id"];
     Ok(id.as_str().ok_or("there is no reservation")?.to_owned())
 }
 
-async fn pages(process: &Process) -> Outcome<String> {
+async fn pages(process: &Process) -> BenchResult<String> {
     let targets = [
         "/reservations?".into(),
         format!("/reservations?{DAY}&"),
@@ -109,7 +110,7 @@ async fn pages(process: &Process) -> Outcome<String> {
     Ok(format!("{:.2} | {}", times[0] * 1e3, ratios.join(" | ")))
 }
 
-async fn scans(process: &Process, id: &str) -> Outcome<String> {
+async fn scans(process: &Process, id: &str) -> BenchResult<String> {
     let mut requests = vec![(search(NOBODY), false)];
     let texts = ["anna muller-17", "guest17@example.com", "090 1000 0017"];
     requests.extend(texts.map(|text| (search(text), true)));
@@ -124,11 +125,11 @@ async fn scans(process: &Process, id: &str) -> Outcome<String> {
 }
 
 /// The console sends the quick search first. A build that lacks it is shown with `inf`.
-async fn beside_lists(process: &Process, id: &str) -> Outcome<String> {
+async fn beside_lists(process: &Process, id: &str) -> BenchResult<String> {
     let exact = |text| post(&json!({"text": text, "exact_only": true}));
     let quick = [get("/reservations?limit=100"), exact(id), exact(ORDER)].map(|it| (it, true));
     let name = [(search(GUEST), true)];
-    let measure = async || -> Outcome<_> {
+    let measure = async || -> BenchResult<_> {
         let times = medians(process.port, &quick, PAGES).await?;
         Ok((times, medians(process.port, &name, SCANS).await?[0]))
     };
@@ -141,7 +142,7 @@ async fn beside_lists(process: &Process, id: &str) -> Outcome<String> {
     Ok(format!("{:.2} | {ratios} | {name_alone:.2} | {:.2}", page * 1e3, name_beside / name_alone))
 }
 
-async fn bookings(process: &Process, length: Duration) -> Outcome<String> {
+async fn bookings(process: &Process, length: Duration) -> BenchResult<String> {
     let (alone, _) = book(process.port, 1, pause(length)).await?;
     let requests = [vec![get(RARE); LISTS], vec![search(NOBODY); 5]].concat();
     let (beside, failed) =
@@ -158,7 +159,7 @@ async fn commands(
     server: &Server,
     process: &Process,
     length: Duration,
-) -> Outcome<Vec<String>> {
+) -> BenchResult<Vec<String>> {
     let control = server.program.with_file_name("reservation-ctl");
     if !control.exists() {
         return Err(format!("{} is missing: build it too", control.display()).into());
@@ -195,7 +196,7 @@ async fn commands(
 }
 
 /// Shows what the command says, so that a reader sees that it had work.
-async fn to_its_end(name: &str, program: Program) -> Outcome<()> {
+async fn to_its_end(name: &str, program: Program) -> BenchResult<()> {
     let command = process::Process::start(program);
     while !command.has_exited() {
         tokio::time::sleep(BETWEEN_BOOKINGS).await;
@@ -206,7 +207,7 @@ async fn to_its_end(name: &str, program: Program) -> Outcome<()> {
     if succeeded { Ok(()) } else { Err(format!("the {name} failed").into()) }
 }
 
-async fn pause(length: Duration) -> Outcome<()> {
+async fn pause(length: Duration) -> BenchResult<()> {
     tokio::time::sleep(length).await;
     Ok(())
 }
@@ -216,15 +217,15 @@ async fn pause(length: Duration) -> Outcome<()> {
 async fn book(
     port: u16,
     callers: usize,
-    work: impl Future<Output = Outcome<()>>,
-) -> Outcome<(Vec<f64>, usize)> {
+    work: impl Future<Output = BenchResult<()>>,
+) -> BenchResult<(Vec<f64>, usize)> {
     let (has_ended, failed) = (Cell::new(false), Cell::new(0));
-    let caller = async |_| -> Outcome<_> {
+    let caller = async |_| -> BenchResult<_> {
         let (mut connection, mut times) = (Connection::open(port).await?, Vec::new());
         while times.is_empty() || !has_ended.get() {
             tokio::time::sleep(BETWEEN_BOOKINGS).await;
             let began = Instant::now();
-            if connection.exchange(new_key(), Expected::Created).await.is_err() {
+            if connection.exchange(new_key(), ExpectedResponse::Created).await.is_err() {
                 failed.set(failed.get() + 1);
             }
             times.push(began.elapsed().as_secs_f64());
@@ -240,15 +241,15 @@ async fn book(
 async fn while_repeating<T>(
     process: &Process,
     requests: &[String],
-    work: impl Future<Output = Outcome<T>>,
-) -> Outcome<T> {
-    let repeat = async |request: &String| -> Outcome<()> {
+    work: impl Future<Output = BenchResult<T>>,
+) -> BenchResult<T> {
+    let repeat = async |request: &String| -> BenchResult<()> {
         let mut stream = connect(process.port).await?;
         loop {
             exchange(&mut stream, request).await?;
         }
     };
-    // The first batch of a list takes no turn, so the queue needs a moment to form.
+    // The first batch of a list needs no scan permit, so the queue needs a moment to form.
     let work = async {
         pause(Duration::from_millis(500)).await?;
         work.await
@@ -263,7 +264,7 @@ async fn while_repeating<T>(
 
 /// Returns seconds. The requests take turns, so that a busy moment slows all of them. Each says
 /// whether it must find something.
-async fn medians(port: u16, requests: &[(String, bool)], rounds: usize) -> Outcome<Vec<f64>> {
+async fn medians(port: u16, requests: &[(String, bool)], rounds: usize) -> BenchResult<Vec<f64>> {
     let mut stream = connect(port).await?;
     let (mut times, end) = (vec![Vec::new(); requests.len()], Instant::now() + ROUNDS_WITHIN);
     for _ in (0..rounds).take_while(|round| *round < SCANS || Instant::now() < end) {
@@ -288,7 +289,7 @@ async fn medians(port: u16, requests: &[(String, bool)], rounds: usize) -> Outco
     Ok(times.into_iter().map(median).collect())
 }
 
-async fn connect(port: u16) -> Outcome<TcpStream> {
+async fn connect(port: u16) -> BenchResult<TcpStream> {
     Ok(TcpStream::connect(("127.0.0.1", port)).await?)
 }
 
@@ -315,7 +316,7 @@ fn post(search: &Value) -> String {
 }
 
 /// Returns the body of the response.
-async fn exchange(stream: &mut TcpStream, request: &str) -> Outcome<String> {
+async fn exchange(stream: &mut TcpStream, request: &str) -> BenchResult<String> {
     stream.write_all(request.as_bytes()).await?;
     let mut received = Vec::new();
     while message_length(&received).is_none() {

@@ -5,12 +5,12 @@ use poem::{Route, handler, post};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use crate::{Outcome, announce};
+use crate::{BenchResult, announce};
 
 #[handler]
 fn empty(_body: Vec<u8>) {}
 
-pub async fn serve() -> Outcome<()> {
+pub async fn serve() -> BenchResult<()> {
     let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
     announce(listener.local_addr()?);
     let routes = Route::new().at("/reservations", post(empty));

@@ -6,7 +6,7 @@ use sea_orm::{ConnectionTrait, Statement};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::Outcome;
+use crate::BenchResult;
 use crate::common::database::Engine;
 use crate::database::connect;
 use crate::http::message_length;
@@ -21,7 +21,7 @@ const POSTGRES_PARTS: &str = "SELECT relname::text AS name, pg_relation_size(oid
 const SQLITE_PARTS: &str = "SELECT 'the whole file' AS name, page_count * page_size AS bytes \
      FROM pragma_page_count, pragma_page_size";
 
-pub async fn print(servers: &Servers) -> Outcome<()> {
+pub async fn print(servers: &Servers) -> BenchResult<()> {
     println!("\n| database | server | a scrape, ms | bytes per key |\n|---|---|---:|---|");
     for server in &servers.all {
         let process = servers.start(server, &[])?;
@@ -61,7 +61,7 @@ pub async fn print(servers: &Servers) -> Outcome<()> {
     Ok(())
 }
 
-async fn scrape(port: u16) -> Outcome<Duration> {
+async fn scrape(port: u16) -> BenchResult<Duration> {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).await?;
     let began = Instant::now();
     stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n").await?;

@@ -5,12 +5,12 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::process::Command;
 
-use crate::Outcome;
+use crate::BenchResult;
 use crate::common::process::Program;
 use crate::connection::Connection;
 use crate::process::{Process, helper};
 use crate::server::Servers;
-use crate::workload::{Expected, new_key};
+use crate::workload::{ExpectedResponse, new_key};
 
 /// Requests before the count begins, and requests that are counted.
 const USUAL: (u64, u64) = (300, 2000);
@@ -21,7 +21,7 @@ const FEW: (u64, u64) = (50, 200);
 const MOST_FOR_A_REPLAY: u64 = 785_000;
 
 /// With `check`, only replays are counted, and too many instructions are an error.
-pub async fn run(servers: &Servers, check: bool) -> Outcome<()> {
+pub async fn run(servers: &Servers, check: bool) -> BenchResult<()> {
     if check {
         return run_check(servers).await;
     }
@@ -33,11 +33,13 @@ pub async fn run(servers: &Servers, check: bool) -> Outcome<()> {
     let process = valgrind(helper("empty-route", folder)?)?;
     println!(
         "| - | - | empty route | {} |",
-        count(&process, folder, Expected::Success, USUAL).await?.describe()
+        count(&process, folder, ExpectedResponse::Success, USUAL).await?.describe()
     );
     drop(process);
     for server in &servers.all {
-        for (name, expected) in [("fresh", Expected::Created), ("hot", Expected::Replay)] {
+        for (name, expected) in
+            [("fresh", ExpectedResponse::Created), ("hot", ExpectedResponse::Replay)]
+        {
             let process = valgrind(servers.program(server, &[]))?;
             let instructions = count(&process, folder, expected, USUAL).await?;
             println!(
@@ -51,13 +53,13 @@ pub async fn run(servers: &Servers, check: bool) -> Outcome<()> {
     Ok(())
 }
 
-async fn run_check(servers: &Servers) -> Outcome<()> {
+async fn run_check(servers: &Servers) -> BenchResult<()> {
     let folder = servers.folder.path();
     for server in &servers.all {
         // The scheduler works by the clock, so on a busy machine it would add more to each request.
         let without_jobs = [("SCHEDULER", "off")];
         let process = valgrind(servers.program(server, &without_jobs))?;
-        let instructions = count(&process, folder, Expected::Replay, FEW).await?.each;
+        let instructions = count(&process, folder, ExpectedResponse::Replay, FEW).await?.each;
         println!(
             "a replay from memory takes {instructions} instructions; allowed: {MOST_FOR_A_REPLAY}"
         );
@@ -93,7 +95,7 @@ impl Instructions {
 
 /// valgrind and `callgrind_control` name their pipes after the user and the host in their
 /// environment. Neither gets one.
-fn valgrind(program: Program) -> Outcome<Process> {
+fn valgrind(program: Program) -> BenchResult<Process> {
     let counts = format!("--callgrind-out-file={}", program.folder.join("callgrind").display());
     let mut arguments = vec![
         "--tool=callgrind".into(),
@@ -108,16 +110,16 @@ fn valgrind(program: Program) -> Outcome<Process> {
 async fn count(
     process: &Process,
     folder: &Path,
-    expected: Expected,
+    expected: ExpectedResponse,
     (warm_up, counted): (u64, u64),
-) -> Outcome<Instructions> {
+) -> BenchResult<Instructions> {
     let mut connection = Connection::open(process.port).await?;
     for number in 0..warm_up + counted {
         if number == warm_up {
             control(process, folder, "--zero")?;
         }
         connection
-            .exchange(if expected == Expected::Created { new_key() } else { 0 }, expected)
+            .exchange(if expected == ExpectedResponse::Created { new_key() } else { 0 }, expected)
             .await?;
     }
     control(process, folder, "--dump")?;
@@ -174,7 +176,7 @@ fn crate_of(name: &str) -> String {
     path.split_once("::").map_or(name, |(first, _)| first).to_owned()
 }
 
-fn control(process: &Process, folder: &Path, what: &str) -> Outcome<()> {
+fn control(process: &Process, folder: &Path, what: &str) -> BenchResult<()> {
     let mut command = Command::new("callgrind_control");
     let output =
         command.env_clear().arg(pipes(folder)).arg(what).arg(process.pid().to_string()).output()?;

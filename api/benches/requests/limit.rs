@@ -2,10 +2,10 @@
 //! measured in the same run, because a ratio to them says more about another machine than requests
 //! per second.
 
-use crate::Outcome;
+use crate::BenchResult;
 use crate::arguments::Arguments;
 use crate::common::database::Engine;
-use crate::load::{Figures, Load};
+use crate::load::{Load, LoadResult};
 use crate::pgbench::Pgbench;
 use crate::process::{Process, helper};
 use crate::server::Servers;
@@ -13,7 +13,7 @@ use crate::sqlite;
 use crate::workload::Workload;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Limit {
+pub enum Baseline {
     /// PostgreSQL, a claim and a finalize, each committed by itself.
     PostgresFresh,
     /// The same with plain statements on two small tables without CHECKs.
@@ -26,7 +26,7 @@ pub enum Limit {
     BookingSystem,
 }
 
-impl Limit {
+impl Baseline {
     pub const ALL: [Self; 6] = [
         Self::PostgresFresh,
         Self::PostgresPlain,
@@ -70,13 +70,13 @@ impl Limit {
     }
 }
 
-pub struct Limits {
+pub struct Baselines {
     pub pgbench: Option<Pgbench>,
     empty_route: Process,
 }
 
-impl Limits {
-    pub async fn prepare(arguments: &Arguments, servers: &Servers) -> Outcome<Self> {
+impl Baselines {
+    pub async fn prepare(arguments: &Arguments, servers: &Servers) -> BenchResult<Self> {
         let pgbench = if arguments.database.contains(&Engine::Postgres) {
             Pgbench::prepare().await?
         } else {
@@ -88,24 +88,29 @@ impl Limits {
         })
     }
 
-    pub async fn measure(&self, limit: Limit, load: &Load, servers: &Servers) -> Outcome<Figures> {
+    pub async fn measure(
+        &self,
+        limit: Baseline,
+        load: &Load,
+        servers: &Servers,
+    ) -> BenchResult<LoadResult> {
         let pgbench = |script| match &self.pgbench {
             Some(pgbench) => {
-                pgbench.run(script, load.connections, load.length).map(Figures::of_rate)
+                pgbench.run(script, load.connections, load.length).map(LoadResult::of_rate)
             }
-            None => Ok(Figures::of_rate(f64::NAN)),
+            None => Ok(LoadResult::of_rate(f64::NAN)),
         };
         match limit {
-            Limit::PostgresFresh => pgbench("fresh.sql"),
-            Limit::PostgresPlain => pgbench("plain.sql"),
-            Limit::PostgresReplay => pgbench("replay.sql"),
-            Limit::SqliteFresh => {
+            Baseline::PostgresFresh => pgbench("fresh.sql"),
+            Baseline::PostgresPlain => pgbench("plain.sql"),
+            Baseline::PostgresReplay => pgbench("replay.sql"),
+            Baseline::SqliteFresh => {
                 sqlite::commit_pairs_per_second(servers.folder.path(), load.length)
                     .await
-                    .map(Figures::of_rate)
+                    .map(LoadResult::of_rate)
             }
-            Limit::EmptyRoute => load.run(&self.empty_route).await,
-            Limit::BookingSystem => load.run(&servers.booking).await,
+            Baseline::EmptyRoute => load.run(&self.empty_route).await,
+            Baseline::BookingSystem => load.run(&servers.booking).await,
         }
     }
 }

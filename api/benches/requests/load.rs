@@ -1,14 +1,14 @@
-//! Runs the load of one cell on one thread. Each connection stays open and has one request under
-//! way at any time.
+//! Runs the load of one cell on one thread. Each connection stays open and has one request in
+//! flight at any time.
 
 use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
 
-use crate::Outcome;
+use crate::BenchResult;
 use crate::connection::Connection;
 use crate::process::{Process, cpu_seconds};
-use crate::workload::{Choice, Workload, new_key};
+use crate::workload::{RequestPicker, Workload, new_key};
 
 /// How long a cell may take beyond its planned time before it counts as stuck.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -24,7 +24,7 @@ pub struct Load {
 
 /// Result of one cell in one round. Values that do not apply are NaN.
 #[derive(Clone, Copy)]
-pub struct Figures {
+pub struct LoadResult {
     pub per_second: f64,
     pub p50_ms: f64,
     pub p99_ms: f64,
@@ -35,7 +35,7 @@ pub struct Figures {
     pub load_share: f64,
 }
 
-impl Figures {
+impl LoadResult {
     pub const fn of_rate(per_second: f64) -> Self {
         Self {
             per_second,
@@ -49,7 +49,7 @@ impl Figures {
 }
 
 impl Load {
-    pub async fn run(&self, process: &Process) -> Outcome<Figures> {
+    pub async fn run(&self, process: &Process) -> BenchResult<LoadResult> {
         match tokio::time::timeout(self.warm_up + self.length + PATIENCE, self.measure(process))
             .await
         {
@@ -61,7 +61,7 @@ impl Load {
         }
     }
 
-    async fn measure(&self, process: &Process) -> Outcome<Figures> {
+    async fn measure(&self, process: &Process) -> BenchResult<LoadResult> {
         let held_key = new_key();
         if matches!(self.workload, Workload::Conflict | Workload::Mixed) {
             Connection::open(process.port).await?.hold(held_key).await?;
@@ -71,7 +71,7 @@ impl Load {
         let mut callers = JoinSet::new();
         for number in 1..=self.connections as u64 {
             let random = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-            let choice = Choice {
+            let choice = RequestPicker {
                 workload: self.workload,
                 prepared_keys: self.prepared_keys,
                 held_key,
@@ -99,7 +99,7 @@ impl Load {
                 .map_or(f64::NAN, |latency| latency.as_secs_f64() * 1e3)
         };
         let cores = std::thread::available_parallelism()?.get() as f64;
-        Ok(Figures {
+        Ok(LoadResult {
             per_second: count / self.length.as_secs_f64(),
             p50_ms: at(0.5),
             p99_ms: at(0.99),
@@ -113,10 +113,10 @@ impl Load {
 /// Latencies of the requests of one caller that were answered in time.
 async fn call(
     port: u16,
-    mut choice: Choice,
+    mut choice: RequestPicker,
     begin: Instant,
     end: Instant,
-) -> Outcome<Vec<Duration>> {
+) -> BenchResult<Vec<Duration>> {
     let mut connection = Connection::open(port).await?;
     let mut latencies = Vec::new();
     let mut sent = Instant::now();

@@ -27,18 +27,18 @@ mod metrics;
 mod pgbench;
 mod process;
 mod rounds;
-mod rush;
 mod server;
 mod sqlite;
 mod table;
+mod traffic_spike;
 mod waiting;
 mod workload;
 
 use std::error::Error;
 use std::process::ExitCode;
 
-use arguments::{Arguments, Role};
-use common::booking_system::{self, Kind, Limits, System};
+use arguments::{Arguments, HelperProcess};
+use common::booking_system::{self, Limits, System, SystemCapabilities};
 use mimalloc::MiMalloc;
 use program::StopSignal;
 use server::Servers;
@@ -49,7 +49,7 @@ use tokio::time::Instant;
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
-type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
+type BenchResult<T> = Result<T, Box<dyn Error + Send + Sync>>;
 
 fn main() -> ExitCode {
     match run(&Arguments::read()) {
@@ -61,21 +61,22 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(arguments: &Arguments) -> Outcome<()> {
+fn run(arguments: &Arguments) -> BenchResult<()> {
     // The empty route gets as many threads as `api`. Load and booking system use one each and leave
     // the rest to the server.
-    if let Some(Role::EmptyRoute) = arguments.role {
+    if let Some(HelperProcess::EmptyRoute) = arguments.role {
         return Builder::new_multi_thread().enable_all().build()?.block_on(empty_route::serve());
     }
     Builder::new_current_thread().enable_all().build()?.block_on(async {
-        if let Some(Role::BookingSystem) = arguments.role {
+        if let Some(HelperProcess::BookingSystem) = arguments.role {
             let listener = booking_system::listen()?;
             announce(listener.local_addr()?);
-            let system = System::new(Kind::Stateless, Limits::default(), Instant::now());
+            let system =
+                System::new(SystemCapabilities::Stateless, Limits::default(), Instant::now());
             return Err(system.serve(listener).await.into());
         }
         if arguments.rush.is_some() {
-            return rush::run(arguments).await;
+            return traffic_spike::run(arguments).await;
         }
         let servers = Servers::prepare(arguments).await?;
         let outcome = if let Some(callers) = arguments.waiting {
@@ -98,7 +99,7 @@ fn run(arguments: &Arguments) -> Outcome<()> {
 }
 
 /// Ends the measurement at Ctrl+C, so that servers and databases are still removed.
-async fn unless_stopped<T>(measurement: impl Future<Output = Outcome<T>>) -> Outcome<T> {
+async fn unless_stopped<T>(measurement: impl Future<Output = BenchResult<T>>) -> BenchResult<T> {
     let mut stop = StopSignal::receive()?;
     tokio::select! {
         outcome = measurement => outcome,

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use sea_orm::ConnectionTrait;
 
-use crate::Outcome;
+use crate::BenchResult;
 use crate::common::database::Engine;
 use crate::database::{Database, connect};
 
@@ -22,7 +22,7 @@ pub struct Pgbench {
 
 impl Pgbench {
     /// `None` without a PostgreSQL server, or without `pgbench`.
-    pub async fn prepare() -> Outcome<Option<Self>> {
+    pub async fn prepare() -> BenchResult<Option<Self>> {
         let Some(program) = find_program() else {
             println!("pgbench was not found, so nothing is compared with PostgreSQL alone.");
             return Ok(None);
@@ -38,7 +38,7 @@ impl Pgbench {
     }
 
     /// Runs of the script per second.
-    pub fn run(&self, script: &str, clients: usize, length: Duration) -> Outcome<f64> {
+    pub fn run(&self, script: &str, clients: usize, length: Duration) -> BenchResult<f64> {
         let run = RUNS.fetch_add(1, Ordering::Relaxed);
         // Opening the sessions takes a part of the time, but is not in the rate.
         let seconds = length.as_secs_f64().ceil() as usize + clients / 64;

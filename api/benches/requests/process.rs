@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::Outcome;
+use crate::BenchResult;
 use crate::common::process::{self, Program};
 
 pub struct Process {
@@ -18,7 +18,7 @@ pub fn program(path: PathBuf, settings: BTreeMap<String, String>, folder: &Path)
 }
 
 /// This program in another role.
-pub fn helper(role: &str, folder: &Path) -> Outcome<Program> {
+pub fn helper(role: &str, folder: &Path) -> BenchResult<Program> {
     Ok(Program {
         arguments: vec![role.into()],
         ..program(std::env::current_exe()?, BTreeMap::new(), folder)
@@ -28,7 +28,7 @@ pub fn helper(role: &str, folder: &Path) -> Outcome<Program> {
 impl Process {
     /// Starts the program and waits until it listens.
     #[expect(clippy::disallowed_methods, reason = "nothing is measured while a process starts")]
-    pub fn start(program: Program) -> Outcome<Self> {
+    pub fn start(program: Program) -> BenchResult<Self> {
         let process = process::Process::start(program);
         while !process.has_exited() && !process.output().contains('\n') {
             std::thread::sleep(Duration::from_millis(10));

@@ -6,24 +6,24 @@ use jobs::booking::rest::Mapping;
 
 use crate::arguments::Arguments;
 use crate::common::database::Engine;
-use crate::limit::{Limit, Limits};
-use crate::load::{Figures, Load};
+use crate::limit::{Baseline, Baselines};
+use crate::load::{Load, LoadResult};
 use crate::server::{Server, Servers};
 use crate::workload::Workload;
-use crate::{Outcome, unless_stopped};
+use crate::{BenchResult, unless_stopped};
 use crate::{growth, metrics, table};
 
 const MAPPING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/benches/requests/mapping.toml");
 
 #[derive(Clone, Copy)]
-pub enum Subject<'a> {
-    Server { server: &'a Server, variant: Variant },
-    Limit(Limit),
+pub enum BenchTarget<'a> {
+    Server { server: &'a Server, variant: ServerVariant },
+    Limit(Baseline),
 }
 
 /// How the server is set for a cell.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Variant {
+pub enum ServerVariant {
     Usual,
     Uncached,
     /// Sends its traces to a collector. The booking system takes its place.
@@ -32,7 +32,7 @@ pub enum Variant {
     Mapped,
 }
 
-impl Variant {
+impl ServerVariant {
     pub const fn label(self) -> &'static str {
         match self {
             Self::Usual => "",
@@ -44,16 +44,16 @@ impl Variant {
 }
 
 /// One row of the result.
-pub struct Cell<'a> {
-    pub subject: Subject<'a>,
+pub struct ResultCell<'a> {
+    pub subject: BenchTarget<'a>,
     pub workload: Workload,
     pub connections: usize,
     /// One result per round.
-    pub figures: Vec<Figures>,
+    pub figures: Vec<LoadResult>,
 }
 
-pub async fn run(arguments: &Arguments, servers: &Servers) -> Outcome<()> {
-    let limits = Limits::prepare(arguments, servers).await?;
+pub async fn run(arguments: &Arguments, servers: &Servers) -> BenchResult<()> {
+    let limits = Baselines::prepare(arguments, servers).await?;
     let outcome = unless_stopped(measure(arguments, servers, &limits)).await;
     if let Some(pgbench) = limits.pgbench {
         pgbench.remove().await;
@@ -61,7 +61,7 @@ pub async fn run(arguments: &Arguments, servers: &Servers) -> Outcome<()> {
     outcome
 }
 
-async fn measure(arguments: &Arguments, servers: &Servers, limits: &Limits) -> Outcome<()> {
+async fn measure(arguments: &Arguments, servers: &Servers, limits: &Baselines) -> BenchResult<()> {
     let mut cells = cells(arguments, servers);
     let began = Instant::now();
     for round in 0..arguments.rounds as usize {
@@ -71,28 +71,28 @@ async fn measure(arguments: &Arguments, servers: &Servers, limits: &Limits) -> O
                 workload: cell.workload,
                 connections: cell.connections,
                 prepared_keys: match cell.subject {
-                    Subject::Server { server, .. } => server.keys,
-                    Subject::Limit(_) => 1,
+                    BenchTarget::Server { server, .. } => server.keys,
+                    BenchTarget::Limit(_) => 1,
                 },
                 warm_up: arguments.warm_up,
                 length: arguments.seconds,
             };
             let measured = match cell.subject {
-                Subject::Limit(limit) => limits.measure(limit, &load, servers).await,
-                Subject::Server { server, variant } => {
+                BenchTarget::Limit(limit) => limits.measure(limit, &load, servers).await,
+                BenchTarget::Server { server, variant } => {
                     let collector = servers.booking.url();
                     let settings: &[_] = match variant {
-                        Variant::Usual => &[],
-                        Variant::Uncached => &[("ANSWER_CACHE", "off")],
-                        Variant::Traced => &[("OTEL_EXPORTER_OTLP_ENDPOINT", &*collector)],
-                        Variant::Mapped => &[
+                        ServerVariant::Usual => &[],
+                        ServerVariant::Uncached => &[("ANSWER_CACHE", "off")],
+                        ServerVariant::Traced => &[("OTEL_EXPORTER_OTLP_ENDPOINT", &*collector)],
+                        ServerVariant::Mapped => &[
                             ("BOOKING_PROTOCOL", "rest"),
                             ("BOOKING_MAPPING", MAPPING),
                             ("BOOKING_TOKEN", "secret"),
                         ],
                     };
                     if arguments.mapped {
-                        let mapping = (variant == Variant::Mapped)
+                        let mapping = (variant == ServerVariant::Mapped)
                             .then(|| Mapping::read(MAPPING.as_ref()))
                             .transpose()?;
                         server.database.switch_to(mapping.as_ref()).await?;
@@ -123,10 +123,10 @@ async fn measure(arguments: &Arguments, servers: &Servers, limits: &Limits) -> O
 
 /// Builds are neighbours under the same conditions, so that a round measures them shortly after
 /// each other.
-fn cells<'a>(arguments: &Arguments, servers: &'a Servers) -> Vec<Cell<'a>> {
+fn cells<'a>(arguments: &Arguments, servers: &'a Servers) -> Vec<ResultCell<'a>> {
     let mut cells = Vec::new();
     let mut add = |subject, workload, connections| {
-        cells.push(Cell { subject, workload, connections, figures: Vec::new() })
+        cells.push(ResultCell { subject, workload, connections, figures: Vec::new() })
     };
     for &engine in &arguments.database {
         for &workload in &arguments.workload {
@@ -135,24 +135,28 @@ fn cells<'a>(arguments: &Arguments, servers: &'a Servers) -> Vec<Cell<'a>> {
                     if workload == Workload::Ensure && !server.knows_ensure {
                         continue;
                     }
-                    add(Subject::Server { server, variant: Variant::Usual }, workload, connections);
+                    add(
+                        BenchTarget::Server { server, variant: ServerVariant::Usual },
+                        workload,
+                        connections,
+                    );
                     if arguments.mapped && workload == Workload::Fresh {
                         add(
-                            Subject::Server { server, variant: Variant::Mapped },
+                            BenchTarget::Server { server, variant: ServerVariant::Mapped },
                             workload,
                             connections,
                         );
                     }
                     if arguments.traces {
                         add(
-                            Subject::Server { server, variant: Variant::Traced },
+                            BenchTarget::Server { server, variant: ServerVariant::Traced },
                             workload,
                             connections,
                         );
                     }
                     if workload == Workload::Random && server.knows_answer_cache {
                         add(
-                            Subject::Server { server, variant: Variant::Uncached },
+                            BenchTarget::Server { server, variant: ServerVariant::Uncached },
                             workload,
                             connections,
                         );
@@ -161,15 +165,15 @@ fn cells<'a>(arguments: &Arguments, servers: &'a Servers) -> Vec<Cell<'a>> {
             }
         }
     }
-    for limit in Limit::ALL {
+    for limit in Baseline::ALL {
         let is_needed = arguments.database.iter().any(|&engine| {
             arguments.workload.iter().any(|&workload| limit.concerns(engine, workload))
         });
         // There is one writer, however many callers wait for it.
         let connections =
-            if limit == Limit::SqliteFresh { &[1][..] } else { &arguments.connections };
+            if limit == Baseline::SqliteFresh { &[1][..] } else { &arguments.connections };
         for &connections in connections.iter().filter(|_| is_needed) {
-            add(Subject::Limit(limit), Workload::Limit, connections);
+            add(BenchTarget::Limit(limit), Workload::Limit, connections);
         }
     }
     cells
@@ -186,28 +190,28 @@ fn order(cells: usize, round: usize, rounds: usize) -> Vec<usize> {
     order
 }
 
-impl Cell<'_> {
+impl ResultCell<'_> {
     /// Whether this is that limit, for so many connections.
-    pub fn is_limit(&self, limit: Limit, connections: usize) -> bool {
-        matches!(self.subject, Subject::Limit(own) if own == limit)
-            && (self.connections == connections || limit == Limit::SqliteFresh)
+    pub fn is_limit(&self, limit: Baseline, connections: usize) -> bool {
+        matches!(self.subject, BenchTarget::Limit(own) if own == limit)
+            && (self.connections == connections || limit == Baseline::SqliteFresh)
     }
 
     /// All but the build; `None` for a limit.
-    pub fn conditions(&self) -> Option<(Engine, Workload, usize, Variant)> {
+    pub fn conditions(&self) -> Option<(Engine, Workload, usize, ServerVariant)> {
         match self.subject {
-            Subject::Server { server, variant } => {
+            BenchTarget::Server { server, variant } => {
                 Some((server.database.engine, self.workload, self.connections, variant))
             }
-            Subject::Limit(_) => None,
+            BenchTarget::Limit(_) => None,
         }
     }
 
     pub fn name(&self) -> String {
         let connections = self.connections;
         match self.subject {
-            Subject::Limit(limit) => format!("{}, connections: {connections}", limit.name()),
-            Subject::Server { server, .. } => {
+            BenchTarget::Limit(limit) => format!("{}, connections: {connections}", limit.name()),
+            BenchTarget::Server { server, .. } => {
                 format!(
                     "{} on {}, {:?}, connections: {connections}",
                     server.name,

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-use crate::Outcome;
+use crate::BenchResult;
 use crate::arguments::Arguments;
 use crate::common::database::Engine;
 use crate::common::process::Program;
@@ -36,7 +36,7 @@ pub struct Servers {
 
 impl Servers {
     /// Creates the databases and their completed keys.
-    pub async fn prepare(arguments: &Arguments) -> Outcome<Self> {
+    pub async fn prepare(arguments: &Arguments) -> BenchResult<Self> {
         let folder = TempDir::with_prefix("reservation-bench-")?;
         let booking = Process::start(helper("booking-system", folder.path())?)?;
         let mut servers =
@@ -78,7 +78,7 @@ impl Servers {
 
     /// Starts a new process. Each cell gets one, so that its peak of memory is not that of an
     /// earlier cell.
-    pub fn start(&self, server: &Server, settings: &[(&str, &str)]) -> Outcome<Process> {
+    pub fn start(&self, server: &Server, settings: &[(&str, &str)]) -> BenchResult<Process> {
         Process::start(self.program(server, settings))
     }
 
@@ -103,7 +103,7 @@ impl Servers {
     }
 
     /// Settings that decide how long a commit takes.
-    pub async fn describe(&self) -> Outcome<String> {
+    pub async fn describe(&self) -> BenchResult<String> {
         let mut described = Vec::new();
         if self.all.iter().any(|server| server.database.engine == Engine::Sqlite) {
             described.push("SQLite: journal_mode=WAL, synchronous=FULL".to_owned());
@@ -126,7 +126,7 @@ impl Servers {
 
 /// Whether the program knows this option. Printing the API description is the cheapest thing that
 /// reads all options.
-fn accepts(program: &Path, option: &str) -> Outcome<bool> {
+fn accepts(program: &Path, option: &str) -> BenchResult<bool> {
     let tried = Command::new(program)
         .args([option, "openapi"])
         .stdout(Stdio::null())

@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use sea_orm::ConnectionTrait;
 
-use crate::Outcome;
+use crate::BenchResult;
 use crate::database::connect;
 
-pub async fn commit_pairs_per_second(folder: &Path, length: Duration) -> Outcome<f64> {
+pub async fn commit_pairs_per_second(folder: &Path, length: Duration) -> BenchResult<f64> {
     let connection =
         connect(&format!("sqlite://{}?mode=rwc", folder.join("limit.db").display())).await?;
     connection

@@ -3,12 +3,12 @@
 use clap::ValueEnum as _;
 
 use crate::arguments::Arguments;
-use crate::limit::Limit;
-use crate::load::Figures;
-use crate::rounds::{Cell, Subject, Variant};
+use crate::limit::Baseline;
+use crate::load::LoadResult;
+use crate::rounds::{BenchTarget, ResultCell, ServerVariant};
 use crate::workload::Workload;
 
-pub fn print(arguments: &Arguments, cells: &[Cell<'_>]) {
+pub fn print(arguments: &Arguments, cells: &[ResultCell<'_>]) {
     let cores = std::thread::available_parallelism().map_or(0, std::num::NonZero::get);
     println!(
         "{} rounds of {} s a cell; {cores} processors shared by load, server, database and booking \
@@ -21,7 +21,7 @@ pub fn print(arguments: &Arguments, cells: &[Cell<'_>]) {
     }
     println!("\n| limit | connections | per second |\n|---|---:|---:|");
     for cell in cells {
-        if let Subject::Limit(limit) = cell.subject {
+        if let BenchTarget::Limit(limit) = cell.subject {
             println!(
                 "| {} | {} | {} |",
                 limit.name(),
@@ -51,8 +51,8 @@ pub fn print(arguments: &Arguments, cells: &[Cell<'_>]) {
     ]);
     // Builds and sizes are compared with the first one.
     let first = cells.iter().find_map(|cell| match cell.subject {
-        Subject::Server { server, .. } => Some(format!("÷ {}", server.name)),
-        Subject::Limit(_) => None,
+        BenchTarget::Server { server, .. } => Some(format!("÷ {}", server.name)),
+        BenchTarget::Limit(_) => None,
     });
     let first = first.filter(|_| arguments.server.len() > 1 || arguments.keys.len() > 1);
     head.extend(first.as_deref());
@@ -67,18 +67,18 @@ pub fn print(arguments: &Arguments, cells: &[Cell<'_>]) {
     }
     // The same server with our own protocol is the cell before.
     for (own, mapped) in cells.iter().zip(cells.iter().skip(1)) {
-        if matches!(mapped.subject, Subject::Server { variant: Variant::Mapped, .. }) {
+        if matches!(mapped.subject, BenchTarget::Server { variant: ServerVariant::Mapped, .. }) {
             println!("\nmapping ÷ own protocol, {}: {}", mapped.name(), ratio(mapped, Some(own)));
         }
     }
 }
 
 /// `None` for a limit.
-fn row(cells: &[Cell<'_>], cell: &Cell<'_>) -> Option<Vec<String>> {
-    let Subject::Server { server, variant } = cell.subject else { return None };
+fn row(cells: &[ResultCell<'_>], cell: &ResultCell<'_>) -> Option<Vec<String>> {
+    let BenchTarget::Server { server, variant } = cell.subject else { return None };
     let engine = server.database.engine;
-    let column = |of: fn(&Figures) -> f64| spread(cell.figures.iter().map(of));
-    let limit = |limit: Option<Limit>| {
+    let column = |of: fn(&LoadResult) -> f64| spread(cell.figures.iter().map(of));
+    let limit = |limit: Option<Baseline>| {
         let limit = limit.filter(|limit| limit.concerns(engine, cell.workload));
         ratio(
             cell,
@@ -87,10 +87,10 @@ fn row(cells: &[Cell<'_>], cell: &Cell<'_>) -> Option<Vec<String>> {
             }),
         )
     };
-    let is_fresh = |other: &&Cell<'_>| {
+    let is_fresh = |other: &&ResultCell<'_>| {
         other.conditions() == Some((engine, Workload::Fresh, cell.connections, variant))
             && matches!(
-                other.subject, Subject::Server { server: its, .. } if its.name == server.name
+                other.subject, BenchTarget::Server { server: its, .. } if its.name == server.name
             )
     };
     Some(vec![
@@ -106,16 +106,16 @@ fn row(cells: &[Cell<'_>], cell: &Cell<'_>) -> Option<Vec<String>> {
         column(|f| f.cpu_us),
         column(|f| f.peak_mib),
         column(|f| f.load_share * 100.0),
-        limit(Limit::of_database(engine, cell.workload)),
-        limit(Some(Limit::PostgresPlain)),
-        limit(Some(Limit::EmptyRoute)),
-        limit(Some(Limit::BookingSystem)),
+        limit(Baseline::of_database(engine, cell.workload)),
+        limit(Some(Baseline::PostgresPlain)),
+        limit(Some(Baseline::EmptyRoute)),
+        limit(Some(Baseline::BookingSystem)),
         ratio(cell, cells.iter().find(is_fresh).filter(|_| cell.workload == Workload::Ensure)),
     ])
 }
 
 /// Requests per second compared with another cell, round by round.
-fn ratio(cell: &Cell<'_>, other: Option<&Cell<'_>>) -> String {
+fn ratio(cell: &ResultCell<'_>, other: Option<&ResultCell<'_>>) -> String {
     let pairs = cell.figures.iter().zip(other.into_iter().flat_map(|other| &other.figures));
     spread(pairs.map(|(ours, theirs)| ours.per_second / theirs.per_second))
 }

@@ -1,5 +1,5 @@
-//! Measures how long many callers wait for a slow booking system at once, and how much memory each
-//! of them needs.
+//! Measures how long many callers wait for a slow booking system at the same time, and how much
+//! memory each of them needs.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -7,13 +7,13 @@ use std::time::Instant;
 use tokio::sync::Barrier;
 use tokio::task::JoinSet;
 
-use crate::Outcome;
+use crate::BenchResult;
 use crate::common::booking_system::SLOW_TAKES;
 use crate::connection::Connection;
 use crate::server::{Server, Servers};
-use crate::workload::{Expected, new_key};
+use crate::workload::{ExpectedResponse, new_key};
 
-pub async fn run(callers: usize, servers: &Servers) -> Outcome<()> {
+pub async fn run(callers: usize, servers: &Servers) -> BenchResult<()> {
     println!(
         "{callers} callers at once; the booking system takes {SLOW_TAKES:?}; DATABASE_POOL=10\n"
     );
@@ -29,11 +29,11 @@ pub async fn run(callers: usize, servers: &Servers) -> Outcome<()> {
     Ok(())
 }
 
-async fn measure(callers: usize, servers: &Servers, server: &Server) -> Outcome<()> {
+async fn measure(callers: usize, servers: &Servers, server: &Server) -> BenchResult<()> {
     let process =
         servers.start(server, &[("DATABASE_POOL", "10"), ("BOOKING_CONCURRENCY", "off")])?;
     // The first requests fill the pools.
-    Connection::open(process.port).await?.exchange(new_key(), Expected::Created).await?;
+    Connection::open(process.port).await?.exchange(new_key(), ExpectedResponse::Created).await?;
     let before = process.peak_mib();
     let all_connected = Arc::new(Barrier::new(callers + 1));
     let mut waiting = JoinSet::new();

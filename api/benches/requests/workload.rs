@@ -35,7 +35,7 @@ pub fn new_key() -> u64 {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Expected {
+pub enum ExpectedResponse {
     /// 201, not a replay.
     Created,
     /// The same, to `POST /reservations/ensure`.
@@ -51,7 +51,7 @@ pub enum Expected {
 }
 
 /// Chooses the requests of one caller.
-pub struct Choice {
+pub struct RequestPicker {
     pub workload: Workload,
     pub prepared_keys: u64,
     /// Key that is in progress for as long as the cell runs.
@@ -59,21 +59,23 @@ pub struct Choice {
     pub random: u64,
 }
 
-impl Choice {
+impl RequestPicker {
     /// Next key, and the response that its request must get.
-    pub fn next(&mut self) -> (u64, Expected) {
+    pub fn next(&mut self) -> (u64, ExpectedResponse) {
         match self.workload {
-            Workload::Fresh => (new_key(), Expected::Created),
-            Workload::Ensure => (new_key(), Expected::Ensured),
-            Workload::Hot => (0, Expected::Replay),
-            Workload::Random => (self.below(self.prepared_keys), Expected::Replay),
-            Workload::Conflict => (self.held_key, Expected::InProgress),
+            Workload::Fresh => (new_key(), ExpectedResponse::Created),
+            Workload::Ensure => (new_key(), ExpectedResponse::Ensured),
+            Workload::Hot => (0, ExpectedResponse::Replay),
+            Workload::Random => (self.below(self.prepared_keys), ExpectedResponse::Replay),
+            Workload::Conflict => (self.held_key, ExpectedResponse::InProgress),
             Workload::Mixed => match self.below(100) {
-                0..80 => (self.below(self.prepared_keys.min(RECENT_KEYS)), Expected::Replay),
-                80..95 => (new_key(), Expected::Created),
-                _ => (self.held_key, Expected::InProgress),
+                0..80 => {
+                    (self.below(self.prepared_keys.min(RECENT_KEYS)), ExpectedResponse::Replay)
+                }
+                80..95 => (new_key(), ExpectedResponse::Created),
+                _ => (self.held_key, ExpectedResponse::InProgress),
             },
-            Workload::Limit => (0, Expected::Success),
+            Workload::Limit => (0, ExpectedResponse::Success),
         }
     }
 

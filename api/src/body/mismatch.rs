@@ -1,4 +1,4 @@
-//! Names the members in which two canonical bodies differ.
+//! Names the fields in which two canonical bodies differ.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::body::pointer;
 
-/// Returns sorted JSON Pointers to the members that differ, or `""` if one of the bodies is not an
+/// Returns sorted JSON Pointers to the fields that differ, or `""` if one of the bodies is not an
 /// object.
 #[must_use]
 pub fn mismatch(stored: &Value, sent: &Value) -> Vec<String> {
@@ -17,7 +17,7 @@ pub fn mismatch(stored: &Value, sent: &Value) -> Vec<String> {
     names
         .into_iter()
         .filter(|name| stored.get(*name) != sent.get(*name))
-        .map(|name| pointer::to_member(name))
+        .map(|name| pointer::to_field(name))
         .collect()
 }
 
@@ -28,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mismatch_names_each_member_once_in_order() {
+    fn a_mismatch_names_each_field_once_in_order() {
         let stored = json!({"quantity": 1, "note": "n", "item_code": "A"});
         for (sent, want) in [
             (json!({"quantity": 1, "note": "n", "item_code": "A"}), &[][..]),

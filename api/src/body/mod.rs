@@ -16,7 +16,7 @@ use poem_openapi::{
 };
 use serde_json::Value;
 
-pub(crate) use self::pointer::to_member;
+pub(crate) use self::pointer::to_field;
 pub(crate) use self::receive::{declared_length, is_json};
 pub use self::{mismatch::mismatch, receive::BodyLimits, strict::parse_strict};
 use crate::problem::{FieldError, Problem};
@@ -58,7 +58,7 @@ impl<T: StrictBody> ParsePayload for StrictJson<T> {
         let limits = request.data::<BodyLimits>().copied().unwrap_or_default();
         let body = body.take().map_err(|_| Problem::internal())?;
         let bytes = receive::read_limited(request.headers(), body, limits).await?;
-        let (value, mut errors) = strict::read(&bytes);
+        let (value, mut errors) = strict::parse_collecting_errors(&bytes);
         match value.as_ref().map(T::validate) {
             Some(Ok(content)) if errors.is_empty() => return Ok(Self(content)),
             Some(Err(more)) => errors.extend(more),
@@ -90,7 +90,7 @@ pub async fn receive_file(request: &mut Request) -> Result<(), Problem> {
 /// strictly.
 ///
 /// # Errors
-/// As for [`StrictJson`], but without a check of the members.
+/// As for [`StrictJson`], but without a check of the fields.
 pub async fn receive_strictly(request: &mut Request) -> Result<(), Problem> {
     receive::check_headers(request.headers())?;
     let limits = request.data::<BodyLimits>().copied().unwrap_or_default();

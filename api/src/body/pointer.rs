@@ -1,26 +1,26 @@
 //! JSON Pointers (RFC 6901) that say where an error is.
 
-/// A pointer repeats member names that the caller chose. This limit keeps a response from growing
+/// A pointer repeats field names that the caller chose. This limit keeps a response from growing
 /// larger than its request: a longer pointer is cut off and names an ancestor.
 const MAX_LENGTH_BYTES: usize = 256;
 
 /// One step from a JSON value to a value inside it.
 #[derive(Debug)]
-pub(super) enum Step {
-    Member(String),
+pub(super) enum PathSegment {
+    Field(String),
     Element(usize),
 }
 
-pub(crate) fn to_member(name: &str) -> String {
-    along(&[Step::Member(name.to_owned())])
+pub(crate) fn to_field(name: &str) -> String {
+    from_path(&[PathSegment::Field(name.to_owned())])
 }
 
-pub(super) fn along(path: &[Step]) -> String {
+pub(super) fn from_path(path: &[PathSegment]) -> String {
     let mut pointer = String::new();
     for step in path {
         let token = match step {
-            Step::Member(name) => name.replace('~', "~0").replace('/', "~1"),
-            Step::Element(index) => index.to_string(),
+            PathSegment::Field(name) => name.replace('~', "~0").replace('/', "~1"),
+            PathSegment::Element(index) => index.to_string(),
         };
         if pointer.len() + 1 + token.len() > MAX_LENGTH_BYTES {
             break;
@@ -37,15 +37,15 @@ mod tests {
 
     #[test]
     fn names_are_escaped_and_long_pointers_end_at_an_ancestor() {
-        assert_eq!(to_member("a/b~c"), "/a~1b~0c");
-        assert_eq!(to_member(""), "/");
-        assert_eq!(to_member(&"x".repeat(256)), "");
+        assert_eq!(to_field("a/b~c"), "/a~1b~0c");
+        assert_eq!(to_field(""), "/");
+        assert_eq!(to_field(&"x".repeat(256)), "");
         let path = [
-            Step::Member("a".to_owned()),
-            Step::Element(3),
-            Step::Member("x".repeat(300)),
-            Step::Element(0),
+            PathSegment::Field("a".to_owned()),
+            PathSegment::Element(3),
+            PathSegment::Field("x".repeat(300)),
+            PathSegment::Element(0),
         ];
-        assert_eq!(along(&path), "/a/3");
+        assert_eq!(from_path(&path), "/a/3");
     }
 }

@@ -45,9 +45,9 @@ pub(super) async fn read_limited(
         return Err(too_large());
     }
     match tokio::time::timeout(timeout, receive(body.into_bytes_stream(), limit_bytes)).await {
-        Ok(Received::Whole(bytes)) => Ok(bytes),
-        Ok(Received::TooLarge) => Err(too_large()),
-        Ok(Received::Incomplete) => {
+        Ok(ReceivedBody::Whole(bytes)) => Ok(bytes),
+        Ok(ReceivedBody::TooLarge) => Err(too_large()),
+        Ok(ReceivedBody::Incomplete) => {
             Err(Problem::invalid(vec![FieldError::new("", "the body is incomplete")]))
         }
         Err(_elapsed) => Err(Problem::new(
@@ -62,7 +62,7 @@ pub(crate) fn declared_length(headers: &HeaderMap) -> Option<u64> {
     headers.get(header::CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
 }
 
-enum Received {
+enum ReceivedBody {
     Whole(Vec<u8>),
     TooLarge,
     Incomplete,
@@ -71,17 +71,17 @@ enum Received {
 async fn receive<B: AsRef<[u8]>, E>(
     stream: impl Stream<Item = Result<B, E>>,
     limit_bytes: usize,
-) -> Received {
+) -> ReceivedBody {
     let mut stream = std::pin::pin!(stream);
     let mut bytes = Vec::new();
     while let Some(chunk) = stream.next().await {
-        let Ok(chunk) = chunk else { return Received::Incomplete };
+        let Ok(chunk) = chunk else { return ReceivedBody::Incomplete };
         if chunk.as_ref().len() > limit_bytes - bytes.len() {
-            return Received::TooLarge;
+            return ReceivedBody::TooLarge;
         }
         bytes.extend_from_slice(chunk.as_ref());
     }
-    Received::Whole(bytes)
+    ReceivedBody::Whole(bytes)
 }
 
 /// Refuses a repeated `Content-Type`, of which poem checks only the first line, and a compressed

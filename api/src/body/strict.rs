@@ -1,7 +1,7 @@
-//! Strict JSON: exactly one value in UTF-8, without duplicate members, U+0000, lone surrogates or
+//! Strict JSON: exactly one value in UTF-8, without duplicate fields, U+0000, lone surrogates or
 //! numbers out of range.
 //!
-//! `serde_json` rejects invalid JSON, but accepts duplicate members and U+0000. This module rejects
+//! `serde_json` rejects invalid JSON, but accepts duplicate fields and U+0000. This module rejects
 //! them too.
 
 use std::fmt;
@@ -9,7 +9,7 @@ use std::fmt;
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value, error::Category};
 
-use crate::body::pointer::{self, Step};
+use crate::body::pointer::{self, PathSegment};
 use crate::problem::{FieldError, MAX_ERRORS};
 
 /// Reads one strict JSON value.
@@ -17,15 +17,15 @@ use crate::problem::{FieldError, MAX_ERRORS};
 /// # Errors
 /// At least one error and at most 32. A syntax error ends the reading.
 pub fn parse_strict(bytes: &[u8]) -> Result<Value, Vec<FieldError>> {
-    match read(bytes) {
+    match parse_collecting_errors(bytes) {
         (Some(value), errors) if errors.is_empty() => Ok(value),
         (_, errors) => Err(errors),
     }
 }
 
 /// Returns the value, if the syntax is right, and every error found. The caller can validate the
-/// value even if there are errors, and report all of them at once.
-pub(super) fn read(bytes: &[u8]) -> (Option<Value>, Vec<FieldError>) {
+/// value even if there are errors, and report all of them together.
+pub(super) fn parse_collecting_errors(bytes: &[u8]) -> (Option<Value>, Vec<FieldError>) {
     let whole = |detail: &str| (None, vec![FieldError::new("", detail)]);
     // Some editors and libraries begin a file with a byte-order mark. RFC 8259, section 8.1, lets a
     // reader ignore it.
@@ -34,10 +34,11 @@ pub(super) fn read(bytes: &[u8]) -> (Option<Value>, Vec<FieldError>) {
     if text.trim_ascii().is_empty() {
         return whole("the body is empty; a JSON object is expected");
     }
-    let mut reader = Reader::default();
+    let mut reader = StrictJsonReader::default();
     let mut json = serde_json::Deserializer::from_str(text);
-    let result =
-        Seed(&mut reader).deserialize(&mut json).and_then(|value| json.end().map(|()| value));
+    let result = StrictValueSeed(&mut reader)
+        .deserialize(&mut json)
+        .and_then(|value| json.end().map(|()| value));
     match result {
         Ok(value) => (Some(value), reader.errors),
         Err(error) => {
@@ -51,24 +52,24 @@ pub(super) fn read(bytes: &[u8]) -> (Option<Value>, Vec<FieldError>) {
 }
 
 #[derive(Default)]
-struct Reader {
+struct StrictJsonReader {
     /// The place that is being read. A syntax error leaves it as it is, so that the error can name
     /// the place.
-    path: Vec<Step>,
+    path: Vec<PathSegment>,
     errors: Vec<FieldError>,
 }
 
-impl Reader {
-    fn report(&mut self, detail: &str) {
+impl StrictJsonReader {
+    fn report_error(&mut self, detail: &str) {
         if self.errors.len() < MAX_ERRORS {
-            self.errors.push(FieldError::new(pointer::along(&self.path), detail));
+            self.errors.push(FieldError::new(pointer::from_path(&self.path), detail));
         }
     }
 
     /// Uses our own words, because the texts of `serde_json` may change between its versions.
     fn syntax_error(&self, error: &serde_json::Error) -> FieldError {
         let text = error.to_string();
-        let here = |detail: &str| FieldError::new(pointer::along(&self.path), detail);
+        let here = |detail: &str| FieldError::new(pointer::from_path(&self.path), detail);
         if text.starts_with("number out of range") {
             here("the number is out of range")
         } else if text.starts_with("lone leading surrogate")
@@ -95,9 +96,9 @@ impl Reader {
     }
 }
 
-struct Seed<'r>(&'r mut Reader);
+struct StrictValueSeed<'r>(&'r mut StrictJsonReader);
 
-impl<'de> DeserializeSeed<'de> for Seed<'_> {
+impl<'de> DeserializeSeed<'de> for StrictValueSeed<'_> {
     type Value = Value;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
@@ -105,7 +106,7 @@ impl<'de> DeserializeSeed<'de> for Seed<'_> {
     }
 }
 
-impl<'de> Visitor<'de> for Seed<'_> {
+impl<'de> Visitor<'de> for StrictValueSeed<'_> {
     type Value = Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -138,7 +139,7 @@ impl<'de> Visitor<'de> for Seed<'_> {
 
     fn visit_string<E>(self, value: String) -> Result<Value, E> {
         if value.contains('\0') {
-            self.0.report("the string contains the character U+0000");
+            self.0.report_error("the string contains the character U+0000");
         }
         Ok(Value::String(value))
     }
@@ -146,8 +147,8 @@ impl<'de> Visitor<'de> for Seed<'_> {
     fn visit_seq<A: SeqAccess<'de>>(self, mut elements: A) -> Result<Value, A::Error> {
         let mut array = Vec::new();
         loop {
-            self.0.path.push(Step::Element(array.len()));
-            let element = elements.next_element_seed(Seed(self.0))?;
+            self.0.path.push(PathSegment::Element(array.len()));
+            let element = elements.next_element_seed(StrictValueSeed(self.0))?;
             self.0.path.pop();
             match element {
                 Some(element) => array.push(element),
@@ -156,17 +157,17 @@ impl<'de> Visitor<'de> for Seed<'_> {
         }
     }
 
-    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Value, A::Error> {
+    fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Value, A::Error> {
         let mut object = Map::new();
-        while let Some(name) = members.next_key::<String>()? {
+        while let Some(name) = fields.next_key::<String>()? {
             if name.contains('\0') {
-                self.0.report("the name of a member contains the character U+0000");
+                self.0.report_error("the name of a member contains the character U+0000");
             }
-            self.0.path.push(Step::Member(name.clone()));
+            self.0.path.push(PathSegment::Field(name.clone()));
             if object.contains_key(&name) {
-                self.0.report("the member occurs more than once");
+                self.0.report_error("the member occurs more than once");
             }
-            let value = members.next_value_seed(Seed(self.0))?;
+            let value = fields.next_value_seed(StrictValueSeed(self.0))?;
             self.0.path.pop();
             object.insert(name, value);
         }

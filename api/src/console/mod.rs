@@ -4,7 +4,7 @@ use poem::endpoint::make_sync;
 use poem::http::header;
 use poem::{Endpoint, IntoEndpoint, Request, Response, Route, get};
 
-const POLICY: &str = "default-src 'none'; connect-src 'self'; script-src 'self'; style-src 'self'; \
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; connect-src 'self'; script-src 'self'; style-src 'self'; \
      img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 const HTML: &str = "text/html; charset=utf-8";
@@ -53,7 +53,7 @@ pub fn endpoint() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
 fn response(content_type: &str, text: impl Into<poem::Body>) -> Response {
     let response =
         Response::builder().content_type(content_type).header(header::CACHE_CONTROL, "no-cache");
-    response.header(header::CONTENT_SECURITY_POLICY, POLICY).body(text)
+    response.header(header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY).body(text)
 }
 
 #[cfg(test)]

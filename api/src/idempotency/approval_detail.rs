@@ -30,9 +30,13 @@ impl WaitReason {
 
 /// Replaces the problem's `detail` if the request waits for approval. The problem's code is
 /// unchanged.
-pub(super) async fn tell(service: &Service, request: &KeyedRequest, problem: Problem) -> Problem {
+pub(super) async fn mention_approval(
+    service: &Service,
+    request: &KeyedRequest,
+    problem: Problem,
+) -> Problem {
     match (problem.code(), request.intent.path_id()) {
-        _ if !service.settler.may_wait() => problem,
+        _ if !service.settler.supports_approvals() => problem,
         (Code::OutcomeUnknown | Code::OutcomePending | Code::KeyInProgress, _) => {
             let keys = service.keys.clone();
             let digest = request.digest;
@@ -56,13 +60,17 @@ pub(super) async fn tell(service: &Service, request: &KeyedRequest, problem: Pro
                 Ok(None) | Err(_) => problem,
             }
         }
-        (Code::ReservationBusy, Some(id)) => tell_busy(service, id, problem).await,
+        (Code::ReservationBusy, Some(id)) => mention_approval_in_busy(service, id, problem).await,
         _ => problem,
     }
 }
 
-/// As [`tell`], for `reservation-busy` about a reservation of the caller.
-pub(crate) async fn tell_busy(service: &Service, id: &str, busy: Problem) -> Problem {
+/// Like [`mention_approval`], for `reservation-busy` about a reservation of the caller.
+pub(crate) async fn mention_approval_in_busy(
+    service: &Service,
+    id: &str,
+    busy: Problem,
+) -> Problem {
     let keys = service.keys.clone();
     let id = id.to_owned();
     let reason = service.storage(async move {

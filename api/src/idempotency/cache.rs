@@ -20,22 +20,22 @@ use entity::key::{Fingerprint, KeyDigest};
 use jobs::process::boot_clock::BootInstant;
 use moka::sync::Cache;
 
-use super::response::Content;
+use super::response::ResponseContent;
 
 /// A cache of final responses, limited to `ANSWER_CACHE` bytes. It evicts the least used entries
 /// first.
 #[derive(Debug)]
-pub struct ResponseCache(Option<Cache<KeyDigest, Entry>>);
+pub struct ResponseCache(Option<Cache<KeyDigest, CachedResponse>>);
 
 #[derive(Debug, Clone)]
-struct Entry {
+struct CachedResponse {
     fingerprint: Fingerprint,
-    content: Content,
+    content: ResponseContent,
     expires: BootInstant,
     expires_at: SystemTime,
 }
 
-impl Entry {
+impl CachedResponse {
     fn is_live(&self, now: SystemTime) -> bool {
         now < self.expires_at && !self.expires.left().is_zero()
     }
@@ -50,7 +50,7 @@ fn wall_clock() -> SystemTime {
 }
 
 /// An entry is used for this long, then read again.
-const USED_FOR: Duration = Duration::from_secs(60);
+const ENTRY_TTL: Duration = Duration::from_secs(60);
 /// Approximate memory per entry beside its content.
 const OVERHEAD_BYTES: usize = 400;
 
@@ -58,18 +58,18 @@ impl ResponseCache {
     /// `None` switches the cache off.
     #[must_use]
     pub fn new(max_bytes: Option<u64>) -> Self {
-        let weight = |_: &KeyDigest, entry: &Entry| {
+        let weight = |_: &KeyDigest, entry: &CachedResponse| {
             u32::try_from(entry.content.bytes() + OVERHEAD_BYTES).unwrap_or(u32::MAX)
         };
         Self(max_bytes.map(|bytes| {
-            Cache::builder().max_capacity(bytes).weigher(weight).time_to_live(USED_FOR).build()
+            Cache::builder().max_capacity(bytes).weigher(weight).time_to_live(ENTRY_TTL).build()
         }))
     }
 
     /// Returns the cached response only if the fingerprint matches. A different request with the
     /// same key goes to the database.
     #[must_use]
-    pub fn get(&self, key: &KeyDigest, fingerprint: Fingerprint) -> Option<Content> {
+    pub fn get(&self, key: &KeyDigest, fingerprint: Fingerprint) -> Option<ResponseContent> {
         let entry = self.0.as_ref()?.get(key)?;
         (entry.fingerprint == fingerprint && entry.is_live(wall_clock())).then_some(entry.content)
     }
@@ -80,7 +80,7 @@ impl ResponseCache {
         &self,
         key: KeyDigest,
         fingerprint: Fingerprint,
-        content: Content,
+        content: ResponseContent,
         read_at: BootInstant,
         expires_in_ms: i64,
     ) {
@@ -88,7 +88,12 @@ impl ResponseCache {
             let expires = read_at.plus_ms(expires_in_ms);
             cache.insert(
                 key,
-                Entry { fingerprint, content, expires, expires_at: wall_clock() + expires.left() },
+                CachedResponse {
+                    fingerprint,
+                    content,
+                    expires,
+                    expires_at: wall_clock() + expires.left(),
+                },
             );
         }
     }
@@ -102,7 +107,7 @@ mod tests {
 
     const FINGERPRINT: Fingerprint = Fingerprint { version: 1, sha256: [7; 32] };
 
-    fn content(body: &[u8]) -> Content {
+    fn content(body: &[u8]) -> ResponseContent {
         let response = StoredResponse {
             status: 201,
             content_type: Some("a/b".into()),
@@ -110,7 +115,7 @@ mod tests {
             etag: None,
             body: body.to_vec(),
         };
-        Content::new(&response, "")
+        ResponseContent::new(&response, "")
     }
 
     #[test]
@@ -143,7 +148,7 @@ mod tests {
     fn a_response_expires_when_either_clock_says_so() {
         let now = wall_clock();
         let hour = std::time::Duration::from_secs(3600);
-        let entry = |expires_in_ms, expires_at| Entry {
+        let entry = |expires_in_ms, expires_at| CachedResponse {
             fingerprint: FINGERPRINT,
             content: content(b"x"),
             expires: BootInstant::now().plus_ms(expires_in_ms),

@@ -8,20 +8,20 @@ use std::sync::Arc;
 use entity::lifecycle::OrderId;
 use entity::tables::reservation::Reservation;
 use futures_util::future::join_all;
-use jobs::engine::cancel::{CancelKey, refusal_in};
-use jobs::engine::closed_order::Progress;
+use jobs::engine::cancel::{CancelKey, parse_cancellation_refusal};
+use jobs::engine::closed_order::CancellationProgress;
 use jobs::engine::representation;
 
 use super::keyed::KeyedRequest;
-use super::problems::{outcome_pending_soon, refused};
-use super::response::{Content, KeyedResponse};
+use super::problems::{cancellation_refused, outcome_pending_retry_soon};
+use super::response::{KeyedResponse, ResponseContent};
 use super::{approval, unheard_refusal};
 use crate::problem::{Code, Problem};
 use crate::state::Service;
 
 /// The release job waits this long before its first check of the order, so that this request can
 /// finish first.
-const HEAD_START_MS: i64 = 2000;
+const FIRST_CHECK_DELAY_MS: i64 = 2000;
 
 /// Closes the order and cancels its bookings. Responds with 204 once no booking is active and
 /// `ensure` can never make one.
@@ -33,28 +33,28 @@ pub(crate) async fn close_and_cancel(
     service.admit(&order.account, order.digest())?;
     let settler = service.settler.clone();
     let closed = service.storage(async move {
-        let check = settler.keys().close_order(&order, HEAD_START_MS).await?;
-        Ok((check, settler.left_of_order(&order).await?))
+        let check = settler.keys().close_order(&order, FIRST_CHECK_DELAY_MS).await?;
+        Ok((check, settler.withdraw_and_find_remainder(&order).await?))
     });
     let (check, mut left) = closed.await?;
-    if left.may_book && service.settler.may_wait() {
+    if left.may_book && service.settler.supports_approvals() {
         let settler = service.settler.clone();
         let order = check.order.clone();
-        let withdrawn = approval::in_time(service, async move {
-            settler.withdraw_order(&order).await?;
-            settler.left_of_order(&order).await
+        let withdrawn = approval::spawn_with_timeout(service, async move {
+            settler.withdraw_pending_approvals(&order).await?;
+            settler.withdraw_and_find_remainder(&order).await
         });
         left = withdrawn.await.unwrap_or(left);
     }
 
     let ends = join_all(left.confirmed.iter().map(|booked| cancel(service, booked))).await;
     let bookings: Vec<_> = ends.iter().map(progress).collect();
-    let order = Progress::of_order(&bookings, left.may_book);
+    let order = CancellationProgress::of_order(&bookings, left.may_book);
     let cancellations: Vec<_> =
         left.confirmed.iter().map(|booked| CancelKey::of(&booked.account, &booked.id)).collect();
     let settler = service.settler.clone();
     // If this fails, the release job checks the order once more.
-    let stored = async move { settler.end_order_check(&check, &left, &bookings).await };
+    let stored = async move { settler.store_order_check_result(&check, &left, &bookings).await };
     let _ = service.storage(stored).await;
 
     let (refusals, others): (Vec<_>, Vec<_>) =
@@ -63,32 +63,33 @@ pub(crate) async fn close_and_cancel(
     // begin new cancellations alternately, and the caller would never get its 422.
     if others.is_empty() && !refusals.is_empty() {
         for key in cancellations {
-            unheard_refusal::end(service, key.digest).await.map_err(goes_on)?;
+            unheard_refusal::end(service, key.digest).await.map_err(with_order_closed_detail)?;
         }
     }
-    match others.into_iter().map(goes_on).chain(refusals).next() {
+    match others.into_iter().map(with_order_closed_detail).chain(refusals).next() {
         Some(problem) => Err(problem),
-        None if order == Progress::Cancelled => {
-            Ok(Content::new(&representation::cancelled(), &service.public_base).into())
+        None if order == CancellationProgress::Cancelled => {
+            Ok(ResponseContent::new(&representation::cancelled(), &service.public_base).into())
         }
-        None => Err(goes_on(outcome_pending_soon())),
+        None => Err(with_order_closed_detail(outcome_pending_retry_soon())),
     }
 }
 
 /// Cancels one booking as its `DELETE` would.
 async fn cancel(service: &Arc<Service>, booked: &Reservation) -> Result<(), Problem> {
     let request = KeyedRequest::cancel(booked.account.clone(), booked.id.clone(), Ok(None));
-    let request = KeyedRequest { is_admitted: true, keeps_refusal: true, ..request };
-    let response = approval::cancel(service, &request).await?;
+    let request = KeyedRequest { skips_rate_limit: true, keeps_refusal: true, ..request };
+    let response = approval::cancel_or_withdraw(service, &request).await?;
     let (status, body) = response.content.status_and_body();
-    refusal_in(status, body).map_or(Ok(()), |refusal| Err(refused(service, &booked.id, refusal)))
+    parse_cancellation_refusal(status, body)
+        .map_or(Ok(()), |refusal| Err(cancellation_refused(service, &booked.id, refusal)))
 }
 
-fn progress(end: &Result<(), Problem>) -> Progress {
+fn progress(end: &Result<(), Problem>) -> CancellationProgress {
     match end {
-        Ok(()) => Progress::Cancelled,
-        Err(problem) if is_refusal(problem) => Progress::Refused,
-        Err(_) => Progress::GoesOn,
+        Ok(()) => CancellationProgress::Cancelled,
+        Err(problem) if is_refusal(problem) => CancellationProgress::Refused,
+        Err(_) => CancellationProgress::InProgress,
     }
 }
 
@@ -98,7 +99,7 @@ fn is_refusal(problem: &Problem) -> bool {
 
 /// Replaces the `detail` of a failed `DELETE`. It says that nothing was done, but this request has
 /// closed the order.
-fn goes_on(problem: Problem) -> Problem {
+fn with_order_closed_detail(problem: Problem) -> Problem {
     problem.detail_is(
         "The order is closed, but a booking of it may still stand. The service goes on to cancel \
          it. Send the same request again to learn the result.",

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 
 use entity::key::{KeyDigest, Record};
-use entity::lifecycle::{ClaimMode, ClaimResult, LeasedKey, NewKey, Origin, Precondition};
+use entity::lifecycle::{ClaimMode, ClaimResult, LeaseOrigin, LeasedKey, NewKey, Precondition};
 use entity::tables::reservation::Reservation;
 use jobs::engine::settle::policy::Trigger;
-use jobs::engine::settle::{Acceptance, Ended, Outcome, Promise};
-use jobs::gate::Place;
+use jobs::engine::settle::{AcceptanceDecision, AttemptResult, AttemptSetup, Outcome};
+use jobs::gate::QueuePlace;
 use jobs::process::boot_clock::{BootInstant, millis};
 use jobs::process::telemetry::{REQUEST_ID, traceparent};
 use tokio::sync::oneshot;
@@ -16,19 +16,19 @@ use tokio::time::Instant;
 use tracing::Instrument as _;
 use uuid::Uuid;
 
-use super::keyed::{Intent, KeyedRequest};
-use super::precondition::{NewClaim, refuse_if_busy};
+use super::keyed::{KeyedRequest, RequestIntent};
+use super::precondition::{ClaimPrecondition, refuse_or_withdraw_unsettled};
 use super::response::KeyedResponse;
-use super::take::take;
+use super::take::claim_with_timeout;
 use super::wait_policy::WaitPolicy;
-use super::waiting_room::Permit;
+use super::waiting_room::MemoryPermit;
 use super::{accepted, problems, stored};
 use crate::problem::Problem;
 use crate::server::memory;
 use crate::state::Service;
 
-pub(super) enum Claimed {
-    Work(Work),
+pub(super) enum ClaimOutcome {
+    Work(RunningWork),
     /// The key was completed already.
     Replay(KeyedResponse),
     /// The key or its reservation is not as the request expected.
@@ -36,14 +36,14 @@ pub(super) enum Claimed {
 }
 
 /// The key is ours, and its work has begun.
-pub(super) struct Work {
+pub(super) struct RunningWork {
     pub(super) record: Arc<Record>,
-    pub(super) outcome: oneshot::Receiver<Finished>,
-    pub(super) acceptance: Acceptance,
+    pub(super) outcome: oneshot::Receiver<FinishedWork>,
+    pub(super) acceptance: AcceptanceDecision,
 }
 
-pub(super) struct Finished {
-    pub(super) ended: Ended,
+pub(super) struct FinishedWork {
+    pub(super) ended: AttemptResult,
     /// The key was unclaimed while a duplicate request was waiting, and that duplicate may still
     /// book.
     pub(super) has_duplicate: bool,
@@ -54,35 +54,35 @@ pub(super) struct Finished {
 /// # Errors
 /// The problem that the caller gets, within `DATABASE_ACQUIRE_TIMEOUT`. This request sends nothing
 /// to the booking system.
-pub(super) async fn claim(
+pub(super) async fn claim_and_start_work(
     service: &Arc<Service>,
     request: &KeyedRequest,
     policy: &WaitPolicy,
-    new: Option<NewClaim>,
-    place: Option<Place>,
-    permit: Option<Permit>,
-) -> Result<Claimed, Problem> {
+    new: Option<ClaimPrecondition>,
+    place: Option<QueuePlace>,
+    permit: Option<MemoryPermit>,
+) -> Result<ClaimOutcome, Problem> {
     let read_at = BootInstant::now();
     let mode = if new.is_some() { ClaimMode::Insert } else { ClaimMode::Existing };
-    let NewClaim { precondition, before } = new.unwrap_or_default();
+    let ClaimPrecondition { precondition, before } = new.unwrap_or_default();
     // A permit means that the request has waited, and the reservation may have changed meanwhile.
     // Drop our copy then, so that the worker reads it again.
     let before = if permit.is_some() { None } else { before };
-    let promise = Promise::default();
-    let acceptance = promise.acceptance.clone();
-    if policy.accepts_at_once() {
+    let setup = AttemptSetup::default();
+    let acceptance = setup.acceptance.clone();
+    if policy.accepts_immediately() {
         // Accept the request before the work starts. This caller always gets a 202, so a failed
         // call must not undo the claim.
         let _ = acceptance.accept();
     }
-    let claim = Claim {
+    let claim = ClaimTask {
         service: Arc::clone(service),
         key: Arc::new(new_key(service, request, precondition)),
         order: request.intent.order_number().map(str::to_owned),
         mode,
         place,
         permit,
-        promise,
+        setup,
     };
     let (claimed, result) = oneshot::channel();
     let (finished, outcome) = oneshot::channel();
@@ -92,7 +92,7 @@ pub(super) async fn claim(
         // Keep the request's share of `REQUEST_MEMORY` until the work ends, even if the caller
         // hangs up.
         let _memory = memory;
-        claim.run(Caller { claimed, finished }, before).await;
+        claim.run(RequestChannels { claimed, finished }, before).await;
     });
     let request_id = REQUEST_ID.try_with(Clone::clone).unwrap_or_default();
     let tasks = service.settler.tasks();
@@ -100,25 +100,31 @@ pub(super) async fn claim(
 
     match result.await.unwrap_or_else(|_panicked| Err(Problem::internal()))? {
         ClaimResult::Leased(leased) => {
-            Ok(Claimed::Work(Work { record: leased.record, outcome, acceptance }))
+            Ok(ClaimOutcome::Work(RunningWork { record: leased.record, outcome, acceptance }))
         }
         // Do not replay an order here. It must show its current reservation, which the next try
         // reads.
         ClaimResult::Completed { response, expires_in_ms }
-            if !matches!(request.intent, Intent::Order { .. }) =>
+            if !matches!(request.intent, RequestIntent::Order { .. }) =>
         {
-            Ok(Claimed::Replay(stored::replay(service, request, &response, read_at, expires_in_ms)))
+            Ok(ClaimOutcome::Replay(stored::replay_and_cache(
+                service,
+                request,
+                &response,
+                read_at,
+                expires_in_ms,
+            )))
         }
         // Refuse if another change is in progress. Otherwise try again, so that step 2 can name the
         // failed precondition.
         ClaimResult::PreconditionFailed => {
-            refuse_if_busy(service, request).await.map(|()| Claimed::TryAgain)
+            refuse_or_withdraw_unsettled(service, request).await.map(|()| ClaimOutcome::TryAgain)
         }
         _ => {
             // Remember that the key exists, so that further duplicates read it instead of trying a
             // claim.
             service.known.insert(*request.digest.as_bytes(), ());
-            Ok(Claimed::TryAgain)
+            Ok(ClaimOutcome::TryAgain)
         }
     }
 }
@@ -145,31 +151,32 @@ fn new_key(
 }
 
 /// The state of the task that claims the key and does the work. It outlives a caller who hangs up.
-struct Claim {
+struct ClaimTask {
     service: Arc<Service>,
     key: Arc<NewKey>,
     order: Option<String>,
     mode: ClaimMode,
-    place: Option<Place>,
-    permit: Option<Permit>,
-    promise: Promise,
+    place: Option<QueuePlace>,
+    permit: Option<MemoryPermit>,
+    setup: AttemptSetup,
 }
 
 /// The channels over which the task reports to its request. The request may have ended already.
-struct Caller {
+struct RequestChannels {
     claimed: oneshot::Sender<Result<ClaimResult, Problem>>,
-    finished: oneshot::Sender<Finished>,
+    finished: oneshot::Sender<FinishedWork>,
 }
 
-impl Claim {
+impl ClaimTask {
     /// Claims the key, and does its work if the key is ours. `before` is its reservation.
-    async fn run(mut self, caller: Caller, before: Option<Arc<Reservation>>) {
-        let taken = take(&self.service, &self.key, self.order.clone(), self.mode).await;
+    async fn run(mut self, caller: RequestChannels, before: Option<Arc<Reservation>>) {
+        let taken =
+            claim_with_timeout(&self.service, &self.key, self.order.clone(), self.mode).await;
         if let Ok((ClaimResult::Leased(leased), sent_at)) = taken {
             let _ = caller.claimed.send(if self.store_202(&leased).await {
                 Ok(ClaimResult::Leased(leased.clone()))
             } else {
-                Err(problems::outcome_pending_soon())
+                Err(problems::outcome_pending_retry_soon())
             });
             let _ = caller.finished.send(self.work(LeasedKey { before, ..leased }, sent_at).await);
             return;
@@ -181,7 +188,7 @@ impl Claim {
             Ok((result, _)) => drop(caller.claimed.send(Ok(result))),
             Err(failed) => {
                 let _ = caller.claimed.send(Err(failed.problem()));
-                failed.leave().await;
+                failed.clean_up().await;
             }
         }
     }
@@ -189,41 +196,42 @@ impl Claim {
     /// Stores the 202 if the caller is to get one, and returns false if that fails. This follows
     /// the claim, so no 202 is stored for a caller who was told that nothing was done.
     async fn store_202(&mut self, leased: &LeasedKey) -> bool {
-        let Self { service, place, promise, .. } = self;
+        let Self { service, place, setup, .. } = self;
         if let Some(place) = place
-            && !place.has_turn()
-            && leased.origin == Origin::First
+            && !place.has_slot()
+            && leased.origin == LeaseOrigin::First
         {
             // The caller gets its 202 while the work still waits for a slot. Mark the key as not
             // sent, so that another worker can send it after a crash.
-            place.keep_through_stop();
+            place.keep_during_shutdown();
             let until = Instant::now() + service.storage_timeout;
-            return promise.mark(&service.keys, &leased.lease, until).await;
+            return setup.accept_and_mark_unsent(&service.keys, &leased.lease, until).await;
         }
-        !promise.acceptance.is_accepted() || accepted::store(service, &leased.record).await
+        !setup.acceptance.is_accepted() || accepted::store_202(service, &leased.record).await
     }
 
-    async fn work(self, leased: LeasedKey, claim_sent_at: BootInstant) -> Finished {
-        let Self { service, key, order, place, mut permit, promise, .. } = self;
+    async fn work(self, leased: LeasedKey, claim_sent_at: BootInstant) -> FinishedWork {
+        let Self { service, key, order, place, mut permit, setup, .. } = self;
         if let Some(permit) = &mut permit {
             permit.forget_key();
         }
         let settler = &service.settler;
         let record = Arc::clone(&leased.record);
         let ended =
-            settler.run_claim(leased, claim_sent_at, Trigger::Request, place, promise).await;
+            settler.run_attempt(leased, claim_sent_at, Trigger::Request, place, setup).await;
         drop(permit);
-        // Look for waiting duplicates first, because `note_outcome` wakes them and they then leave.
-        let has_duplicate =
-            matches!(ended.outcome, Outcome::Unclaimed(_)) && is_awaited(&service, &key.digest);
-        service.note_outcome(&record, order.is_some(), &ended.outcome, claim_sent_at);
-        Finished { ended, has_duplicate }
+        // Look for waiting duplicates first, because `record_outcome` wakes them and they then
+        // leave.
+        let has_duplicate = matches!(ended.outcome, Outcome::Unclaimed(_))
+            && has_waiting_duplicate(&service, &key.digest);
+        service.record_outcome(&record, order.is_some(), &ended.outcome, claim_sent_at);
+        FinishedWork { ended, has_duplicate }
     }
 }
 
 /// Whether another request of this process waits with this key.
-fn is_awaited(service: &Service, key: &KeyDigest) -> bool {
-    let waits_for_its_turn = service.waiting_room.has(key);
+fn has_waiting_duplicate(service: &Service, key: &KeyDigest) -> bool {
+    let waits_for_its_slot = service.waiting_room.contains_key(key);
     let waits_for_our_outcome = service.waiting.has(key);
-    waits_for_its_turn || waits_for_our_outcome
+    waits_for_its_slot || waits_for_our_outcome
 }

@@ -10,8 +10,8 @@ pub const CURRENT: u16 = Fingerprint::CURRENT;
 
 /// The canonical form of a validated body (RFC 8785).
 ///
-/// serde_json writes exactly this form if a struct declares its members in sorted order and
-/// contains only texts and integers. A test compares it with a general canonicalizer.
+/// serde_json writes exactly this form if a struct declares its fields in sorted order and contains
+/// only texts and integers. A test compares it with a general canonicalizer.
 #[must_use]
 #[expect(clippy::expect_used, reason = "texts and integers always have a JSON form")]
 pub fn canonical(body: &impl Serialize) -> Vec<u8> {
@@ -74,13 +74,13 @@ mod tests {
     fn body() -> impl Strategy<Value = Vec<(&'static str, Value)>> {
         ("[^\0]{1,64}", 1..=i32::MAX, "[^\0]{1,128}", prop::option::of("[^\0]{0,50}")).prop_map(
             |(item_code, quantity, reserved_by, note)| {
-                let mut members = vec![
+                let mut fields = vec![
                     ("item_code", json!(item_code)),
                     ("quantity", json!(quantity)),
                     ("reserved_by", json!(reserved_by)),
                 ];
-                members.extend(note.map(|n| ("note", json!(n))));
-                members
+                fields.extend(note.map(|n| ("note", json!(n))));
+                fields
             },
         )
     }
@@ -90,10 +90,10 @@ mod tests {
         text.encode_utf16().map(|unit| format!("\\u{unit:04X}")).collect()
     }
 
-    fn spelled(members: &[(&str, Value)], space: &str, escape: bool) -> String {
+    fn spelled(fields: &[(&str, Value)], space: &str, escape: bool) -> String {
         let text =
             |s: &str| if escape { format!("\"{}\"", escaped(s)) } else { json!(s).to_string() };
-        let spelled: Vec<String> = members
+        let spelled: Vec<String> = fields
             .iter()
             .map(|(name, value)| {
                 let value = value.as_str().map_or_else(|| value.to_string(), &text);
@@ -118,20 +118,20 @@ mod tests {
         }
 
         #[test]
-        fn spelling_does_not_matter(body in body(), space in "[ \t\r\n]{0,3}", escape: bool, turn in 0..4_usize, null: bool) {
+        fn spelling_does_not_matter(body in body(), space in "[ \t\r\n]{0,3}", escape: bool, slot in 0..4_usize, null: bool) {
             let mut other = body.clone();
             if null {
                 other.push(("starts_at", Value::Null));
             }
-            let turn = turn % other.len();
-            other.rotate_left(turn);
+            let slot = slot % other.len();
+            other.rotate_left(slot);
             prop_assert_eq!(
                 of_text(&spelled(&body, "", false)), of_text(&spelled(&other, &space, escape))
             );
         }
 
         #[test]
-        fn every_changed_member_matters(body in body(), at in 0..4_usize) {
+        fn every_changed_field_matters(body in body(), at in 0..4_usize) {
             let mut other = body.clone();
             let at = at % other.len();
             other[at].1 = match &other[at].1 {

@@ -1,5 +1,5 @@
 //! Answers a request that uses an idempotency key
-//! (`docs/reference/http-api.md#responses-to-a-keyed-request`). [`try_to_answer`] has the five
+//! (`docs/reference/http-api.md#responses-to-a-keyed-request`). [`try_handle_once`] has the five
 //! steps, and each step has a file of its own.
 
 use std::sync::Arc;
@@ -8,13 +8,13 @@ use entity::key::Operation;
 use jobs::engine::settle::counts;
 use tokio::time::Instant;
 
-use super::claim::{Claimed, claim};
-use super::keyed::{Intent, KeyedRequest};
-use super::precondition::{self, Checked};
+use super::claim::{ClaimOutcome, claim_and_start_work};
+use super::keyed::{KeyedRequest, RequestIntent};
+use super::precondition::{self, PreconditionResult};
 use super::prefer::Preference;
 use super::response::KeyedResponse;
-use super::stored::{self, Stored};
-use super::turn::{self, Waited};
+use super::slot::{self, SlotWaitResult};
+use super::stored::{self, KeyReadResult};
 use super::wait_policy::WaitPolicy;
 use super::{approval_detail, order, outcome, problems, unheard_refusal};
 pub use crate::compat::respond;
@@ -23,10 +23,10 @@ use crate::state::Service;
 
 /// How often a request starts over because others changed its key or reservation, before it gets
 /// `reservation-busy`. A duplicate that may still wait is not limited.
-const TRIES: u32 = 16;
+const MAX_TRIES: u32 = 16;
 
 /// Answers the request as its `Prefer` header asks.
-pub(crate) async fn answer(
+pub(crate) async fn handle_request(
     service: &Arc<Service>,
     request: &KeyedRequest,
     preference: Preference,
@@ -41,16 +41,19 @@ pub(crate) async fn answer(
             Ok(response) => response,
             Err(problem) => {
                 count_conflict(service, &problem);
-                let problem = in_the_words_of(&request.intent, problem);
-                return Err(Box::pin(approval_detail::tell(service, request, problem)).await);
+                let problem = reword_for_intent(&request.intent, problem);
+                return Err(
+                    Box::pin(approval_detail::mention_approval(service, request, problem)).await
+                );
             }
         },
     };
-    if unheard_refusal::is_in(&response.content, request) {
-        response = Box::pin(unheard_refusal::deliver(service, request, response)).await?;
+    if unheard_refusal::is_refused_cancellation(&response.content, request) {
+        response =
+            Box::pin(unheard_refusal::deliver_and_expire(service, request, response)).await?;
     }
     if response.preference_applied.is_none() {
-        response.preference_applied = policy.applied();
+        response.preference_applied = policy.preference_applied();
     }
     // Never mark a `DELETE` as replayed. Its caller sent no key, so every repetition looks the
     // same.
@@ -58,17 +61,17 @@ pub(crate) async fn answer(
     Ok(response)
 }
 
-/// As [`answer_from_storage`], but a cancellation is sent anew if its stored refusal is outdated.
+/// Like [`handle_uncached`], but a cancellation is sent anew if its stored refusal is outdated.
 async fn current_answer(
     service: &Arc<Service>,
     request: &KeyedRequest,
     policy: &WaitPolicy,
 ) -> Result<KeyedResponse, Problem> {
-    let response = answer_from_storage(service, request, policy).await?;
-    if unheard_refusal::is_in(&response.content, request)
+    let response = handle_uncached(service, request, policy).await?;
+    if unheard_refusal::is_refused_cancellation(&response.content, request)
         && unheard_refusal::end_if_outdated(service, request).await?
     {
-        return Box::pin(answer_from_storage(service, request, policy)).await;
+        return Box::pin(handle_uncached(service, request, policy)).await;
     }
     Ok(response)
 }
@@ -76,7 +79,7 @@ async fn current_answer(
 fn replay_from_memory(service: &Service, request: &KeyedRequest) -> Option<KeyedResponse> {
     // Never replay an order from memory. Another process may have changed its reservation, or
     // replaced its refusal.
-    if matches!(request.intent, Intent::Order { .. }) {
+    if matches!(request.intent, RequestIntent::Order { .. }) {
         return None;
     }
     let content = service.responses.get(&request.digest, request.fingerprints[0])?;
@@ -84,17 +87,17 @@ fn replay_from_memory(service: &Service, request: &KeyedRequest) -> Option<Keyed
     Some(KeyedResponse::replay(content))
 }
 
-async fn answer_from_storage(
+async fn handle_uncached(
     service: &Arc<Service>,
     request: &KeyedRequest,
     policy: &WaitPolicy,
 ) -> Result<KeyedResponse, Problem> {
     let mut tries = 0;
-    // A waiting duplicate is limited by time instead of `TRIES`, because others may claim and
+    // A waiting duplicate is limited by time instead of `MAX_TRIES`, because others may claim and
     // unclaim the key many times.
-    while tries < TRIES || Instant::now() < policy.duplicate_until {
+    while tries < MAX_TRIES || Instant::now() < policy.duplicate_deadline {
         let assumes_new = tries == 0 && may_assume_new(service, request);
-        if let Some(response) = try_to_answer(service, request, policy, assumes_new).await? {
+        if let Some(response) = try_handle_once(service, request, policy, assumes_new).await? {
             return Ok(response);
         }
         tries += 1;
@@ -113,47 +116,50 @@ fn may_assume_new(service: &Service, request: &KeyedRequest) -> bool {
 
 /// Runs the five steps once. Returns `None` if the key was not in the expected state. The next try
 /// then reads it.
-async fn try_to_answer(
+async fn try_handle_once(
     service: &Arc<Service>,
     request: &KeyedRequest,
     policy: &WaitPolicy,
     assumes_new: bool,
 ) -> Result<Option<KeyedResponse>, Problem> {
     // 1. Read the key. A stored key may give a replay, a conflict or a mismatch.
-    let stored =
-        if assumes_new { Stored::New } else { stored::read(service, request, policy).await? };
+    let stored = if assumes_new {
+        KeyReadResult::New
+    } else {
+        stored::read(service, request, policy).await?
+    };
 
     // 2. For a new key, check the reservation and the account's rate limit.
     let (new, unfinished) = match stored {
-        Stored::Answers(response) => return Ok(Some(response)),
-        Stored::Unfinished(record) => (None, Some(record)),
-        Stored::New => match precondition::of_new_key(service, request).await? {
-            Checked::Met(new) => (Some(new), None),
-            Checked::Done(response) => return Ok(Some(response)),
-            Checked::KeyExists => return Ok(None),
+        KeyReadResult::Response(response) => return Ok(Some(response)),
+        KeyReadResult::Unfinished(record) => (None, Some(record)),
+        KeyReadResult::New => match precondition::check_new_key(service, request).await? {
+            PreconditionResult::Met(new) => (Some(new), None),
+            PreconditionResult::Done(response) => return Ok(Some(response)),
+            PreconditionResult::KeyExists => return Ok(None),
         },
     };
 
     // 3. Wait for a slot from the concurrency limiter. Nothing is stored meanwhile. `place` is the
     // request's position in the queue, and `permit` covers its memory while it waits.
-    let mut place = turn::line_up(service, request, new.as_ref());
-    let (place, permit) = match place.has_turn() {
+    let mut place = slot::enqueue(service, request, new.as_ref());
+    let (place, permit) = match place.has_slot() {
         true => (Some(place), None),
         // Read the key before waiting, because a replay or a conflict needs no slot.
         false if assumes_new => return Ok(None),
-        false => match turn::wait(service, request, policy, place, unfinished.as_deref()).await? {
-            Waited::MayClaim(place, permit) => (place, Some(permit)),
-            Waited::Answered(response) => return Ok(Some(response)),
+        false => match slot::wait(service, request, policy, place, unfinished.as_deref()).await? {
+            SlotWaitResult::MayClaim(place, permit) => (place, Some(permit)),
+            SlotWaitResult::Answered(response) => return Ok(Some(response)),
         },
     };
 
     // 4. Commit the claim, and start the work in its own task (`jobs/src/engine/settle/create.rs`).
     // The claim's statement makes all checks that protect a booking, so skipping step 1 is safe.
-    match claim(service, request, policy, new, place, permit).await? {
+    match claim_and_start_work(service, request, policy, new, place, permit).await? {
         // 5. Wait for the outcome of that task.
-        Claimed::Work(work) => outcome::wait(service, request, policy, work).await.map(Some),
-        Claimed::Replay(response) => Ok(Some(response)),
-        Claimed::TryAgain => Ok(None),
+        ClaimOutcome::Work(work) => outcome::wait(service, request, policy, work).await.map(Some),
+        ClaimOutcome::Replay(response) => Ok(Some(response)),
+        ClaimOutcome::TryAgain => Ok(None),
     }
 }
 
@@ -172,7 +178,11 @@ fn count_conflict(service: &Service, problem: &Problem) {
     }
 }
 
-fn in_the_words_of(intent: &Intent, problem: Problem) -> Problem {
-    let problem = problems::nothing_sent(problem, intent);
-    if matches!(intent, Intent::Order { .. }) { order::without_key(problem) } else { problem }
+fn reword_for_intent(intent: &RequestIntent, problem: Problem) -> Problem {
+    let problem = problems::with_nothing_sent_detail(problem, intent);
+    if matches!(intent, RequestIntent::Order { .. }) {
+        order::reword_without_key(problem)
+    } else {
+        problem
+    }
 }

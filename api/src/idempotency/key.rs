@@ -66,7 +66,7 @@ pub fn read(headers: &HeaderMap, syntax: KeySyntax) -> Result<IdempotencyKey, Pr
     let text = line.as_bytes().trim_ascii();
     let decoded = match (text.first(), syntax) {
         (Some(b'"'), KeySyntax::Lenient | KeySyntax::Strict) => quoted(text),
-        (_, KeySyntax::Lenient) => bare(text),
+        (_, KeySyntax::Lenient) => parse_unquoted(text),
         (_, KeySyntax::Strict) => None,
     };
     decoded.and_then(|key| from_path(&key).ok()).ok_or_else(|| {
@@ -98,7 +98,7 @@ pub fn from_path(text: &str) -> Result<IdempotencyKey, ()> {
 
 /// Returns the keys that a path segment may mean: first the literal text, then the text without
 /// quotes. Quotes can be part of a key, but people also copy them from the header.
-pub(crate) fn meant_by_path(text: &str) -> impl Iterator<Item = IdempotencyKey> + use<> {
+pub(crate) fn candidates_from_path(text: &str) -> impl Iterator<Item = IdempotencyKey> + use<> {
     [Some(text.to_owned()), quoted(text.as_bytes())]
         .into_iter()
         .flatten()
@@ -114,7 +114,7 @@ fn quoted(text: &[u8]) -> Option<String> {
 }
 
 /// Reads an unquoted key, which must match `[A-Za-z0-9_-][A-Za-z0-9._~:/+=@-]{0,254}`.
-fn bare(text: &[u8]) -> Option<String> {
+fn parse_unquoted(text: &[u8]) -> Option<String> {
     let (first, rest) = text.split_first()?;
     let first_ok = first.is_ascii_alphanumeric() || b"_-".contains(first);
     let rest_ok = rest.iter().all(|b| b.is_ascii_alphanumeric() || b"._~:/+=@-".contains(b));

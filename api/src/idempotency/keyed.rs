@@ -5,11 +5,11 @@ use jobs::engine::cancel::CancelKey;
 
 use super::fingerprint;
 use crate::entity_tag::IfMatch;
-use crate::reservations::fields::{Change, Creation, Order};
+use crate::reservations::fields::{Change, Creation, OrderRequest};
 
 /// What a request asks for.
 #[derive(Debug)]
-pub(crate) enum Intent {
+pub(crate) enum RequestIntent {
     Create {
         item_code: String,
     },
@@ -29,7 +29,7 @@ pub(crate) enum Intent {
     },
 }
 
-impl Intent {
+impl RequestIntent {
     pub(super) const fn operation(&self) -> Operation {
         match self {
             Self::Create { .. } | Self::Order { .. } => Operation::Create,
@@ -58,14 +58,14 @@ impl Intent {
 #[derive(Debug)]
 pub(crate) struct KeyedRequest {
     pub(crate) account: String,
-    pub(crate) intent: Intent,
+    pub(crate) intent: RequestIntent,
     pub(crate) digest: KeyDigest,
     /// The body in the form of RFC 8785.
     pub(crate) body: Vec<u8>,
     /// One fingerprint per known version of the algorithm, newest first.
     pub(crate) fingerprints: Vec<Fingerprint>,
     /// Skips `RATE_LIMIT`, because this is a step of a larger request that was counted already.
-    pub(crate) is_admitted: bool,
+    pub(crate) skips_rate_limit: bool,
     /// The caller may get another response than this one, so a stored refusal to cancel stays.
     pub(crate) keeps_refusal: bool,
 }
@@ -75,13 +75,21 @@ impl KeyedRequest {
     pub(crate) fn create(account: String, key: &str, creation: Creation) -> Self {
         let digest = KeyDigest::of(&account, Operation::Create, key);
         let body = creation.canonical();
-        Self::new(account, Intent::Create { item_code: creation.details.item_code }, digest, body)
+        Self::new(
+            account,
+            RequestIntent::Create { item_code: creation.details.item_code },
+            digest,
+            body,
+        )
     }
 
-    pub(crate) fn order(account: String, Order { reference: number, creation }: Order) -> Self {
+    pub(crate) fn order(
+        account: String,
+        OrderRequest { reference: number, creation }: OrderRequest,
+    ) -> Self {
         let digest = KeyDigest::of_order(&account, &number);
         let body = creation.canonical();
-        let intent = Intent::Order { number, item_code: creation.details.item_code };
+        let intent = RequestIntent::Order { number, item_code: creation.details.item_code };
         Self::new(account, intent, digest, body)
     }
 
@@ -94,23 +102,23 @@ impl KeyedRequest {
     ) -> Self {
         let digest = KeyDigest::of(&account, Operation::Change, key);
         let body = fingerprint::canonical(&change);
-        Self::new(account, Intent::Change { id, change, if_match }, digest, body)
+        Self::new(account, RequestIntent::Change { id, change, if_match }, digest, body)
     }
 
     pub(crate) fn cancel(account: String, id: String, if_match: IfMatch) -> Self {
         let CancelKey { digest, body, fingerprints } = CancelKey::of(&account, &id);
         Self {
             account,
-            intent: Intent::Cancel { id, if_match },
+            intent: RequestIntent::Cancel { id, if_match },
             digest,
             body,
             fingerprints,
-            is_admitted: false,
+            skips_rate_limit: false,
             keeps_refusal: false,
         }
     }
 
-    fn new(account: String, intent: Intent, digest: KeyDigest, body: Vec<u8>) -> Self {
+    fn new(account: String, intent: RequestIntent, digest: KeyDigest, body: Vec<u8>) -> Self {
         let fingerprints = fingerprint::fingerprints(intent.operation(), intent.path_id(), &body);
         Self {
             account,
@@ -118,7 +126,7 @@ impl KeyedRequest {
             digest,
             body,
             fingerprints,
-            is_admitted: false,
+            skips_rate_limit: false,
             keeps_refusal: false,
         }
     }

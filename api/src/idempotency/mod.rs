@@ -1,5 +1,6 @@
 //! Requests that have a key: read it, claim it, wait for the outcome, replay the stored response.
-//! The key is the caller's `Idempotency-Key`, the order number of `ensure`, or the id of a `DELETE`.
+//! The key is the caller's `Idempotency-Key`, the order number of `ensure`, or the id of a
+//! `DELETE`.
 //!
 //! Begin with [`flow`], which answers one request from top to bottom.
 
@@ -19,9 +20,9 @@ pub mod precondition;
 pub mod prefer;
 pub(crate) mod problems;
 pub mod response;
+mod slot;
 mod stored;
 mod take;
-mod turn;
 mod unheard_refusal;
 mod wait_policy;
 pub mod waiters;

@@ -6,7 +6,7 @@
 //! never replay an order's response without asking this one.
 
 use entity::key::{Record, State, StoredResponse};
-use entity::lifecycle::{ClaimResult, ERASED_NAME, Meaning, OrderId, gives_way};
+use entity::lifecycle::{ClaimResult, ERASED_NAME, KeyDisposition, OrderId, is_replaceable};
 use entity::tables::change_history::{self, CHANGEABLE, ChangeHistory};
 use entity::tables::reservation::{self, Reservation, Status};
 use jobs::engine::representation;
@@ -14,14 +14,14 @@ use serde_json::Value;
 
 use super::keyed::KeyedRequest;
 use super::problems;
-use super::response::{Content, KeyedResponse};
+use super::response::{KeyedResponse, ResponseContent};
 use crate::body;
 use crate::problem::{Code, Problem};
 use crate::reservations::fields::Creation;
 use crate::state::Service;
 
-/// The members that stay when a person is erased.
-const IMPERSONAL: [&str; 5] =
+/// The fields that stay when a person is erased.
+const NON_PERSONAL_FIELDS: [&str; 5] =
     ["/client_reference", "/ends_at", "/item_code", "/quantity", "/starts_at"];
 
 /// Responds in the cases in which an order behaves differently from an ordinary key. Returns `None`
@@ -29,11 +29,11 @@ const IMPERSONAL: [&str; 5] =
 ///
 /// The reservation is read after the key, so a key that has booked always has one. This read only
 /// chooses a response: the claim makes its own check.
-pub(super) async fn overrule_key(
+pub(super) async fn respond_by_order_rules(
     service: &Service,
     request: &KeyedRequest,
     number: &str,
-    key: Option<&Meaning>,
+    key: Option<&KeyDisposition>,
 ) -> Result<Option<KeyedResponse>, Problem> {
     let order = OrderId { account: request.account.clone(), number: number.to_owned() };
     let keys = service.keys.clone();
@@ -43,60 +43,60 @@ pub(super) async fn overrule_key(
         Ok((found, is_closed))
     });
     match read.await? {
-        (Some(found), _) => return show(service, request, &found).await.map(Some),
-        (None, true) => refuse_closed(key)?,
+        (Some(found), _) => return show_reservation(service, request, &found).await.map(Some),
+        (None, true) => refuse_closed_order(key)?,
         (None, false) => {}
     }
     match key {
-        Some(Meaning::Answers(ClaimResult::Completed { response, .. }))
+        Some(KeyDisposition::NotClaimable(ClaimResult::Completed { response, .. }))
             if response.status == StoredResponse::ERASED =>
         {
             Err(erased_refusal())
         }
-        Some(Meaning::Answers(ClaimResult::Mismatch(record))) => {
-            Err(other_body(service, record, &request.body))
+        Some(KeyDisposition::NotClaimable(ClaimResult::Mismatch(record))) => {
+            Err(different_request_problem(service, record, &request.body))
         }
         Some(_) | None => Ok(None),
     }
 }
 
 /// Refuses a request for a closed order. An unsettled key is let through, because it may have
-/// booked and must be recovered as usual.
-fn refuse_closed(key: Option<&Meaning>) -> Result<(), Problem> {
+/// booked or still book, and must be recovered as usual.
+fn refuse_closed_order(key: Option<&KeyDisposition>) -> Result<(), Problem> {
     match key {
-        Some(Meaning::Released(record)) if !gives_way(record) => {
+        Some(KeyDisposition::Released(record)) if !is_replaceable(record) => {
             let detail = "This order was cancelled. We still check that it has no booking.";
             Err(problems::reservation_busy(None).detail_is(detail))
         }
         None
         | Some(
-            Meaning::Expired(_)
-            | Meaning::GivesWay(_)
-            | Meaning::Released(_)
-            | Meaning::Answers(ClaimResult::Completed { .. }),
+            KeyDisposition::Expired(_)
+            | KeyDisposition::Replaceable(_)
+            | KeyDisposition::Released(_)
+            | KeyDisposition::NotClaimable(ClaimResult::Completed { .. }),
         ) => Err(Problem::new(
             Code::BookingRejected,
             "This order was cancelled, so it is never booked. A new order needs a new number.",
         )),
-        Some(Meaning::Lapsed(_) | Meaning::Answers(_)) => Ok(()),
+        Some(KeyDisposition::StaleLease(_) | KeyDisposition::NotClaimable(_)) => Ok(()),
     }
 }
 
 /// 200 with the reservation as it is now, or `reference-reused`.
-async fn show(
+async fn show_reservation(
     service: &Service,
     request: &KeyedRequest,
     found: &Reservation,
 ) -> Result<KeyedResponse, Problem> {
     let location = representation::location(&service.public_base, &found.id);
     let stored = Creation { details: found.details.clone(), extras: found.extras.clone() };
-    let sent = read(&request.body);
-    let mut mismatch = body::mismatch(&read(&stored.canonical()), &sent);
+    let sent = parse_json(&request.body);
+    let mut mismatch = body::mismatch(&parse_json(&stored.canonical()), &sent);
     if !mismatch.is_empty() {
         let db = service.db().clone();
         let id = found.id.clone();
         let history = service.storage(async move { change_history::of(&db, &id).await }).await?;
-        mismatch.retain(|member| !may_differ(member, found, &history, &sent));
+        mismatch.retain(|field| !is_difference_explained(field, found, &history, &sent));
     }
     if !mismatch.is_empty() {
         let detail = "This order already has a reservation with other values. Nothing was done. \
@@ -110,7 +110,7 @@ async fn show(
         location: Some(location),
         ..StoredResponse::clone(&representation::changed(found))
     };
-    Ok(Content::new(&response, &service.public_base).into())
+    Ok(ResponseContent::new(&response, &service.public_base).into())
 }
 
 /// Whether a later change, erasure or adoption explains why this field differs from the request.
@@ -120,15 +120,20 @@ async fn show(
 /// For example, a cancelled reservation of version 4 was altered twice. If `history` records one
 /// change and the name is erased, both are explained. If the name is still there, an earlier
 /// release made a change without recording it, so any changeable field may differ.
-fn may_differ(member: &str, found: &Reservation, history: &ChangeHistory, sent: &Value) -> bool {
+fn is_difference_explained(
+    field: &str,
+    found: &Reservation,
+    history: &ChangeHistory,
+    sent: &Value,
+) -> bool {
     // Each change, cancellation and erasure adds one to the version.
     let alterations = found.version - 1 - i64::from(found.status == Status::Cancelled);
     let unnoted = alterations - history.noted_changes;
     let is_erased = unnoted > 0 && found.details.reserved_by == ERASED_NAME;
-    // An erasure explains one unrecorded version, unless the caller itself sent the name
-    // "(erased)".
+    // An erasure raises the version without an entry in the change history. Allow for one such
+    // step, unless the caller itself sent the name "(erased)".
     let has_other_changes = unnoted > i64::from(is_erased && sent["reserved_by"] != ERASED_NAME);
-    let name = member.split('/').nth(1).unwrap_or_default();
+    let name = field.split('/').nth(1).unwrap_or_default();
     // An adopted reservation may lack these fields, because the operator did not know them.
     let is_unknown = match name {
         "contact" | "metadata" => found.extras.is_empty(),
@@ -137,12 +142,12 @@ fn may_differ(member: &str, found: &Reservation, history: &ChangeHistory, sent: 
     };
     history.has_changed(name)
         || (has_other_changes && CHANGEABLE.contains(&name))
-        || (is_erased && !IMPERSONAL.contains(&member))
+        || (is_erased && !NON_PERSONAL_FIELDS.contains(&field))
         || (history.is_adopted && is_unknown)
 }
 
 /// Returns the problem for an order whose key belongs to a different request that may still book.
-fn other_body(service: &Service, record: &Record, body: &[u8]) -> Problem {
+fn different_request_problem(service: &Service, record: &Record, body: &[u8]) -> Problem {
     // Ask the caller to retry: after the final check, this request can replace the released key.
     if let State::Released { next_check_at_ms, .. } = record.state {
         return problems::reservation_busy(next_check_at_ms.map(|at| at - record.now_ms))
@@ -155,7 +160,7 @@ fn other_body(service: &Service, record: &Record, body: &[u8]) -> Problem {
         "A request with other values is under way for this order, and may book. Nothing was done.",
     )
     .instance(representation::location(&service.public_base, &record.reservation_id))
-    .mismatch(body::mismatch(&read(&record.request), &read(body)))
+    .mismatch(body::mismatch(&parse_json(&record.request), &parse_json(body)))
 }
 
 /// Returns the problem for an order whose stored response was erased. That response was a refusal,
@@ -168,7 +173,7 @@ fn erased_refusal() -> Problem {
 }
 
 /// Rewords problems that mention a key, because the caller of `ensure` sent none.
-pub(super) fn without_key(problem: Problem) -> Problem {
+pub(super) fn reword_without_key(problem: Problem) -> Problem {
     let detail = match problem.code() {
         Code::KeyInProgress => "The first request for this order is still in progress.".to_owned(),
         Code::OutcomeUnknown => {
@@ -181,6 +186,6 @@ pub(super) fn without_key(problem: Problem) -> Problem {
     problem.detail_is(detail)
 }
 
-fn read(body: &[u8]) -> Value {
+fn parse_json(body: &[u8]) -> Value {
     serde_json::from_slice(body).unwrap_or_default()
 }

@@ -2,14 +2,14 @@
 //! been called by now.
 
 use entity::key::{Record, State};
-use jobs::engine::settle::{Ended, Outcome};
+use jobs::engine::settle::{AttemptResult, Outcome};
 use tokio::time::timeout_at;
 
 use super::accepted;
-use super::claim::{Finished, Work};
-use super::keyed::{Intent, KeyedRequest};
-use super::problems::{self, after_claim};
-use super::response::{Content, KeyedResponse};
+use super::claim::{FinishedWork, RunningWork};
+use super::keyed::{KeyedRequest, RequestIntent};
+use super::problems::{self, pending_if_storage_failed};
+use super::response::{KeyedResponse, ResponseContent};
 use super::wait_policy::WaitPolicy;
 use crate::problem::Problem;
 use crate::state::Service;
@@ -22,50 +22,52 @@ pub(super) async fn wait(
     service: &Service,
     request: &KeyedRequest,
     policy: &WaitPolicy,
-    Work { record, outcome, acceptance }: Work,
+    RunningWork { record, outcome, acceptance }: RunningWork,
 ) -> Result<KeyedResponse, Problem> {
     let record = &*record;
     let intent = &request.intent;
-    if policy.accepts_at_once() {
+    if policy.accepts_immediately() {
         return accepted::respond(service, request, policy, record, FIRST_RETRY_S).await;
     }
     // If the request was accepted during the claim, its 202 is stored already.
     let is_stored = acceptance.is_accepted();
-    match timeout_at(policy.answer_at, outcome).await {
+    match timeout_at(policy.response_deadline, outcome).await {
         // After a lost lease, do not replay an order's key. A request with other values may have
         // replaced it.
-        Ok(Ok(Finished { ended: Ended { outcome: Outcome::LeaseLost, .. }, .. }))
-            if matches!(request.intent, Intent::Order { .. }) =>
-        {
+        Ok(Ok(FinishedWork {
+            ended: AttemptResult { outcome: Outcome::LeaseLost, .. }, ..
+        })) if matches!(request.intent, RequestIntent::Order { .. }) => {
             Err(problems::outcome_pending(record, intent))
         }
-        Ok(Ok(Finished { ended, has_duplicate })) => {
-            let response = first_response(service, record, intent, ended).await;
-            if has_duplicate { response.map_err(problems::duplicate_goes_on) } else { response }
+        Ok(Ok(FinishedWork { ended, has_duplicate })) => {
+            let response = response_for_attempt(service, record, intent, ended).await;
+            if has_duplicate { response.map_err(problems::duplicate_may_succeed) } else { response }
         }
         Err(_elapsed) if policy.accepts_202() && acceptance.accept() => {
-            if !is_stored && !accepted::store(service, record).await {
+            if !is_stored && !accepted::store_202(service, record).await {
                 return Err(problems::outcome_pending(record, intent));
             }
             accepted::respond(service, request, policy, record, FIRST_RETRY_S).await
         }
-        // The work goes on, or it panicked and its lease lapses.
+        // The work goes on, or it panicked and its lease expires.
         Err(_) | Ok(Err(_)) => Err(problems::outcome_pending(record, intent)),
     }
 }
 
 /// The response to the request whose own attempt has ended.
-async fn first_response(
+async fn response_for_attempt(
     service: &Service,
     record: &Record,
-    intent: &Intent,
-    Ended { outcome, unclaimed_for, .. }: Ended,
+    intent: &RequestIntent,
+    AttemptResult { outcome, unclaimed_for, .. }: AttemptResult,
 ) -> Result<KeyedResponse, Problem> {
     match outcome {
-        Outcome::Completed(response) => Ok(Content::new(&response, &service.public_base).into()),
+        Outcome::Completed(response) => {
+            Ok(ResponseContent::new(&response, &service.public_base).into())
+        }
         // Build an ordinary problem in the caller's language, because this refusal is not replayed.
         Outcome::CancellationRefused(refusal) => {
-            Err(problems::refused(service, &record.reservation_id, refusal))
+            Err(problems::cancellation_refused(service, &record.reservation_id, refusal))
         }
         Outcome::Unclaimed(why) => {
             Err(problems::unclaimed(&unclaimed_for.unwrap_or(why.into()), intent))
@@ -78,10 +80,10 @@ async fn first_response(
                 now_ms,
                 ..
             })) if expires_at_ms > now_ms => {
-                Ok(KeyedResponse::replay(Content::new(&response, &service.public_base)))
+                Ok(KeyedResponse::replay(ResponseContent::new(&response, &service.public_base)))
             }
             Ok(Some(_) | None) => Err(problems::outcome_pending(record, intent)),
-            Err(problem) => Err(after_claim(problem, record, intent)),
+            Err(problem) => Err(pending_if_storage_failed(problem, record, intent)),
         },
     }
 }

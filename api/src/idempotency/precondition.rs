@@ -10,25 +10,25 @@ use entity::tables::reservation::{Reservation, Status};
 use jobs::engine::representation;
 
 use super::fingerprint;
-use super::keyed::{Intent, KeyedRequest};
+use super::keyed::{KeyedRequest, RequestIntent};
 use super::problems::reservation_busy;
-use super::response::{Content, KeyedResponse};
+use super::response::{KeyedResponse, ResponseContent};
 use crate::entity_tag::Condition;
 pub use crate::entity_tag::IfMatch;
-use crate::found::Found;
+use crate::found::FoundReservation;
 use crate::problem::{Code, FieldError, Problem};
 use crate::reservations::fields::{Change, check_period};
 use crate::state::Service;
 
 /// The precondition for the claim to check again, and the reservation as this step read it.
 #[derive(Debug, Default)]
-pub(super) struct NewClaim {
+pub(super) struct ClaimPrecondition {
     pub(super) precondition: Option<Precondition>,
     pub(super) before: Option<Arc<Reservation>>,
 }
 
-pub(super) enum Checked {
-    Met(NewClaim),
+pub(super) enum PreconditionResult {
+    Met(ClaimPrecondition),
     /// The key is not new after all.
     KeyExists,
     /// The reservation to cancel has no booking, so the request succeeds without a claim.
@@ -36,78 +36,91 @@ pub(super) enum Checked {
 }
 
 /// Checks whether the request may claim a new key.
-pub(super) async fn of_new_key(
+pub(super) async fn check_new_key(
     service: &Service,
     request: &KeyedRequest,
-) -> Result<Checked, Problem> {
-    let checked = match of_reservation(service, request).await {
+) -> Result<PreconditionResult, Problem> {
+    let checked = match check_reservation(service, request).await {
         // Before refusing, check whether the key exists after all. An earlier request with this key
         // may have changed the reservation, and its retry must get the replay.
         Err(problem) if problem.code() != Code::StorageUnavailable => {
             match service.find(&request.digest).await? {
-                Some(record) if !record.is_expired() => Checked::KeyExists,
+                Some(record) if !record.is_expired() => PreconditionResult::KeyExists,
                 Some(_) | None => return Err(problem),
             }
         }
         checked => checked?,
     };
-    if matches!(checked, Checked::Met(_)) {
+    if matches!(checked, PreconditionResult::Met(_)) {
         // Refuse new keys while the storage fails. A full disk may have room for the claim and none
         // for the outcome.
         service.check_suspect_storage().await?;
-        if service.is_rate_limited() && !request.is_admitted {
+        if service.is_rate_limited() && !request.skips_rate_limit {
             // Check for a busy reservation first, so that a refused request does not use up the
             // rate limit.
-            refuse_if_busy(service, request).await?;
+            refuse_or_withdraw_unsettled(service, request).await?;
             service.admit(&request.account, request.digest)?;
         }
     }
     Ok(checked)
 }
 
-async fn of_reservation(service: &Service, request: &KeyedRequest) -> Result<Checked, Problem> {
+async fn check_reservation(
+    service: &Service,
+    request: &KeyedRequest,
+) -> Result<PreconditionResult, Problem> {
     let account = &request.account;
     let public_base = &service.public_base;
-    Ok(Checked::Met(match &request.intent {
-        Intent::Create { .. } | Intent::Order { .. } => NewClaim::default(),
-        Intent::Change { id, change, if_match } => match Found::find(service, account, id).await? {
-            Found::Permanent(before) => NewClaim {
-                precondition: Some(of_change(&before, change, if_match, public_base)?),
-                before: Some(before),
-            },
-            Found::KeyOnly(creation) if is_settled(&creation) => {
-                return Err(too_late(id, public_base));
+    Ok(PreconditionResult::Met(match &request.intent {
+        RequestIntent::Create { .. } | RequestIntent::Order { .. } => ClaimPrecondition::default(),
+        RequestIntent::Change { id, change, if_match } => {
+            match FoundReservation::find(service, account, id).await? {
+                FoundReservation::Permanent(before) => ClaimPrecondition {
+                    precondition: Some(check_change(&before, change, if_match, public_base)?),
+                    before: Some(before),
+                },
+                FoundReservation::KeyOnly(creation) if is_settled(&creation) => {
+                    return Err(not_changeable(id, public_base));
+                }
+                FoundReservation::KeyOnly(_) => return Err(reservation_busy(None)),
             }
-            Found::KeyOnly(_) => return Err(reservation_busy(None)),
-        },
-        Intent::Cancel { id, if_match } => match Found::find(service, account, id).await? {
-            Found::Permanent(reservation) if reservation.status == Status::Confirmed => NewClaim {
-                precondition: Some(of_cancellation(&reservation, if_match)?),
-                before: Some(reservation),
-            },
-            Found::KeyOnly(creation) if !withdraw(service, &creation).await? => {
-                return Err(reservation_busy(None));
+        }
+        RequestIntent::Cancel { id, if_match } => {
+            match FoundReservation::find(service, account, id).await? {
+                FoundReservation::Permanent(reservation)
+                    if reservation.status == Status::Confirmed =>
+                {
+                    ClaimPrecondition {
+                        precondition: Some(check_cancellation(&reservation, if_match)?),
+                        before: Some(reservation),
+                    }
+                }
+                FoundReservation::KeyOnly(creation)
+                    if !withdraw_creation(service, &creation).await? =>
+                {
+                    return Err(reservation_busy(None));
+                }
+                // No booking is active, so the cancellation succeeds whatever `If-Match` says.
+                FoundReservation::Permanent(_) | FoundReservation::KeyOnly(_) => {
+                    return Ok(PreconditionResult::Done(
+                        ResponseContent::new(&representation::cancelled(), public_base).into(),
+                    ));
+                }
             }
-            // No booking is active, so the cancellation succeeds whatever `If-Match` says.
-            Found::Permanent(_) | Found::KeyOnly(_) => {
-                return Ok(Checked::Done(
-                    Content::new(&representation::cancelled(), public_base).into(),
-                ));
-            }
-        },
+        }
     }))
 }
 
 /// Stops an unbooked `creation` from booking later. Returns false if it may still book.
-async fn withdraw(service: &Service, creation: &Record) -> Result<bool, Problem> {
+async fn withdraw_creation(service: &Service, creation: &Record) -> Result<bool, Problem> {
     let settler = service.settler.clone();
     let creation = creation.clone();
-    service.storage(async move { settler.withdraw(&creation).await }).await
+    service.storage(async move { settler.try_withdraw_creation(&creation).await }).await
 }
 
 /// Refuses a change or a cancellation while another one of its reservation is not settled. A
 /// cancellation first tries to withdraw it.
-pub(super) async fn refuse_if_busy(
+pub(super) async fn refuse_or_withdraw_unsettled(
     service: &Service,
     request: &KeyedRequest,
 ) -> Result<(), Problem> {
@@ -115,7 +128,7 @@ pub(super) async fn refuse_if_busy(
     let keys = service.keys.clone();
     match service.storage(async move { keys.find_unsettled_change(&id).await }).await? {
         Some(unsettled) if unsettled.digest != request.digest => {
-            let is_free = matches!(request.intent, Intent::Cancel { .. })
+            let is_free = matches!(request.intent, RequestIntent::Cancel { .. })
                 && Box::pin(withdraw_change(service, request, unsettled)).await?;
             if is_free { Ok(()) } else { Err(reservation_busy(None)) }
         }
@@ -137,16 +150,16 @@ async fn withdraw_change(
         return Ok(false);
     }
     // Check `If-Match` again, because an earlier change may have completed since the first check.
-    of_reservation(service, cancellation).await?;
-    if !cancellation.is_admitted {
+    check_reservation(service, cancellation).await?;
+    if !cancellation.skips_rate_limit {
         service.admit(&cancellation.account, cancellation.digest)?;
     }
     let settler = service.settler.clone();
-    service.storage(async move { settler.withdraw_change(&change).await }).await
+    service.storage(async move { settler.try_withdraw_unsent_change(&change).await }).await
 }
 
 /// Checks a change of this reservation.
-fn of_change(
+fn check_change(
     before: &Reservation,
     change: &Change,
     if_match: &IfMatch,
@@ -157,15 +170,15 @@ fn of_change(
             "A change needs the header If-Match with the ETag of the reservation that it changes.";
         return Err(Problem::new(Code::IfMatchMissing, detail));
     }
-    let if_match = valid(if_match)?;
+    let if_match = validate_if_match(if_match)?;
     if before.status == Status::Cancelled {
-        return Err(too_late(&before.id, public_base));
+        return Err(not_changeable(&before.id, public_base));
     }
-    check_delay(before)?;
+    check_not_busy(before)?;
     check_version(if_match, before)?;
     let after = change.apply(&before.details);
     check_period(after.starts_at, after.ends_at).map_err(|fault| {
-        // Name a member that the caller sent.
+        // Name a field that the caller sent.
         let fault = if change.ends_at.is_some() {
             fault
         } else {
@@ -177,14 +190,17 @@ fn of_change(
 }
 
 /// Checks the cancellation of a confirmed reservation.
-fn of_cancellation(reservation: &Reservation, if_match: &IfMatch) -> Result<Precondition, Problem> {
-    let if_match = valid(if_match)?;
+fn check_cancellation(
+    reservation: &Reservation,
+    if_match: &IfMatch,
+) -> Result<Precondition, Problem> {
+    let if_match = validate_if_match(if_match)?;
     check_version(if_match, reservation)?;
-    check_delay(reservation)?;
+    check_not_busy(reservation)?;
     Ok(Precondition::Cancel { version: if_match.map(|_| reservation.version) })
 }
 
-fn too_late(id: &str, public_base: &str) -> Problem {
+fn not_changeable(id: &str, public_base: &str) -> Problem {
     Problem::new(
         Code::BookingRejected,
         "The reservation is cancelled, rejected or released, so it cannot be changed any more.",
@@ -192,7 +208,8 @@ fn too_late(id: &str, public_base: &str) -> Problem {
     .instance(representation::location(public_base, id))
 }
 
-/// Whether the key is completed or finally released, so that it can make no further booking.
+/// Whether the key is completed or finally released, so that no earlier call can still book. A
+/// retry can still claim a released key, and book.
 pub(crate) fn is_settled(record: &Record) -> bool {
     match record.state {
         State::Completed { .. } => true,
@@ -201,7 +218,7 @@ pub(crate) fn is_settled(record: &Record) -> bool {
     }
 }
 
-fn valid(if_match: &IfMatch) -> Result<Option<&Condition>, Problem> {
+fn validate_if_match(if_match: &IfMatch) -> Result<Option<&Condition>, Problem> {
     let malformed = |fault| {
         Problem::invalid(vec![FieldError::new("", format!("the header `If-Match` {fault}"))])
     };
@@ -209,7 +226,7 @@ fn valid(if_match: &IfMatch) -> Result<Option<&Condition>, Problem> {
 }
 
 /// Checks that no copy of an earlier change may still arrive.
-fn check_delay(reservation: &Reservation) -> Result<(), Problem> {
+fn check_not_busy(reservation: &Reservation) -> Result<(), Problem> {
     reservation.busy_for_ms.map_or(Ok(()), |ms| Err(reservation_busy(Some(ms))))
 }
 
@@ -226,7 +243,7 @@ fn check_version(if_match: Option<&Condition>, reservation: &Reservation) -> Res
             // A proxy that compresses responses weakens their entity tags.
             "If-Match names the current version by a weak tag, which never matches. Send the tag \
              without `W/`."
-        } else if condition.names_with_suffix(&current) {
+        } else if condition.contains_with_suffix(&current) {
             "If-Match names the current version, but a proxy has altered the tag by adding a \
              suffix such as `-gzip`. Send the tag without it, or turn off compression in the proxy."
         } else {

@@ -8,7 +8,7 @@ use poem::http::HeaderMap;
 pub struct Preference {
     /// `wait=N`: the caller waits up to N seconds. `WAIT_LIMIT` is not applied yet.
     pub wait_s: Option<u64>,
-    /// `respond-async`: respond with 202 at once.
+    /// `respond-async`: respond with 202 immediately.
     pub respond_async: bool,
 }
 
@@ -20,10 +20,10 @@ impl Preference {
         let mut wait_seen = false;
         let mut async_seen = false;
         for line in headers.get_all("prefer").iter().filter_map(|l| l.to_str().ok()) {
-            for (name, value) in split_outside_quotes(line, ',').filter_map(preference) {
+            for (name, value) in split_outside_quotes(line, ',').filter_map(parse_preference) {
                 if name.eq_ignore_ascii_case("wait") && !wait_seen {
                     wait_seen = true;
-                    found.wait_s = seconds(&value);
+                    found.wait_s = parse_seconds(&value);
                 } else if name.eq_ignore_ascii_case("respond-async") && !async_seen {
                     async_seen = true;
                     found.respond_async = value.is_empty();
@@ -36,17 +36,17 @@ impl Preference {
 
 /// Reads `token [ BWS "=" BWS word ]`. The preferences known here have no parameters. An empty
 /// value is the same as none.
-fn preference(element: &str) -> Option<(&str, String)> {
+fn parse_preference(element: &str) -> Option<(&str, String)> {
     let first = split_outside_quotes(element, ';').next()?;
     let (name, value) = match first.split_once('=') {
         None => (first.trim(), String::new()),
-        Some((name, value)) => (name.trim(), word(value.trim())?),
+        Some((name, value)) => (name.trim(), parse_word(value.trim())?),
     };
     is_token(name).then_some((name, value))
 }
 
 /// Reads `word = token / quoted-string`.
-fn word(text: &str) -> Option<String> {
+fn parse_word(text: &str) -> Option<String> {
     let Some(quoted) = text.strip_prefix('"') else {
         return (text.is_empty() || is_token(text)).then(|| text.to_owned());
     };
@@ -62,7 +62,7 @@ fn word(text: &str) -> Option<String> {
 }
 
 /// Reads `delta-seconds`. A number that does not fit becomes the largest one.
-fn seconds(text: &str) -> Option<u64> {
+fn parse_seconds(text: &str) -> Option<u64> {
     let digits = !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
     digits.then(|| text.parse().unwrap_or(u64::MAX))
 }

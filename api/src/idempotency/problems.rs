@@ -6,7 +6,7 @@ use jobs::booking::adapter::{Fault, FaultClass};
 use jobs::engine::representation::location;
 use serde_json::Value;
 
-use super::keyed::Intent;
+use super::keyed::RequestIntent;
 use super::response::PREFERENCE_APPLIED;
 use super::wait_policy::WaitPolicy;
 use crate::body;
@@ -24,14 +24,14 @@ pub(super) fn key_in_progress(record: &Record, policy: &WaitPolicy) -> Problem {
     let problem =
         Problem::new(Code::KeyInProgress, "The first request with this key is still in progress.")
             .retry_after_s(retry_within_lease_s(record));
-    match policy.applied() {
+    match policy.preference_applied() {
         Some(applied) => problem.header(PREFERENCE_APPLIED, applied),
         None => problem,
     }
 }
 
-/// As [`key_in_progress`], while the first request waits for its turn and has no record yet.
-pub(super) fn key_is_waiting() -> Problem {
+/// Like [`key_in_progress`], while the first request waits for a slot and has no record yet.
+pub(super) fn key_waits_for_slot() -> Problem {
     Problem::new(Code::KeyInProgress, "The first request with this key waits for its turn.")
         .retry_after_s(rand::random_range(1..=5))
 }
@@ -69,7 +69,7 @@ pub(super) fn key_reused(record: &Record, body: &[u8]) -> Problem {
 }
 
 /// Returns the problem for a cancellation that the booking system refused.
-pub(super) fn refused(service: &Service, id: &str, refusal: Refusal) -> Problem {
+pub(super) fn cancellation_refused(service: &Service, id: &str, refusal: Refusal) -> Problem {
     let why = match (refusal.status, refusal.detail.as_deref()) {
         // The adapter has refused without a call.
         (None, Some(detail)) => detail,
@@ -81,10 +81,10 @@ pub(super) fn refused(service: &Service, id: &str, refusal: Refusal) -> Problem 
 }
 
 /// Adds to a storage failure before the claim that nothing was sent to the booking system.
-pub(super) fn nothing_sent(problem: Problem, intent: &Intent) -> Problem {
+pub(super) fn with_nothing_sent_detail(problem: Problem, intent: &RequestIntent) -> Problem {
     match problem.code() {
         Code::StorageUnavailable => {
-            let under_its_key = under_its_key(intent);
+            let under_its_key = same_key_hint(intent);
             problem.detail_is(format!(
                 "The service cannot reach its storage, so this request sent nothing to the booking \
                  system. Send it again{under_its_key}."
@@ -96,16 +96,16 @@ pub(super) fn nothing_sent(problem: Problem, intent: &Intent) -> Problem {
 
 /// Returns the words " with the same key", except for orders and cancellations, whose callers send
 /// no key.
-const fn under_its_key(intent: &Intent) -> &'static str {
+const fn same_key_hint(intent: &RequestIntent) -> &'static str {
     match intent {
-        Intent::Create { .. } | Intent::Change { .. } => " with the same key",
-        Intent::Order { .. } | Intent::Cancel { .. } => "",
+        RequestIntent::Create { .. } | RequestIntent::Change { .. } => " with the same key",
+        RequestIntent::Order { .. } | RequestIntent::Cancel { .. } => "",
     }
 }
 
 /// Returns the problem for a request whose outcome was not known in time.
-pub(super) fn outcome_pending(record: &Record, intent: &Intent) -> Problem {
-    let under_its_key = under_its_key(intent);
+pub(super) fn outcome_pending(record: &Record, intent: &RequestIntent) -> Problem {
+    let under_its_key = same_key_hint(intent);
     Problem::new(
         Code::OutcomePending,
         format!("The outcome is not known yet. Send the same request again{under_its_key}."),
@@ -113,26 +113,26 @@ pub(super) fn outcome_pending(record: &Record, intent: &Intent) -> Problem {
     .retry_after_s(retry_within_lease_s(record))
 }
 
-/// As [`outcome_pending`], without a record.
-pub(super) fn outcome_pending_soon() -> Problem {
+/// Like [`outcome_pending`], without a record.
+pub(super) fn outcome_pending_retry_soon() -> Problem {
     Problem::new(Code::OutcomePending, "The outcome is not known yet. Send the same request again.")
         .retry_after_s(rand::random_range(1..=3))
 }
 
 /// Returns the problem for a request whose key was unclaimed, because its call had no effect.
-pub(super) fn unclaimed(why: &Fault, intent: &Intent) -> Problem {
+pub(super) fn unclaimed(why: &Fault, intent: &RequestIntent) -> Problem {
     let nothing = match intent {
-        Intent::Create { .. } => "Nothing was booked. You can retry with the same key.",
-        Intent::Order { .. } => "Nothing was booked. You can retry.",
-        Intent::Change { .. } => "Nothing was changed. You can retry with the same key.",
-        Intent::Cancel { .. } => "Nothing was cancelled.",
+        RequestIntent::Create { .. } => "Nothing was booked. You can retry with the same key.",
+        RequestIntent::Order { .. } => "Nothing was booked. You can retry.",
+        RequestIntent::Change { .. } => "Nothing was changed. You can retry with the same key.",
+        RequestIntent::Cancel { .. } => "Nothing was cancelled.",
     };
-    unanswered(why, format!("{} {nothing}", why.for_caller()))
+    booking_system_problem(why, format!("{} {nothing}", why.caller_message()))
 }
 
 /// Replaces "nothing was booked" in the problem of an unclaimed key, because a waiting duplicate
 /// may still book.
-pub(super) fn duplicate_goes_on(problem: Problem) -> Problem {
+pub(super) fn duplicate_may_succeed(problem: Problem) -> Problem {
     problem.detail_is(
         "This attempt had no effect, but a duplicate of the request goes on, and may succeed. Send \
          the same request again.",
@@ -141,7 +141,7 @@ pub(super) fn duplicate_goes_on(problem: Problem) -> Problem {
 
 /// Returns the problem for a call that had no effect: the booking system is unavailable,
 /// misconfigured or busy.
-pub(crate) fn unanswered(why: &Fault, detail: String) -> Problem {
+pub(crate) fn booking_system_problem(why: &Fault, detail: String) -> Problem {
     let (code, retry_after_s) = match why.class() {
         FaultClass::Unavailable => (Code::BookingSystemUnavailable, rand::random_range(1..=3)),
         FaultClass::Misconfigured => (Code::BookingSystemMisconfigured, rand::random_range(5..=15)),
@@ -164,7 +164,11 @@ pub(crate) fn reservation_busy(for_ms: Option<i64>) -> Problem {
 
 /// Turns a storage failure after the claim into `outcome-pending`. A call may have been sent by
 /// then, so we must not say that nothing was done.
-pub(super) fn after_claim(problem: Problem, record: &Record, intent: &Intent) -> Problem {
+pub(super) fn pending_if_storage_failed(
+    problem: Problem,
+    record: &Record,
+    intent: &RequestIntent,
+) -> Problem {
     match problem.code() {
         Code::StorageUnavailable => outcome_pending(record, intent),
         _ => problem,

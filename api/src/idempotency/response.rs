@@ -11,6 +11,9 @@ use poem::{Body, IntoResponse, Response};
 
 use crate::problem::{Code, kind, link};
 
+// Programs written for earlier releases use this name.
+pub use self::ResponseContent as Content;
+
 /// The header that marks a replay of a stored response.
 pub const IDEMPOTENT_REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
 /// RFC 7240, section 3.
@@ -19,7 +22,7 @@ pub const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-a
 /// The response to a request that uses an idempotency key.
 #[derive(Debug, Clone)]
 pub struct KeyedResponse {
-    pub content: Content,
+    pub content: ResponseContent,
     /// Whether this replays a response that an earlier request or the release job stored.
     pub replayed: bool,
     /// The value of the header `Preference-Applied`.
@@ -30,13 +33,13 @@ pub struct KeyedResponse {
 
 /// Status, headers and body, ready to be sent. Clones share the body.
 #[derive(Debug, Clone)]
-pub struct Content {
+pub struct ResponseContent {
     status: StatusCode,
     headers: Arc<[(HeaderName, HeaderValue)]>,
     body: Bytes,
 }
 
-impl Content {
+impl ResponseContent {
     /// `public_base` is `PUBLIC_URL` without its trailing slash.
     #[must_use]
     pub fn new(response: &StoredResponse, public_base: &str) -> Self {
@@ -85,22 +88,22 @@ impl Content {
     }
 }
 
-impl From<Content> for KeyedResponse {
-    fn from(content: Content) -> Self {
+impl From<ResponseContent> for KeyedResponse {
+    fn from(content: ResponseContent) -> Self {
         Self { content, replayed: false, preference_applied: None, retry_after_s: None }
     }
 }
 
 impl KeyedResponse {
     #[must_use]
-    pub fn replay(content: Content) -> Self {
+    pub fn replay(content: ResponseContent) -> Self {
         Self { replayed: true, ..content.into() }
     }
 }
 
 impl IntoResponse for KeyedResponse {
     fn into_response(self) -> Response {
-        let Content { status, headers: stored, body } = self.content;
+        let ResponseContent { status, headers: stored, body } = self.content;
         let mut response = Response::builder().status(status).body(Body::from_bytes(body));
         let headers = response.headers_mut();
         for (name, value) in stored.iter() {

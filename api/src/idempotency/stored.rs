@@ -2,24 +2,24 @@
 
 use backon::Retryable as _;
 use entity::key::{KeyDigest, Operation, Record, StoredResponse};
-use entity::lifecycle::{ClaimResult, Meaning};
+use entity::lifecycle::{ClaimResult, KeyDisposition};
 use jobs::process::boot_clock::BootInstant;
 use tokio::time::{Instant, timeout_at};
 
 use super::keyed::KeyedRequest;
-use super::response::{Content, KeyedResponse};
+use super::response::{KeyedResponse, ResponseContent};
 use super::wait_policy::WaitPolicy;
 use super::{accepted, order, problems, unheard_refusal};
 use crate::problem::Problem;
 use crate::state::Service;
 use crate::storage::{self, storage_problem, storage_unavailable};
 
-pub(super) enum Stored {
+pub(super) enum KeyReadResult {
     /// The request counts as new.
     New,
     /// The key is released, or its lease is stale. This request may claim it.
     Unfinished(Box<Record>),
-    Answers(KeyedResponse),
+    Response(KeyedResponse),
 }
 
 /// Reads the request's key. If another request holds its lease and `policy` allows waiting, it
@@ -31,33 +31,36 @@ pub(super) async fn read(
     service: &Service,
     request: &KeyedRequest,
     policy: &WaitPolicy,
-) -> Result<Stored, Problem> {
+) -> Result<KeyReadResult, Problem> {
     let order_number = request.intent.order_number();
     loop {
         let read_at = BootInstant::now();
-        let meaning = find(service, &request.digest)
-            .await?
-            .map(|record| Meaning::of(record, &request.fingerprints, order_number.is_some()));
+        let meaning = find_with_retries(service, &request.digest).await?.map(|record| {
+            KeyDisposition::of(record, &request.fingerprints, order_number.is_some())
+        });
         if let Some(number) = order_number
             && let Some(response) =
-                order::overrule_key(service, request, number, meaning.as_ref()).await?
+                order::respond_by_order_rules(service, request, number, meaning.as_ref()).await?
         {
-            return Ok(Stored::Answers(response));
+            return Ok(KeyReadResult::Response(response));
         }
         match meaning {
-            None | Some(Meaning::Expired(_) | Meaning::GivesWay(_)) => return Ok(Stored::New),
-            Some(Meaning::Released(record) | Meaning::Lapsed(record)) => {
-                return Ok(Stored::Unfinished(Box::new(record)));
+            None | Some(KeyDisposition::Expired(_) | KeyDisposition::Replaceable(_)) => {
+                return Ok(KeyReadResult::New);
             }
-            Some(Meaning::Answers(ClaimResult::InProgress(_)))
-                if Instant::now() < policy.duplicate_until && !service.stopping.is_cancelled() =>
+            Some(KeyDisposition::Released(record) | KeyDisposition::StaleLease(record)) => {
+                return Ok(KeyReadResult::Unfinished(Box::new(record)));
+            }
+            Some(KeyDisposition::NotClaimable(ClaimResult::InProgress(_)))
+                if Instant::now() < policy.duplicate_deadline
+                    && !service.stopping.is_cancelled() =>
             {
-                wait_for_the_other(service, &request.digest, policy.duplicate_until).await?;
+                wait_for_lease_holder(service, &request.digest, policy.duplicate_deadline).await?;
             }
-            Some(Meaning::Answers(result)) => {
+            Some(KeyDisposition::NotClaimable(result)) => {
                 return response_to(service, request, policy, result, read_at)
                     .await
-                    .map(Stored::Answers);
+                    .map(KeyReadResult::Response);
             }
         }
     }
@@ -72,17 +75,17 @@ async fn response_to(
 ) -> Result<KeyedResponse, Problem> {
     match result {
         ClaimResult::Completed { response, expires_in_ms } => {
-            Ok(replay(service, request, &response, read_at, expires_in_ms))
+            Ok(replay_and_cache(service, request, &response, read_at, expires_in_ms))
         }
         // A `DELETE` has no key of the caller's, so respond with `outcome-pending` instead of a
         // conflict about a key.
         ClaimResult::InProgress(_) | ClaimResult::OutcomeUnknown(_)
             if request.intent.operation() == Operation::Cancel =>
         {
-            Err(problems::outcome_pending_soon())
+            Err(problems::outcome_pending_retry_soon())
         }
         ClaimResult::InProgress(record) if policy.preference.respond_async => {
-            if !accepted::store_for_duplicate(service, &record).await {
+            if !accepted::store_202_for_duplicate(service, &record).await {
                 return Err(problems::outcome_pending(&record, &request.intent));
             }
             let retry_after_s = problems::retry_within_lease_s(&record);
@@ -108,16 +111,16 @@ async fn response_to(
 
 /// Replays a stored response, and caches it. A refused cancellation is not cached, because it is
 /// replayed only once.
-pub(super) fn replay(
+pub(super) fn replay_and_cache(
     service: &Service,
     request: &KeyedRequest,
     response: &StoredResponse,
     read_at: BootInstant,
     expires_in_ms: i64,
 ) -> KeyedResponse {
-    let content = Content::new(response, &service.public_base);
+    let content = ResponseContent::new(response, &service.public_base);
     let fingerprint = request.fingerprints[0];
-    if !unheard_refusal::is_in(&content, request) {
+    if !unheard_refusal::is_refused_cancellation(&content, request) {
         service.remember(request.digest, fingerprint, content.clone(), read_at, expires_in_ms);
     }
     KeyedResponse::replay(content)
@@ -125,15 +128,16 @@ pub(super) fn replay(
 
 /// Reads the key, and retries for up to `DATABASE_ACQUIRE_TIMEOUT`, so that one lost connection
 /// does not fail a replay.
-async fn find(service: &Service, key: &KeyDigest) -> Result<Option<Record>, Problem> {
+async fn find_with_retries(service: &Service, key: &KeyDigest) -> Result<Option<Record>, Problem> {
     let end = Instant::now() + service.storage_timeout;
-    let found = (|| service.keys.find(key)).retry(storage::backoff()).when(storage::until(end));
+    let found =
+        (|| service.keys.find(key)).retry(storage::backoff()).when(storage::retry_until(end));
     let found = timeout_at(end, found).await.map_err(|_elapsed| storage_unavailable())?;
     found.map_err(|error| storage_problem(&error))
 }
 
 /// Waits while another request holds a live lease on the key, or until this process stops.
-async fn wait_for_the_other(
+async fn wait_for_lease_holder(
     service: &Service,
     key: &KeyDigest,
     until: Instant,

@@ -15,10 +15,10 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::problems;
 use crate::problem::Problem;
 use crate::state::Service;
-use crate::storage::{backoff, storage_problem, until};
+use crate::storage::{backoff, retry_until, storage_problem};
 
 /// The result of a claim, and when it was sent.
-type Taken = (ClaimResult, BootInstant);
+type TimedClaimResult = (ClaimResult, BootInstant);
 
 pub(super) struct FailedClaim {
     service: Arc<Service>,
@@ -28,21 +28,21 @@ pub(super) struct FailedClaim {
     /// undone.
     is_refused: bool,
     /// The claim's statement, if it timed out and is still running.
-    under_way: Option<BoxFuture<'static, Result<Taken, StoreError>>>,
+    running_statement: Option<BoxFuture<'static, Result<TimedClaimResult, StoreError>>>,
     /// When the cleanup stops retrying. The claim's lease is stale by then.
-    leave_until: Instant,
+    clean_up_until: Instant,
 }
 
 /// Runs the claim, with retries, and returns within `DATABASE_ACQUIRE_TIMEOUT`.
 ///
 /// # Errors
-/// The claim may still commit. Call [`FailedClaim::leave`] to clean up.
-pub(super) async fn take(
+/// The claim may still commit. Call [`FailedClaim::clean_up`] to clean up.
+pub(super) async fn claim_with_timeout(
     service: &Arc<Service>,
     key: &Arc<NewKey>,
     order: Option<String>,
     mode: ClaimMode,
-) -> Result<Taken, Box<FailedClaim>> {
+) -> Result<TimedClaimResult, Box<FailedClaim>> {
     let settings = service.settler.settings();
     let refuse_at = Instant::now() + service.storage_timeout;
     // A claim may commit after its caller got a 503, and this process may die before undoing it. If
@@ -61,10 +61,10 @@ pub(super) async fn take(
             };
             // The token stays the same, so a repeated claim finds an earlier one whose
             // acknowledgement was lost.
-            claim.retry(backoff()).when(until(refuse_at)).await
+            claim.retry(backoff()).when(retry_until(refuse_at)).await
         }
     });
-    let (error, under_way) = match timeout_at(refuse_at, &mut claiming).await {
+    let (error, running_statement) = match timeout_at(refuse_at, &mut claiming).await {
         Ok(Ok(taken)) => return Ok(taken),
         Ok(Err(error)) => (error, None),
         Err(_elapsed) => (StoreError::timed_out(), Some(claiming as BoxFuture<'_, _>)),
@@ -77,8 +77,8 @@ pub(super) async fn take(
         key: Arc::clone(key),
         error,
         is_refused: decision.refuse(),
-        under_way,
-        leave_until: refuse_at + settings.lease,
+        running_statement,
+        clean_up_until: refuse_at + settings.lease,
     }))
 }
 
@@ -87,16 +87,16 @@ impl FailedClaim {
         if self.is_refused {
             storage_problem(&self.error)
         } else {
-            problems::outcome_pending_soon()
+            problems::outcome_pending_retry_soon()
         }
     }
 
     /// Cleans up a claim that may have committed late. If the caller heard that nothing was done,
     /// it unclaims the key, unless a duplicate has got a 202. Otherwise it ends the lease, so that
     /// the next worker can start immediately.
-    pub(super) async fn leave(self) {
-        let Self { service, key, is_refused, under_way, leave_until, .. } = self;
-        if let Some(statement) = under_way {
+    pub(super) async fn clean_up(self) {
+        let Self { service, key, is_refused, running_statement, clean_up_until, .. } = self;
+        if let Some(statement) = running_statement {
             // Wait for the running statement first, so that it does not commit after the cleanup.
             let _ = timeout(service.settler.settings().lease, statement).await;
         }
@@ -108,7 +108,7 @@ impl FailedClaim {
             }
             keys.end_lease(&lease, None).await.map(drop)
         };
-        if let Err(error) = leave.retry(backoff()).when(until(leave_until)).await {
+        if let Err(error) = leave.retry(backoff()).when(retry_until(clean_up_until)).await {
             let reference = &key.reference;
             tracing::warn!(%error, %reference, "cannot undo a late claim; the release job settles it");
         }

@@ -6,17 +6,18 @@ use entity::tables::reservation::{self, Status};
 use jobs::engine::representation;
 
 use super::keyed::KeyedRequest;
-use super::response::{Content, KeyedResponse};
+use super::response::{KeyedResponse, ResponseContent};
 use crate::problem::Problem;
 use crate::state::Service;
 
 /// Whether this stored response refuses a cancellation.
-pub(super) fn is_in(content: &Content, request: &KeyedRequest) -> bool {
+pub(super) fn is_refused_cancellation(content: &ResponseContent, request: &KeyedRequest) -> bool {
     request.intent.operation() == Operation::Cancel
         && content.status_and_body().0 == StoredResponse::REFUSED
 }
 
-/// Ends the retention of the refusal if the reservation has changed since. Returns whether it has.
+/// Expires the stored refusal if the reservation has changed since, because the booking system may
+/// now accept a cancellation. Returns whether it did.
 pub(super) async fn end_if_outdated(
     service: &Service,
     request: &KeyedRequest,
@@ -26,9 +27,11 @@ pub(super) async fn end_if_outdated(
     service.storage(async move { settler.end_outdated_refusal(&digest).await }).await
 }
 
-/// Returns the refusal, and ends its retention unless the request keeps it. It can be minutes old, so
-/// the caller gets 204 instead if a refresh or an operator has cancelled the reservation since.
-pub(super) async fn deliver(
+/// Returns the stored refusal and expires it, so that the next `DELETE` asks the booking system
+/// again. The cancellation of an order expires it later (`keeps_refusal`). The refusal can be
+/// minutes old, so the caller gets 204 instead if a refresh or an operator has cancelled the
+/// reservation since.
+pub(super) async fn deliver_and_expire(
     service: &Service,
     request: &KeyedRequest,
     refusal: KeyedResponse,
@@ -40,13 +43,13 @@ pub(super) async fn deliver(
         end(service, request.digest).await?;
     }
     if current.is_some_and(|current| current.status == Status::Cancelled) {
-        return Ok(Content::new(&representation::cancelled(), &service.public_base).into());
+        return Ok(ResponseContent::new(&representation::cancelled(), &service.public_base).into());
     }
     Ok(refusal)
 }
 
-/// Ends the retention of a refusal that its caller is about to get.
+/// Expires a stored refusal that its caller is about to get.
 pub(super) async fn end(service: &Service, digest: KeyDigest) -> Result<(), Problem> {
     let keys = service.keys.clone();
-    service.storage(async move { keys.end_refused_cancellation(&digest).await }).await
+    service.storage(async move { keys.expire_refused_cancellation(&digest).await }).await
 }

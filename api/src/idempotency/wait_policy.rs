@@ -16,10 +16,10 @@ pub(super) struct WaitPolicy {
     /// The caller's `Prefer: wait=N`, capped at `WAIT_LIMIT`.
     pub(super) wait: Option<Duration>,
     /// Until then a duplicate waits for the request that holds the key.
-    pub(super) duplicate_until: Instant,
+    pub(super) duplicate_deadline: Instant,
     /// The deadline for the response. It covers all waits: for the original request, for a slot,
     /// and for the work.
-    pub(super) answer_at: Instant,
+    pub(super) response_deadline: Instant,
 }
 
 impl WaitPolicy {
@@ -40,8 +40,8 @@ impl WaitPolicy {
         Self {
             preference,
             wait,
-            duplicate_until: arrived + wait.unwrap_or(default),
-            answer_at: arrived + wait.unwrap_or(patience),
+            duplicate_deadline: arrived + wait.unwrap_or(default),
+            response_deadline: arrived + wait.unwrap_or(patience),
         }
     }
 
@@ -50,21 +50,21 @@ impl WaitPolicy {
         self.wait.is_some() || self.preference.respond_async
     }
 
-    /// Whether the caller gets a 202 even if the work finishes first, so that it need not expect two
-    /// kinds of response.
-    pub(super) const fn accepts_at_once(&self) -> bool {
+    /// Whether the caller gets a 202 even if the work finishes first, so that it need not expect
+    /// two kinds of response.
+    pub(super) const fn accepts_immediately(&self) -> bool {
         self.wait.is_none() && self.preference.respond_async
     }
 
     /// Returns the header `Preference-Applied` for any response except a 202.
-    pub(super) fn applied(&self) -> Option<HeaderValue> {
+    pub(super) fn preference_applied(&self) -> Option<HeaderValue> {
         HeaderValue::try_from(format!("wait={}", self.wait?.as_secs())).ok()
     }
 
     /// Returns the header `Preference-Applied` for a 202.
     pub(super) fn preference_applied_by_202(&self) -> Option<HeaderValue> {
         if !self.preference.respond_async {
-            return self.applied();
+            return self.preference_applied();
         }
         let applied = match self.wait {
             Some(wait) => format!("respond-async, wait={}", wait.as_secs()),

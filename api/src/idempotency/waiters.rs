@@ -1,7 +1,7 @@
 //! Requests that wait for another one with the same key. None of them holds a database connection.
 //!
-//! A key that is settled in this process wakes its waiters at once. If another process settles it,
-//! they learn that by reading, less and less often. `LISTEN` and `NOTIFY` would need such reads
+//! A key that is settled in this process wakes its waiters immediately. If another process settles
+//! it, they learn that by reading, less and less often. `LISTEN` and `NOTIFY` would need such reads
 //! too, for lost connections, and SQLite does not have them.
 
 use std::collections::HashMap;
@@ -13,14 +13,15 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 /// The first and the longest pause between two reads.
-const READ_EVERY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
+const POLL_INTERVAL_RANGE: (Duration, Duration) =
+    (Duration::from_millis(50), Duration::from_secs(1));
 
 #[derive(Debug, Default)]
-pub struct KeyWaiters(Mutex<HashMap<KeyDigest, Entry>>);
+pub struct KeyWaiters(Mutex<HashMap<KeyDigest, WaitersOfKey>>);
 
 /// The waiters of one key. The entry is removed with its last waiter, not when the key is settled.
 #[derive(Debug)]
-struct Entry {
+struct WaitersOfKey {
     settled: watch::Sender<()>,
     waiters: usize,
 }
@@ -32,9 +33,9 @@ impl KeyWaiters {
         let mut entries = self.entries();
         let entry = entries
             .entry(key)
-            .or_insert_with(|| Entry { settled: watch::Sender::new(()), waiters: 0 });
+            .or_insert_with(|| WaitersOfKey { settled: watch::Sender::new(()), waiters: 0 });
         entry.waiters += 1;
-        Waiter { all: self, key, settled: entry.settled.subscribe(), pause: READ_EVERY.0 }
+        Waiter { all: self, key, settled: entry.settled.subscribe(), pause: POLL_INTERVAL_RANGE.0 }
     }
 
     pub(super) fn has(&self, key: &KeyDigest) -> bool {
@@ -48,7 +49,7 @@ impl KeyWaiters {
         }
     }
 
-    fn entries(&self) -> MutexGuard<'_, HashMap<KeyDigest, Entry>> {
+    fn entries(&self) -> MutexGuard<'_, HashMap<KeyDigest, WaitersOfKey>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -62,8 +63,8 @@ pub struct Waiter<'a> {
 }
 
 impl Waiter<'_> {
-    /// Returns when the record should be read again, at `until` at the latest. Returns at once if
-    /// the key was settled since the last return.
+    /// Returns when the record should be read again, at `until` at the latest. Returns immediately
+    /// if the key was settled since the last return.
     pub async fn wait(&mut self, until: Instant) {
         let next_read = self.next_read(Instant::now(), until);
         // The sender lives as long as this waiter, so the wait ends when the key is settled or the
@@ -74,7 +75,7 @@ impl Waiter<'_> {
     fn next_read(&mut self, now: Instant, until: Instant) -> Instant {
         let jitter = rand::random_range(0.75..1.25);
         let next_read = (now + self.pause.mul_f64(jitter)).min(until);
-        self.pause = (self.pause * 3 / 2).min(READ_EVERY.1);
+        self.pause = (self.pause * 3 / 2).min(POLL_INTERVAL_RANGE.1);
         next_read
     }
 }
@@ -99,7 +100,8 @@ mod tests {
 
     const HOUR: Duration = Duration::from_secs(3600);
 
-    /// Whether a wait returns at once. Otherwise this waiter would read again only after an hour.
+    /// Whether a wait returns immediately. Otherwise this waiter would read again only after an
+    /// hour.
     fn wakes(waiter: &mut Waiter<'_>) -> bool {
         waiter.pause = HOUR;
         waiter.wait(Instant::now() + HOUR).now_or_never().is_some()

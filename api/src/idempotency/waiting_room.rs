@@ -1,4 +1,4 @@
-//! Limits the memory of the requests that wait for their turn, and knows their keys.
+//! Limits the memory of the requests that wait for a slot, and knows their keys.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,14 +13,14 @@ pub(crate) struct WaitingRoom {
     /// Three quarters of `REQUEST_MEMORY`, so that one account's traffic spike leaves room for the
     /// others.
     account_limit_bytes: usize,
-    taken: Mutex<Taken>,
+    usage: Mutex<MemoryUsage>,
     /// Makes all waiting requests fail when a claim cannot be stored. Otherwise each would wait for
     /// a slot only to fail then.
     pub(super) storage_failed: Notify,
 }
 
 #[derive(Debug, Default)]
-struct Taken {
+struct MemoryUsage {
     bytes: usize,
     bytes_by_account: HashMap<String, usize>,
     permits_by_key: HashMap<KeyDigest, usize>,
@@ -29,7 +29,7 @@ struct Taken {
 /// The memory reserved for one waiting request. The worker holds it until the work ends, because an
 /// accepted request keeps waiting after its 202.
 #[derive(Debug)]
-pub(super) struct Permit {
+pub(super) struct MemoryPermit {
     room: Arc<WaitingRoom>,
     account: String,
     /// `None` once the key is claimed.
@@ -42,19 +42,19 @@ impl WaitingRoom {
         Self {
             limit_bytes: request_memory / 8 * 7,
             account_limit_bytes: request_memory / 4 * 3,
-            taken: Mutex::default(),
+            usage: Mutex::default(),
             storage_failed: Notify::new(),
         }
     }
 
     /// Reserves memory for a waiting request. Returns `None` if that would exceed a limit.
-    pub(super) fn permit(
+    pub(super) fn try_reserve(
         self: &Arc<Self>,
         account: &str,
         key: KeyDigest,
         bytes: usize,
-    ) -> Option<Permit> {
-        let mut taken = self.taken();
+    ) -> Option<MemoryPermit> {
+        let mut taken = self.usage();
         let of_account = taken.bytes_by_account.get(account).copied().unwrap_or(0) + bytes;
         if taken.bytes + bytes > self.limit_bytes || of_account > self.account_limit_bytes {
             return None;
@@ -62,34 +62,39 @@ impl WaitingRoom {
         taken.bytes += bytes;
         taken.bytes_by_account.insert(account.to_owned(), of_account);
         *taken.permits_by_key.entry(key).or_default() += 1;
-        Some(Permit { room: Arc::clone(self), account: account.to_owned(), key: Some(key), bytes })
+        Some(MemoryPermit {
+            room: Arc::clone(self),
+            account: account.to_owned(),
+            key: Some(key),
+            bytes,
+        })
     }
 
     /// Whether a request with this key has a permit, and has not claimed the key yet.
-    pub(super) fn has(&self, key: &KeyDigest) -> bool {
-        self.taken().permits_by_key.contains_key(key)
+    pub(super) fn contains_key(&self, key: &KeyDigest) -> bool {
+        self.usage().permits_by_key.contains_key(key)
     }
 
-    fn taken(&self) -> MutexGuard<'_, Taken> {
-        self.taken.lock().unwrap_or_else(PoisonError::into_inner)
+    fn usage(&self) -> MutexGuard<'_, MemoryUsage> {
+        self.usage.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Permit {
+impl MemoryPermit {
     /// Stops counting this request as a waiting duplicate, once its key is claimed. From then on
     /// only the stored key is reliable, because a cancellation may withdraw it while the worker
     /// still waits.
     pub(super) fn forget_key(&mut self) {
         if let Some(key) = self.key.take() {
-            subtract(&mut self.room.taken().permits_by_key, &key, 1);
+            subtract(&mut self.room.usage().permits_by_key, &key, 1);
         }
     }
 }
 
-impl Drop for Permit {
+impl Drop for MemoryPermit {
     fn drop(&mut self) {
         self.forget_key();
-        let mut taken = self.room.taken();
+        let mut taken = self.room.usage();
         taken.bytes -= self.bytes;
         subtract(&mut taken.bytes_by_account, &self.account, self.bytes);
     }

@@ -43,8 +43,7 @@ pub fn service() -> OpenApiService<Operations, ()> {
 pub fn document() -> Value {
     // The generator's JSON always parses. An empty document would fail every test of it.
     let mut document: Value = serde_json::from_str(&service().spec()).unwrap_or_default();
-    // The address is relative to the document, so it is right behind any proxy and under any
-    // sub-path.
+    // The URL is relative to the document, so it is right behind any proxy and under any sub-path.
     document["servers"] =
         json!([{"url": ".", "description": "The server that this document was loaded from"}]);
     // The tag "Reservations" comes first; the generator sorts by name.
@@ -52,14 +51,14 @@ pub fn document() -> Value {
         tags.sort_by_key(|tag| tag["name"] != "Reservations");
     }
     correct_schemas(&mut document["components"]["schemas"]);
-    add_order(&mut document);
+    add_ensure_schema(&mut document);
     // An explicit empty list says that this operation needs no token on purpose.
     document["paths"]["/idempotency-policy"]["get"]["security"] = json!([]);
     super::responses::add_to(&mut document);
     super::events::add_to(&mut document);
-    allow_new_members(&mut document["components"]["schemas"]);
+    allow_new_fields(&mut document["components"]["schemas"]);
     add_links(&mut document["paths"]);
-    tidy(&mut document);
+    fix_generator_quirks(&mut document);
     super::examples::add_to(&mut document);
     document
 }
@@ -73,20 +72,20 @@ fn correct_schemas(schemas: &mut Value) {
     // refers to.
     schemas["CreateReservation"]["properties"]["contact"]["type"] = json!("object");
     schemas["ChangeReservation"]["minProperties"] = json!(1);
-    // A member that may be null is always there, but the generator leaves it out of `required`.
+    // A field that may be null is always there, but the generator leaves it out of `required`.
     for schema in ["Reservation", "ReservationList", "IdempotencyKey"] {
         let schema = &mut schemas[schema];
         let required = schema["required"].as_array().cloned().unwrap_or_default();
-        let members = schema["properties"].as_object().into_iter().flatten();
-        let present = members
-            .filter(|(name, member)| member["nullable"] == true || required.contains(&json!(name)));
+        let fields = schema["properties"].as_object().into_iter().flatten();
+        let present = fields
+            .filter(|(name, field)| field["nullable"] == true || required.contains(&json!(name)));
         schema["required"] = present.map(|(name, _)| name.clone()).collect();
     }
 }
 
-/// The body of `ensure` is that of a creation with one more required member. It is derived, so that
-/// a new member is described once.
-fn add_order(document: &mut Value) {
+/// The body of `ensure` is that of a creation with one more required field. It is derived, so that
+/// a new field is described once.
+fn add_ensure_schema(document: &mut Value) {
     let schemas = &mut document["components"]["schemas"];
     let mut order = schemas["CreateReservation"].clone();
     order["title"] = json!("EnsureReservation");
@@ -118,9 +117,9 @@ fn add_order(document: &mut Value) {
     }
 }
 
-/// A later release may add members to a response. OpenAPI allows that by default, but some
-/// generated clients refuse them unless the schema says so.
-fn allow_new_members(schemas: &mut Value) {
+/// A later release may add fields to a response. OpenAPI allows that by default, but some generated
+/// clients refuse them unless the schema says so.
+fn allow_new_fields(schemas: &mut Value) {
     let objects = schemas.as_object_mut().into_iter().flat_map(|schemas| schemas.values_mut());
     for schema in objects
         .filter(|schema| schema["type"] == "object" && schema["additionalProperties"].is_null())
@@ -155,25 +154,25 @@ fn add_links(paths: &mut Value) {
     }
 }
 
-/// Removes members that say nothing, and corrects two habits of the generator that some client
+/// Removes fields that say nothing, and corrects two quirks of the generator that some client
 /// generators reject.
-pub(super) fn tidy(value: &mut Value) {
+pub(super) fn fix_generator_quirks(value: &mut Value) {
     match value {
-        Value::Object(members) => {
-            if members.get("deprecated") == Some(&json!(false)) {
-                members.remove("deprecated");
+        Value::Object(fields) => {
+            if fields.get("deprecated") == Some(&json!(false)) {
+                fields.remove("deprecated");
             }
-            if members.contains_key("in") {
-                members.remove("explode");
+            if fields.contains_key("in") {
+                fields.remove("explode");
             }
-            // `allOf: [reference, description]` looks like two types. The description also stands
+            // `allOf: [reference, description]` looks like two types. The description also appears
             // beside `allOf`.
-            if let Some(Value::Array(parts)) = members.get_mut("allOf") {
+            if let Some(Value::Array(parts)) = fields.get_mut("allOf") {
                 parts.retain(|part| part.get("$ref").is_some());
             }
-            members.values_mut().for_each(tidy);
+            fields.values_mut().for_each(fix_generator_quirks);
         }
-        Value::Array(items) => items.iter_mut().for_each(tidy),
+        Value::Array(items) => items.iter_mut().for_each(fix_generator_quirks),
         // Limits of integers are generated as `1.0`.
         Value::Number(number) => {
             if let Some(whole) = number.as_f64().filter(|number| number.fract() == 0.0) {

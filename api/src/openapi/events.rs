@@ -1,5 +1,5 @@
 //! The events of webhooks. OpenAPI 3.0 has no place for requests that the server sends, so they
-//! stand under `x-webhooks`. Generators ignore that, but make a type of the schema.
+//! appear under `x-webhooks`. Generators ignore that, but make a type of the schema.
 
 use serde_json::{Value, json};
 

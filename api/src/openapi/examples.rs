@@ -5,16 +5,16 @@ use serde_json::{Value, json};
 
 use super::operations;
 
-const RECORDED: &str = include_str!("examples.json");
+const RECORDED_EXAMPLES: &str = include_str!("examples.json");
 
 /// Puts every example under `components`, and refers to it from each response that can have it.
 pub(super) fn add_to(document: &mut Value) {
     // The file always parses. Without examples, the tests of the document fail.
-    let recorded: Value = serde_json::from_str(RECORDED).unwrap_or_default();
+    let recorded: Value = serde_json::from_str(RECORDED_EXAMPLES).unwrap_or_default();
     for operation in operations(document) {
         let id = operation["operationId"].as_str().unwrap_or_default().to_owned();
         for (status, response) in operation["responses"].as_object_mut().into_iter().flatten() {
-            refer(response, &recorded, &format!("{id}-{status}"));
+            link_examples(response, &recorded, &format!("{id}-{status}"));
         }
     }
     let examples = recorded
@@ -27,7 +27,7 @@ pub(super) fn add_to(document: &mut Value) {
 
 /// A success has the example of its operation and status. A problem has one for each code in its
 /// description.
-fn refer(response: &mut Value, recorded: &Value, success: &str) {
+fn link_examples(response: &mut Value, recorded: &Value, success: &str) {
     let description = response["description"].as_str().unwrap_or_default().to_owned();
     for (media_type, content) in
         response.get_mut("content").and_then(Value::as_object_mut).into_iter().flatten()

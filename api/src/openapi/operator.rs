@@ -1,9 +1,9 @@
-//! Completes the document of the operator API: which members may be null, and the problems of each
+//! Completes the document of the operator API: which fields may be null, and the problems of each
 //! operation.
 
 use serde_json::{Value, json};
 
-use super::document::tidy;
+use super::document::fix_generator_quirks;
 use super::operations;
 use super::responses;
 
@@ -13,7 +13,7 @@ pub fn complete(mut document: Value) -> Value {
     for schema in schemas.as_object_mut().into_iter().flat_map(|schemas| schemas.values_mut()) {
         allow_null(schema);
     }
-    responses::add_problem(schemas);
+    responses::add_problem_schema(schemas);
     schemas["Problem"]["properties"]["cause"] = json!({"$ref": "#/components/schemas/Cause"});
     for operation in operations(&mut document) {
         let mut own = vec![(403, "`forbidden`: the token has another role"), (404, "`not-found`")];
@@ -24,25 +24,25 @@ pub fn complete(mut document: Value) -> Value {
                 (503, "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`"),
             ]);
         }
-        responses::add(operation, &own, &Value::Null);
+        responses::add_operation_responses(operation, &own, &Value::Null);
     }
-    tidy(&mut document);
+    fix_generator_quirks(&mut document);
     document
 }
 
-/// The generator leaves a member that may be null out of `required`, and does not say more.
+/// The generator leaves a field that may be null out of `required`, and does not say more.
 fn allow_null(schema: &mut Value) {
     let required = schema["required"].as_array().cloned().unwrap_or_default();
-    for (name, member) in
+    for (name, field) in
         schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten()
     {
-        if required.iter().any(|required| required == name) || member.get("default").is_some() {
+        if required.iter().any(|required| required == name) || field.get("default").is_some() {
             continue;
         }
-        if member.get("$ref").is_some() {
-            // Whatever stands beside a reference is ignored.
-            *member = json!({"allOf": [member.take()]});
+        if field.get("$ref").is_some() {
+            // Whatever appears beside a reference is ignored.
+            *field = json!({"allOf": [field.take()]});
         }
-        member["nullable"] = json!(true);
+        field["nullable"] = json!(true);
     }
 }

@@ -20,21 +20,22 @@ use crate::problem::{MEDIA_TYPE, ProblemBody};
 
 /// Status and description of a response. The description of a problem names its codes in backticks;
 /// `examples` adds their examples.
-type Row = (u16, &'static str);
+type ResponseRow = (u16, &'static str);
 
-const EVERY_OPERATION: &[Row] = &[
+const COMMON_RESPONSES: &[ResponseRow] = &[
     (400, "`request-invalid`"),
     (403, "`forbidden`"),
     (429, "`too-many-requests`"),
     (500, "`internal`"),
 ];
-const WITH_TOKEN: &[Row] = &[(401, "`unauthenticated`"), (503, "`storage-unavailable`")];
-const WITH_BODY: &[Row] = &[
+const AUTH_RESPONSES: &[ResponseRow] =
+    &[(401, "`unauthenticated`"), (503, "`storage-unavailable`")];
+const BODY_RESPONSES: &[ResponseRow] = &[
     (408, "`request-timeout`: the body did not arrive in time."),
     (413, "`body-too-large`"),
     (415, "`media-type-unsupported`"),
 ];
-const WITH_KEY: &[Row] = &[
+const KEY_RESPONSES: &[ResponseRow] = &[
     (
         400,
         "`key-missing`, `key-malformed`, `request-invalid`: correct the request. Its key is not \
@@ -44,7 +45,7 @@ const WITH_KEY: &[Row] = &[
 ];
 
 /// The other responses of each operation. A row replaces one above with the same status.
-const OPERATIONS: &[(&str, &[Row])] = &[
+const RESPONSES_BY_OPERATION: &[(&str, &[ResponseRow])] = &[
     (
         "createReservation",
         &[
@@ -224,13 +225,17 @@ const OPERATIONS: &[(&str, &[Row])] = &[
             ),
         ],
     ),
-    ("getReservation", &[(200, "The reservation."), UNCHANGED, (404, "`not-found`")]),
-    ("listReservations", &[(200, "One page of reservations, newest first."), UNCHANGED]),
+    ("getReservation", &[(200, "The reservation."), NOT_MODIFIED_RESPONSE, (404, "`not-found`")]),
+    (
+        "listReservations",
+        &[(200, "One page of reservations, newest first."), NOT_MODIFIED_RESPONSE],
+    ),
     ("getIdempotencyKey", &[(200, "The key."), (404, "`not-found`")]),
     ("getIdempotencyPolicy", &[(200, "The policy.")]),
 ];
 const ENSURE: &str = "ensureReservation";
-const UNCHANGED: Row = (304, "The representation still has an entity tag from `If-None-Match`.");
+const NOT_MODIFIED_RESPONSE: ResponseRow =
+    (304, "The representation still has an entity tag from `If-None-Match`.");
 
 /// The response to a read: the body with its entity tag, or 304 if the caller already has these
 /// bytes.
@@ -282,21 +287,21 @@ impl ApiResponse for KeyedResponse {
 
 /// Replaces the derived responses of each operation by the real ones.
 pub(super) fn add_to(document: &mut Value) {
-    add_problem(&mut document["components"]["schemas"]);
+    add_problem_schema(&mut document["components"]["schemas"]);
     for operation in operations(document) {
         let body =
             operation["responses"].take()["200"]["content"][Json::<String>::CONTENT_TYPE]["schema"]
                 .take();
-        let own = OPERATIONS
+        let own = RESPONSES_BY_OPERATION
             .iter()
             .find(|(id, _)| operation["operationId"] == *id)
             .map_or(&[][..], |(_, own)| own);
-        add(operation, own, &body);
+        add_operation_responses(operation, own, &body);
     }
 }
 
 /// Adds the schema of a problem, and those that it refers to.
-pub(super) fn add_problem(schemas: &mut Value) {
+pub(super) fn add_problem_schema(schemas: &mut Value) {
     let mut registry = Registry::new();
     ProblemBody::register(&mut registry);
     for (name, schema) in registry.schemas {
@@ -309,7 +314,7 @@ pub(super) fn add_problem(schemas: &mut Value) {
 
 /// Adds `own` and the problems that every operation of this kind has. `body` is the schema of a
 /// success.
-pub(super) fn add(operation: &mut Value, own: &[Row], body: &Value) {
+pub(super) fn add_operation_responses(operation: &mut Value, own: &[ResponseRow], body: &Value) {
     let with_key = operation["parameters"]
         .as_array()
         .into_iter()
@@ -320,10 +325,10 @@ pub(super) fn add(operation: &mut Value, own: &[Row], body: &Value) {
         && operation["operationId"] != "refreshReservation"
         && operation["operationId"] != "getBooking";
     let rows = [
-        (EVERY_OPERATION, true),
-        (WITH_TOKEN, operation["security"] != json!([])),
-        (WITH_BODY, operation["requestBody"].is_object()),
-        (WITH_KEY, with_key),
+        (COMMON_RESPONSES, true),
+        (AUTH_RESPONSES, operation["security"] != json!([])),
+        (BODY_RESPONSES, operation["requestBody"].is_object()),
+        (KEY_RESPONSES, with_key),
         (own, true),
     ];
     for &(status, description) in

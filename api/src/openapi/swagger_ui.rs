@@ -1,12 +1,11 @@
-//! Swagger UI at `/docs`. It needs no other site, and its relative addresses work under any
-//! sub-path.
+//! Swagger UI at `/docs`. It needs no other site, and its relative URLs work under any sub-path.
 
 use std::sync::LazyLock;
 
 use poem::http::header;
 use poem::{Endpoint, IntoEndpoint, Request, Response, Route, endpoint::make_sync, get};
 
-use crate::first_request::PageExample;
+use crate::first_request::SwaggerExample;
 use crate::openapi::document;
 use crate::problem::page::escape;
 
@@ -31,14 +30,20 @@ pub(crate) struct UsesSandbox(pub bool);
 pub fn endpoint() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
     Route::new()
         .at("/", get(make_sync(|request| page(&request))))
-        .at("/page.css", file(CSS, "no-cache", || include_str!("swagger_ui.css")))
-        .at("/page.js", file(JAVASCRIPT, "no-cache", || include_str!("swagger_ui.js")))
-        .at("/swagger-ui.css", file(CSS, ONE_DAY, || bundled(STYLE)))
-        .at("/swagger-ui-bundle.js", file(JAVASCRIPT, ONE_DAY, || bundled(SCRIPT)))
+        .at("/page.css", static_file_endpoint(CSS, "no-cache", || include_str!("swagger_ui.css")))
+        .at(
+            "/page.js",
+            static_file_endpoint(JAVASCRIPT, "no-cache", || include_str!("swagger_ui.js")),
+        )
+        .at("/swagger-ui.css", static_file_endpoint(CSS, ONE_DAY, || bundled_asset(STYLE)))
+        .at(
+            "/swagger-ui-bundle.js",
+            static_file_endpoint(JAVASCRIPT, ONE_DAY, || bundled_asset(SCRIPT)),
+        )
 }
 
 /// The page has nothing inline, because a proxy may add a policy that forbids it.
-fn file(
+fn static_file_endpoint(
     content_type: &'static str,
     caching: &'static str,
     text: fn() -> &'static str,
@@ -52,17 +57,17 @@ fn file(
 }
 
 /// The part of the bundled page between two tags.
-fn bundled((begin, end): (&str, &str)) -> &'static str {
+fn bundled_asset((begin, end): (&str, &str)) -> &'static str {
     let inner = BUNDLED.split_once(begin).and_then(|(_, rest)| rest.split_once(end));
     inner.map_or("", |(inner, _)| inner)
 }
 
 fn page(request: &Request) -> Response {
-    // The relative address of the service's root.
+    // The relative URL of the service's root.
     let root = if request.original_uri().path().ends_with('/') { ".." } else { "." };
     let booking =
         if matches!(request.data(), Some(UsesSandbox(true))) { "sandbox" } else { "real" };
-    let example = request.data().and_then(PageExample::body).unwrap_or_default();
+    let example = request.data().and_then(SwaggerExample::example_body).unwrap_or_default();
     let html = include_str!("swagger_ui.html")
         .replace("{root}", root)
         .replace("{booking}", booking)

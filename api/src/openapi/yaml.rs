@@ -3,9 +3,9 @@
 
 use serde_json::Value;
 
-/// The order in which a reader needs the parts of a document. All other members stay sorted by
-/// name, because generators take the positions of arguments from their order.
-const PARTS: [&str; 7] =
+/// The order in which a reader needs the parts of a document. All other fields stay sorted by name,
+/// because generators take the positions of arguments from their order.
+const SECTION_ORDER: [&str; 7] =
     ["openapi", "info", "servers", "tags", "paths", "x-webhooks", "components"];
 
 #[must_use]
@@ -18,15 +18,16 @@ pub fn from_json(document: &Value) -> String {
 fn write(value: &Value, depth: usize, text: &mut String) {
     let line = format!("\n{}", "  ".repeat(depth));
     match value {
-        Value::Object(members) if !members.is_empty() => {
-            let mut members = Vec::from_iter(members);
+        Value::Object(fields) if !fields.is_empty() => {
+            let mut fields = Vec::from_iter(fields);
             if depth == 0 {
-                members
-                    .sort_by_key(|(name, _)| PARTS.iter().take_while(|part| part != name).count());
+                fields.sort_by_key(|(name, _)| {
+                    SECTION_ORDER.iter().take_while(|part| part != name).count()
+                });
             }
-            for (name, member) in members {
-                *text += &format!("{line}{}:", member_name(name));
-                write(member, depth + 1, text);
+            for (name, field) in fields {
+                *text += &format!("{line}{}:", field_name(name));
+                write(field, depth + 1, text);
             }
         }
         Value::Array(items) if !items.is_empty() => {
@@ -40,7 +41,7 @@ fn write(value: &Value, depth: usize, text: &mut String) {
 }
 
 /// Quotes a name unless YAML reads it as a string anyway.
-fn member_name(name: &str) -> String {
+fn field_name(name: &str) -> String {
     let plain = name
         .bytes()
         .all(|b| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'-' | b'/' | b'{' | b'}'))

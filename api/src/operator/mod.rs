@@ -19,7 +19,7 @@ use entity::tables::operator_action::OperatorAction;
 use jobs::booking::{LookupResult, is_booking_id};
 use jobs::operator::booking_list::{self, Export, ExportFormat, ListFormat};
 use jobs::operator::many::Decision;
-use jobs::operator::{Cause, Declined, Finding, KeyName, KeyTrace, Operator, OperatorError};
+use jobs::operator::{Cause, DeclinedAction, Finding, KeyName, KeyTrace, Operator, OperatorError};
 use poem::http::HeaderValue;
 use poem::{Endpoint, EndpointExt, IntoEndpoint, Request, Result, Route, get};
 use poem_openapi::param::{Path, Query};
@@ -45,7 +45,7 @@ use webhooks::WebhooksApi;
 const LIST_LIMIT: u64 = 500;
 
 /// The query parameters that say how to read a list.
-const LIST_FORMAT: [&str; 5] =
+const LIST_FORMAT_PARAMETERS: [&str; 5] =
     ["encoding", "reference_column", "booking_id_column", "status_column", "confirmed_status"];
 
 pub struct OperatorApi;
@@ -82,12 +82,12 @@ pub fn service() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
     });
     Route::new()
         .at("/openapi.json", get(text))
-        .nest("/", api().into_endpoint().before(refuse_other_pages))
+        .nest("/", api().into_endpoint().before(refuse_cross_origin))
 }
 
 /// A web page of another site may send simple requests to a server on the same machine. Browsers
 /// mark them.
-async fn refuse_other_pages(request: Request) -> Result<Request> {
+async fn refuse_cross_origin(request: Request) -> Result<Request> {
     let site = request.headers().get("sec-fetch-site").map(HeaderValue::as_bytes);
     if site.is_some_and(|site| !matches!(site, b"same-origin" | b"none")) {
         return Err(Problem::new(
@@ -104,7 +104,7 @@ impl OperatorApi {
     /// How many keys wait, and for how long
     #[oai(path = "/summary", method = "get", operation_id = "getSummary")]
     async fn summary(&self, request: &Request) -> Result<Json<SummaryBody>> {
-        let (service, _) = lenient_operator(request)?;
+        let (service, _) = lenient_operator_context(request)?;
         let keys = service.keys.clone();
         let db = service.db().clone();
         let read =
@@ -129,7 +129,7 @@ impl OperatorApi {
         /// Only keys after this reference: the last one of the page before.
         after: Query<Option<String>>,
     ) -> Result<Json<Vec<KeyBody>>> {
-        let (service, _) = lenient_operator(request)?;
+        let (service, _) = lenient_operator_context(request)?;
         let filter = filter(state.0.map(Into::into), account.0, older_than_s.0, limit.0, after.0);
         let keys = service.keys.clone();
         let found = service.storage(async move { keys.list(&filter).await }).await?;
@@ -146,7 +146,7 @@ impl OperatorApi {
         /// A reference, a reservation's id, a `client_reference`, a booking id, the `Request-Id` of a response, or a key that a caller sent.
         name: Path<String>,
     ) -> Result<Json<KeyDetailBody>> {
-        let (service, _) = lenient_operator(request)?;
+        let (service, _) = lenient_operator_context(request)?;
         let found = service.operator.find(&KeyName::Any(name.0)).await.map_err(problem)?;
         let id = match &found {
             KeyTrace::Key(key) => key.reservation_id.clone(),
@@ -178,7 +178,7 @@ impl OperatorApi {
         request: &Request,
         reference: Path<String>,
     ) -> Result<Json<BookingBody>> {
-        let (service, _) = lenient_operator(request)?;
+        let (service, _) = lenient_operator_context(request)?;
         let key = service.operator.find_key(&KeyName::Any(reference.0)).await.map_err(problem)?;
         let found = service.operator.look_up(&key.reservation_id).await.map_err(problem)?;
         let carried_out = service.operator.carried_out(&key, &found).await.map_err(problem)?;
@@ -206,9 +206,9 @@ impl OperatorApi {
     ) -> Result<Json<DoneBody>> {
         let ResolveBody { booking_id, not_booked, force, reason, attempt, dry_run } = body.0;
         let action = ActionBody { reason, attempt, dry_run };
-        let finding = finding(booking_id, not_booked)?;
-        let (service, caller) = lenient_operator(request)?;
-        let key = seen(&service.operator, reference.0, &action).await?;
+        let finding = parse_finding(booking_id, not_booked)?;
+        let (service, caller) = lenient_operator_context(request)?;
+        let key = find_unchanged_key(&service.operator, reference.0, &action).await?;
         let state = if action.dry_run {
             service.operator.settle(&key, &finding, None, force).await.map_err(problem)?
         } else {
@@ -230,8 +230,8 @@ impl OperatorApi {
         reference: Path<String>,
         body: Json<ActionBody>,
     ) -> Result<Json<DoneBody>> {
-        let (service, caller) = lenient_operator(request)?;
-        let key = seen(&service.operator, reference.0, &body.0).await?;
+        let (service, caller) = lenient_operator_context(request)?;
+        let key = find_unchanged_key(&service.operator, reference.0, &body.0).await?;
         let said = || OperatorAction {
             said: "look again".into(),
             reason: body.0.reason.clone(),
@@ -261,7 +261,7 @@ impl OperatorApi {
         confirmed_status: Query<Option<String>>,
         list: Binary<Vec<u8>>,
     ) -> Result<Json<ListReadingBody>> {
-        let (service, _) = operator(request, &LIST_FORMAT)?;
+        let (service, _) = operator(request, &LIST_FORMAT_PARAMETERS)?;
         let format = list_format(
             encoding.0,
             reference_column.0,
@@ -304,12 +304,15 @@ impl OperatorApi {
     ) -> Result<Json<Vec<ProposalBody>>> {
         let (service, _) = operator(
             request,
-            &[&LIST_FORMAT[..], &["complete_at", "account", "older_than_s", "limit", "after"]]
-                .concat(),
+            &[
+                &LIST_FORMAT_PARAMETERS[..],
+                &["complete_at", "account", "older_than_s", "limit", "after"],
+            ]
+            .concat(),
         )?;
-        let complete_at = complete_at.0.map(|at| crate::query::timestamp(&at)).transpose();
+        let complete_at = complete_at.0.map(|at| crate::query::parse_timestamp(&at)).transpose();
         let complete_at =
-            complete_at.map_err(|error| refused(format!("`complete_at` is {error}.")))?;
+            complete_at.map_err(|error| invalid_request(format!("`complete_at` is {error}.")))?;
         let format = list_format(
             encoding.0,
             reference_column.0,
@@ -339,16 +342,18 @@ impl OperatorApi {
         let SettleBody { keys, reason, dry_run } = body.0;
         check_reason(&reason)?;
         if keys.len() as u64 > LIST_LIMIT {
-            return Err(refused(format!("`keys` has more than {LIST_LIMIT} members.")).into());
+            return Err(
+                invalid_request(format!("`keys` has more than {LIST_LIMIT} members.")).into()
+            );
         }
         let decide = |decision: DecisionBody| {
             let DecisionBody { reference, attempt, booking_id, not_booked, look_again } = decision;
             let decision = match look_again {
                 true if booking_id.is_some() || not_booked => {
-                    Err(refused("Say `look_again` alone."))
+                    Err(invalid_request("Say `look_again` alone."))
                 }
                 true => Ok(Decision::LookAgain),
-                false => finding(booking_id, not_booked).map(Decision::Settle),
+                false => parse_finding(booking_id, not_booked).map(Decision::Settle),
             };
             decision.map(|decision| (reference, attempt, decision))
         };
@@ -358,12 +363,12 @@ impl OperatorApi {
         let mut results = Vec::new();
         let mut seen = Vec::new();
         for (reference, attempt, decision) in decisions {
-            match seen_key(&service.operator, reference.clone(), attempt).await {
+            match find_key_at_attempt(&service.operator, reference.clone(), attempt).await {
                 Ok(key) => seen.push((key, decision)),
                 Err(error) => results.push(SettledBody::new(reference, Err(error.into()))),
             }
         }
-        let settled = service.operator.follow_all(seen, by).await;
+        let settled = service.operator.apply_decisions(seen, by).await;
         results
             .extend(settled.into_iter().map(|(key, done)| SettledBody::new(key.reference, done)));
         Ok(Json(results))
@@ -395,7 +400,7 @@ fn list_format(
     confirmed_status: Option<String>,
 ) -> Result<ExportFormat, Problem> {
     let encoding = encoding.map(|name| booking_list::encoding(&name)).transpose();
-    let encoding = encoding.map_err(|error| refused(format!("`encoding` is {error}.")))?;
+    let encoding = encoding.map_err(|error| invalid_request(format!("`encoding` is {error}.")))?;
     Ok(ExportFormat {
         list: ListFormat { encoding, reference_column, booking_id_column, confirmed_status },
         status_column,
@@ -416,18 +421,18 @@ async fn read_list(
     .await
     .map_err(|_| Problem::internal())?;
     read.map_err(|error| {
-        refused(format!("The list cannot be used: {error}.")).cause(&Cause::from(&error))
+        invalid_request(format!("The list cannot be used: {error}.")).cause(&Cause::from(&error))
     })
 }
 
-fn finding(booking_id: Option<String>, not_booked: bool) -> Result<Finding, Problem> {
+fn parse_finding(booking_id: Option<String>, not_booked: bool) -> Result<Finding, Problem> {
     match booking_id {
-        Some(id) if !not_booked && !is_booking_id(&id) => Err(refused(
+        Some(id) if !not_booked && !is_booking_id(&id) => Err(invalid_request(
             "`booking_id` has 1 to 255 characters, is not blank and has no control characters.",
         )),
         Some(id) if !not_booked => Ok(Finding::Booked(id)),
         None if not_booked => Ok(Finding::NotBooked),
-        Some(_) | None => Err(refused("Say either `booking_id` or `not_booked`.")),
+        Some(_) | None => Err(invalid_request("Say either `booking_id` or `not_booked`.")),
     }
 }
 
@@ -435,13 +440,13 @@ fn finding(booking_id: Option<String>, not_booked: bool) -> Result<Finding, Prob
 /// than the `known` ones: without a misspelt filter the operation would reach every key.
 fn operator(request: &Request, known: &[&str]) -> Result<(Arc<Service>, OperatorCaller), Problem> {
     QueryParameters::read(request, known)?;
-    lenient_operator(request)
+    lenient_operator_context(request)
 }
 
 /// For the operations of release 0.2.0, whose callers may send parameters of their own. Only
 /// `dry_run` is refused: it belongs in the body, and ignoring it would carry out what was meant as
 /// a trial.
-fn lenient_operator(request: &Request) -> Result<(Arc<Service>, OperatorCaller), Problem> {
+fn lenient_operator_context(request: &Request) -> Result<(Arc<Service>, OperatorCaller), Problem> {
     if form_urlencoded::parse(request.uri().query().unwrap_or_default().as_bytes())
         .any(|(name, _)| name == "dry_run")
     {
@@ -452,16 +457,16 @@ fn lenient_operator(request: &Request) -> Result<(Arc<Service>, OperatorCaller),
 }
 
 /// Finds the key, which must still be as the operator saw it. So a second click changes nothing.
-async fn seen(
+async fn find_unchanged_key(
     operator: &Operator,
     reference: String,
     action: &ActionBody,
 ) -> Result<Record, Problem> {
     check_reason(&action.reason)?;
-    seen_key(operator, reference, action.attempt).await.map_err(problem)
+    find_key_at_attempt(operator, reference, action.attempt).await.map_err(problem)
 }
 
-async fn seen_key(
+async fn find_key_at_attempt(
     operator: &Operator,
     reference: String,
     attempt: i64,
@@ -472,14 +477,14 @@ async fn seen_key(
 
 fn check_reason(reason: &str) -> Result<(), Problem> {
     let says_why = !reason.trim().is_empty() && !reason.contains('\0');
-    if says_why { Ok(()) } else { Err(refused("`reason` must say why, for the audit.")) }
+    if says_why { Ok(()) } else { Err(invalid_request("`reason` must say why, for the audit.")) }
 }
 
-fn refused(why: impl Into<String>) -> Problem {
+fn invalid_request(why: impl Into<String>) -> Problem {
     Problem::new(Code::RequestInvalid, why)
 }
 
-fn problem(error: impl Into<Declined>) -> Problem {
+fn problem(error: impl Into<DeclinedAction>) -> Problem {
     let declined = error.into();
     if let OperatorError::Store(error) = &declined.error {
         return storage_problem(error);
@@ -494,17 +499,17 @@ fn problem(error: impl Into<Declined>) -> Problem {
             tracing::error!(%error, "cannot read the request that is stored with a key");
             Problem::internal()
         }
-        OperatorError::Contradicted(what) => {
-            refused(format!("The booking system does not confirm this: {what}. Nothing was done."))
-        }
-        OperatorError::MayStillArrive { seconds } => refused(format!(
+        OperatorError::Contradicted(what) => invalid_request(format!(
+            "The booking system does not confirm this: {what}. Nothing was done."
+        )),
+        OperatorError::MayStillArrive { seconds } => invalid_request(format!(
             "A request for this key may still reach the booking system in the next {seconds} s. \
              Nothing was done."
         )),
-        OperatorError::Changed => {
-            refused("The key has changed, or the release job is working on it. Read it again.")
-        }
-        _ => refused(format!("{words}. Nothing was done.")),
+        OperatorError::Changed => invalid_request(
+            "The key has changed, or the release job is working on it. Read it again.",
+        ),
+        _ => invalid_request(format!("{words}. Nothing was done.")),
     };
     problem.cause(&cause)
 }

@@ -1,18 +1,20 @@
 //! The reservations of all accounts, for a support desk.
 
-use entity::database::Queue;
-use entity::tables::reservation::{Cursor, Selection};
+use entity::database::ScanQueue;
+use entity::tables::reservation::{Cursor, ListSelection};
 use entity::timestamp::Timestamp;
 use jobs::engine::representation::ReservationBody;
-use jobs::operator::attention::Attention;
-use jobs::operator::cancel::{NotDone, cancel};
-use jobs::operator::story::{Listed, Matches, Story, search_text};
+use jobs::operator::attention::AttentionList;
+use jobs::operator::cancel::{CancelError, cancel};
+use jobs::operator::reservation_detail::{
+    AccountReservation, ReservationDetail, SearchMatches, search_text,
+};
 use poem::{Request, Result};
 use poem_openapi::param::{self, Path};
 use poem_openapi::payload::Json;
 use poem_openapi::{Object, OpenApi};
 
-use super::{LIST_LIMIT, check_reason, operator, problem, refused};
+use super::{LIST_LIMIT, check_reason, invalid_request, operator, problem};
 use crate::openapi::parameters::Query;
 use crate::problem::{Code, Problem};
 use crate::reservations::StatusFilter;
@@ -26,7 +28,7 @@ pub(crate) struct ReservationsApi;
 #[derive(Debug, Object)]
 #[oai(rename = "AccountReservationList")]
 struct ListBody {
-    items: Vec<Listed>,
+    items: Vec<AccountReservation>,
     /// Send it as `cursor` to get the next page; absent on the last page.
     next_cursor: Option<String>,
 }
@@ -131,7 +133,7 @@ impl ReservationsApi {
         cursor: Query<Cursor>,
     ) -> Result<Json<ListBody>> {
         let (service, _) = operator(request, &[&LIST_PARAMETERS[..], &["account"]].concat())?;
-        let selection = Selection {
+        let selection = ListSelection {
             account: account.0,
             status: status.0.map(Into::into),
             client_reference: client_reference.0.map(|order| order.0),
@@ -141,7 +143,8 @@ impl ReservationsApi {
             after: cursor.0,
         };
         let limit = u64::from(limit.0.unwrap_or(100)).clamp(1, LIST_LIMIT);
-        let (page, next_cursor) = read::page(&service, Queue::Operators, selection, limit).await?;
+        let (page, next_cursor) =
+            read::page(&service, ScanQueue::Operators, selection, limit).await?;
         Ok(Json(ListBody { items: page.iter().map(Into::into).collect(), next_cursor }))
     }
 
@@ -150,9 +153,14 @@ impl ReservationsApi {
     /// Also finds refused and pending requests while their keys are stored. It changes nothing: it
     /// is a `POST` so that no name stands in an address.
     #[oai(path = "/search", method = "post", operation_id = "searchReservations")]
-    async fn search(&self, request: &Request, body: Json<SearchBody>) -> Result<Json<Matches>> {
+    async fn search(
+        &self,
+        request: &Request,
+        body: Json<SearchBody>,
+    ) -> Result<Json<SearchMatches>> {
         let (service, _) = operator(request, &[])?;
-        let text = search_text(&body.text).map_err(|rule| refused(format!("`text` {rule}.")))?;
+        let text =
+            search_text(&body.text).map_err(|rule| invalid_request(format!("`text` {rule}.")))?;
         let found = if body.exact_only {
             service.operator.search_exactly(&text).await
         } else {
@@ -163,10 +171,10 @@ impl ReservationsApi {
 
     /// Show a reservation as it is now, and its history
     #[oai(path = "/reservations/:id", method = "get", operation_id = "getReservation")]
-    async fn get(&self, request: &Request, id: Path<String>) -> Result<Json<Story>> {
+    async fn get(&self, request: &Request, id: Path<String>) -> Result<Json<ReservationDetail>> {
         let (service, _) = operator(request, &[])?;
-        let story = service.operator.story(&id).await.map_err(problem)?;
-        Ok(Json(story.ok_or_else(|| not_done(NotDone::NotFound))?))
+        let detail = service.operator.reservation_detail(&id).await.map_err(problem)?;
+        Ok(Json(detail.ok_or_else(|| cancel_error_problem(CancelError::NotFound))?))
     }
 
     /// Get the booking of a reservation, with its ticket
@@ -175,8 +183,9 @@ impl ReservationsApi {
     #[oai(path = "/reservations/:id/booking", method = "get", operation_id = "getBooking")]
     async fn booking(&self, request: &Request, id: Path<String>) -> Result<BookingBody> {
         let (service, _) = operator(request, &[])?;
-        let seen = service.operator.booked(&id).await.map_err(not_done)?;
-        Ok(booking::of(&service, &seen).await?)
+        let seen =
+            service.operator.find_booked_reservation(&id).await.map_err(cancel_error_problem)?;
+        Ok(booking::current_booking(&service, &seen).await?)
     }
 
     /// Ask the booking system about a reservation
@@ -191,9 +200,11 @@ impl ReservationsApi {
         body: Json<RefreshRequestBody>,
     ) -> Result<Json<RefreshBody>> {
         let (service, caller) = operator(request, &[])?;
-        let seen = service.operator.booked(&id).await.map_err(not_done)?;
+        let seen =
+            service.operator.find_booked_reservation(&id).await.map_err(cancel_error_problem)?;
         let (found, there) =
-            refresh::refresh_seen(&service, seen.into(), caller.name, body.follow_changes).await?;
+            refresh::refresh_reservation(&service, seen.into(), caller.name, body.follow_changes)
+                .await?;
         let result = found.result;
         let differences = found.differences;
         let there = there.filter(|_| result == RefreshResult::Differs);
@@ -214,8 +225,8 @@ impl ReservationsApi {
         let (service, caller) = operator(request, &[])?;
         let CancelBody { reason, version, here_only, dry_run } = body.0;
         check_reason(&reason)?;
-        let seen = service.operator.cancellable(&id, Some(version), here_only).await;
-        let seen = seen.map_err(not_done)?;
+        let seen = service.operator.find_cancellable(&id, Some(version), here_only).await;
+        let seen = seen.map_err(cancel_error_problem)?;
         if dry_run {
             return Ok(Json(CancelledBody { state: "cancelled".into(), done: false }));
         }
@@ -224,13 +235,13 @@ impl ReservationsApi {
         // The work goes on if the operator hangs up.
         let work = tasks.spawn(async move {
             if here_only {
-                service.operator.cancel_here(&seen, reason, caller.name).await.map(|()| true)
+                service.operator.cancel_locally(&seen, reason, caller.name).await.map(|()| true)
             } else {
                 cancel(&service.settler, &seen, reason, caller.name).await
             }
         });
         let is_cancelled = match tokio::time::timeout(within, work).await {
-            Ok(Ok(outcome)) => outcome.map_err(not_done)?,
+            Ok(Ok(outcome)) => outcome.map_err(cancel_error_problem)?,
             Ok(Err(_panicked)) => return Err(Problem::internal().into()),
             Err(_elapsed) => false,
         };
@@ -243,10 +254,10 @@ impl ReservationsApi {
     /// The bookings that closed orders still have, and the unknown outcomes that only a person can
     /// settle. An entry goes when its cause does.
     #[oai(path = "/attention", method = "get", operation_id = "listAttention")]
-    async fn attention(&self, request: &Request) -> Result<Json<Attention>> {
+    async fn attention(&self, request: &Request) -> Result<Json<AttentionList>> {
         let (service, _) = operator(request, &[])?;
         let operator = service.operator.clone();
-        Ok(Json(service.storage(async move { operator.attention().await }).await?))
+        Ok(Json(service.storage(async move { operator.attention_list().await }).await?))
     }
 
     /// Dismiss a cancellation or a broken promise
@@ -263,15 +274,23 @@ impl ReservationsApi {
         let (service, caller) = operator(request, &[])?;
         let DismissBody { reason, dry_run } = body.0;
         check_reason(&reason)?;
-        service.operator.dismiss(&id, reason, caller.name, dry_run).await.map_err(not_done)?;
+        service
+            .operator
+            .dismiss(&id, reason, caller.name, dry_run)
+            .await
+            .map_err(cancel_error_problem)?;
         Ok(Json(DismissedBody { done: !dry_run }))
     }
 }
 
-fn not_done(why: NotDone) -> Problem {
+fn cancel_error_problem(why: CancelError) -> Problem {
     match why {
-        NotDone::NotFound => Problem::new(Code::NotFound, "There is no reservation with this id."),
-        NotDone::Because(cause) => refused(format!("Nothing was done: {cause}.")).cause(&cause),
-        NotDone::Store(error) => storage_problem(&error),
+        CancelError::NotFound => {
+            Problem::new(Code::NotFound, "There is no reservation with this id.")
+        }
+        CancelError::Because(cause) => {
+            invalid_request(format!("Nothing was done: {cause}.")).cause(&cause)
+        }
+        CancelError::Store(error) => storage_problem(&error),
     }
 }

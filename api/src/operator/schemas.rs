@@ -6,8 +6,8 @@ use entity::tables::job_run::LastSuccess;
 use entity::tables::reservation::{Reservation, Status};
 use entity::timestamp::Timestamp;
 use jobs::booking::Unknown;
-use jobs::operator::booking_list::{Export, Place};
-use jobs::operator::{Cause, Declined, Finding, History, KeyTrace};
+use jobs::operator::booking_list::{Export, RowPosition};
+use jobs::operator::{Cause, DeclinedAction, Finding, History, KeyTrace};
 use poem_openapi::Object;
 use poem_openapi::types::Any;
 use serde_json::Value;
@@ -107,13 +107,13 @@ impl From<&Record> for KeyBody {
             reservation_id: key.reservation_id.clone(),
             account: key.account.clone(),
             operation: key.operation.as_str().into(),
-            item_code: request(key)
+            item_code: requested_values(key)
                 .and_then(|request| Some(request.get("item_code")?.as_str()?.to_owned())),
             state: key.key_state().to_string(),
             attempt: key.attempt,
-            created_at: at(key.created_at_ms),
-            next_at: next_at.map(at),
-            maybe_sent_until: key.last_possible_send_ms().map(at),
+            created_at: format_time(key.created_at_ms),
+            next_at: next_at.map(format_time),
+            maybe_sent_until: key.last_possible_send_ms().map(format_time),
         }
     }
 }
@@ -176,8 +176,8 @@ impl KeyDetailBody {
             let (class, why) = entry.result.split_once(": ").unwrap_or((&entry.result, ""));
             let event = EventBody {
                 result_code: Some(class.replace(' ', "_")),
-                cause: why_unknown(why),
-                at: at(entry.at_ms),
+                cause: parse_unknown_cause(why),
+                at: format_time(entry.at_ms),
                 attempt: entry.attempt,
                 what: entry.what,
                 result: entry.result,
@@ -189,7 +189,7 @@ impl KeyDetailBody {
         });
         let actions = history.actions.into_iter().map(|action| {
             let result = format!("{}: {}", action.said, action.reason);
-            let at = at(action.at_ms);
+            let at = format_time(action.at_ms);
             let attempt = action.attempt;
             let what = "operator".into();
             let by = action.operator;
@@ -219,7 +219,11 @@ impl KeyDetailBody {
             nothing_done_cause: nothing_done.as_ref().map(Into::into),
             nothing_done: nothing_done.map(|cause| cause.text),
             key: if let KeyTrace::Key(key) = found { Some(KeyBody::from(&**key)) } else { None },
-            request: if let KeyTrace::Key(key) = found { request(key).map(Any) } else { None },
+            request: if let KeyTrace::Key(key) = found {
+                requested_values(key).map(Any)
+            } else {
+                None
+            },
             reservation_status: status.map(Into::into),
             booking_id: reservation.map(|reservation| reservation.booking_id),
             history: events.into_iter().map(|(_, event)| event).collect(),
@@ -227,8 +231,8 @@ impl KeyDetailBody {
     }
 }
 
-/// The journal stores only the words, which may go on with details.
-fn why_unknown(words: &str) -> Option<CauseBody> {
+/// The call log stores only the words, which may go on with details.
+fn parse_unknown_cause(words: &str) -> Option<CauseBody> {
     let known = [
         (Unknown::TimedOut, "timed_out"),
         (Unknown::Disconnected, "disconnected"),
@@ -338,7 +342,7 @@ pub struct SettledBody {
 }
 
 impl SettledBody {
-    pub(super) fn new(reference: String, done: Result<KeyState, Declined>) -> Self {
+    pub(super) fn new(reference: String, done: Result<KeyState, DeclinedAction>) -> Self {
         match done.map_err(|error| error.cause()) {
             Ok(state) => {
                 Self { reference, state: Some(state.to_string()), left: None, cause: None }
@@ -423,8 +427,8 @@ impl From<Export> for ListReadingBody {
             .unzip();
         let rows = export.skipped.iter().take(100).map(|(place, flaw)| {
             let (line, object) = match *place {
-                Place::Line(number) => (Some(number), None),
-                Place::Object(number) => (None, Some(number)),
+                RowPosition::Line(number) => (Some(number), None),
+                RowPosition::Object(number) => (None, Some(number)),
             };
             SkippedRowBody {
                 line,
@@ -447,12 +451,12 @@ impl From<Export> for ListReadingBody {
     }
 }
 
-fn request(key: &Record) -> Option<Value> {
+fn requested_values(key: &Record) -> Option<Value> {
     serde_json::from_slice(key.change_to.as_ref().unwrap_or(&key.request))
         .ok()
         .filter(Value::is_object)
 }
 
-fn at(ms: i64) -> String {
+fn format_time(ms: i64) -> String {
     Timestamp::from_millis(ms).to_string()
 }

@@ -1,6 +1,6 @@
 //! The deliveries of webhooks, for the console.
 
-use entity::tables::webhook::{self, Again, Event, EventFilter};
+use entity::tables::webhook::{self, Event, EventFilter, ResendSelection};
 use entity::timestamp::Timestamp;
 use poem::{Request, Result};
 use poem_openapi::param::{Path, Query};
@@ -99,7 +99,7 @@ impl WebhooksApi {
     /// Send an event again
     #[oai(path = "/deliveries/:id/send-again", method = "post", operation_id = "sendAgain")]
     async fn send_again(&self, request: &Request, id: Path<i64>) -> Result<Json<SentAgainBody>> {
-        send_again(request, Again::One { id: id.0 }).await
+        send_again(request, ResendSelection::One { id: id.0 }).await
     }
 
     /// Send all events of a webhook again that are not older than this
@@ -113,13 +113,16 @@ impl WebhooksApi {
     ) -> Result<Json<SentAgainBody>> {
         send_again(
             request,
-            Again::Since { webhook_id: body.0.webhook, ms_ago: i64::from(body.0.since_s) * 1000 },
+            ResendSelection::Since {
+                webhook_id: body.0.webhook,
+                ms_ago: i64::from(body.0.since_s) * 1000,
+            },
         )
         .await
     }
 }
 
-async fn send_again(request: &Request, which: Again) -> Result<Json<SentAgainBody>> {
+async fn send_again(request: &Request, which: ResendSelection) -> Result<Json<SentAgainBody>> {
     let (service, _) = operator(request, &[])?;
     let db = service.db().clone();
     match service.storage(async move { webhook::send_again(&db, which).await }).await? {

@@ -75,17 +75,17 @@ impl Code {
     #[must_use]
     pub fn status(self) -> StatusCode {
         // Every number in the table is a valid status.
-        StatusCode::from_u16(self.row().0).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
+        StatusCode::from_u16(self.definition().0).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
     }
 
     #[must_use]
     pub fn retry(self) -> Retry {
-        self.row().1
+        self.definition().1
     }
 
     #[must_use]
     pub fn title(self, language: Language) -> &'static str {
-        let (_, _, english, japanese) = self.row();
+        let (_, _, english, japanese) = self.definition();
         match language {
             Language::English => english,
             Language::Japanese => japanese,
@@ -93,7 +93,7 @@ impl Code {
     }
 
     /// Status, advice, and the title in English and in Japanese.
-    fn row(self) -> (u16, Retry, &'static str, &'static str) {
+    fn definition(self) -> (u16, Retry, &'static str, &'static str) {
         use Retry::{Ask, Corrected, Never, NewKey, SameKey};
         match self {
             Self::KeyMissing => (400, Corrected, "Idempotency key missing", "冪等キーがありません"),

@@ -58,14 +58,14 @@ pub fn kind(public_base: &str, code: Code) -> String {
     format!("{public_base}/problems/{}", code.as_str())
 }
 
-/// An error response, before the caller's language and the address of the service are known.
+/// An error response, before the caller's language and the URL of the service are known.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{}: {}", .0.document.code, .0.document.detail)]
-pub struct Problem(Box<Parts>);
+pub struct Problem(Box<ProblemParts>);
 
 /// Boxed, so that a `Result` with a problem stays small.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct Parts {
+struct ProblemParts {
     #[serde(skip)]
     code: Code,
     #[serde(skip)]
@@ -95,7 +95,7 @@ impl Problem {
             retry: code.retry().as_str(),
             ..representation::Problem::default()
         };
-        Self(Box::new(Parts {
+        Self(Box::new(ProblemParts {
             code,
             headers: HeaderMap::new(),
             document,
@@ -190,8 +190,8 @@ impl Problem {
         self
     }
 
-    /// `public_base` is the address of the service as callers see it: empty, or without a slash at
-    /// its end.
+    /// `public_base` is the URL of the service as callers see it: empty, or without a slash at its
+    /// end.
     #[must_use]
     pub fn to_response(&self, language: Language, public_base: &str) -> Response {
         let mut parts = self.0.clone();
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_response_has_every_member_and_header() {
+    async fn a_response_has_every_field_and_header() {
         let problem = Problem::new(Code::KeyReused, "d")
             .mismatch(vec!["/note".to_owned()])
             .instance("/reservations/1".to_owned());

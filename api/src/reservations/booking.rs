@@ -7,8 +7,8 @@ use chrono::{DateTime, Utc};
 use entity::tables::change_history::{self, ChangeHistory};
 use entity::tables::reservation::{Reservation, Status};
 use entity::timestamp::Timestamp;
-use jobs::booking::adapter::{Adapter as _, BookingState, Fault, Inspected};
-use jobs::booking::freshness::{Stamp, TicketComparison};
+use jobs::booking::adapter::{Adapter as _, BookingState, Fault, InspectedBooking};
+use jobs::booking::freshness::{LookupStamp, TicketComparison};
 use jobs::booking::{Context, lookups};
 use jobs::engine::representation::{self, JSON, Representation};
 use jobs::gate::Priority;
@@ -22,10 +22,10 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::auth::Caller;
-use crate::found::Found;
-use crate::idempotency::approval_detail::tell_busy;
+use crate::found::FoundReservation;
+use crate::idempotency::approval_detail::mention_approval_in_busy;
 use crate::idempotency::precondition::is_settled;
-use crate::idempotency::problems::{reservation_busy, unanswered};
+use crate::idempotency::problems::{booking_system_problem, reservation_busy};
 use crate::problem::{Code, Problem};
 use crate::query::QueryParameters;
 use crate::state::Service;
@@ -35,7 +35,7 @@ const DETAILS_LIMIT: usize = 256 << 10;
 
 /// The most lookups of one request. The `Age` of a proxy can vary by a second, so the second lookup
 /// may still be too early. If the third is too, a cache keeps its copy.
-const MOST_LOOKUPS: u32 = 3;
+const MAX_LOOKUPS: u32 = 3;
 
 /// State of a booking in the booking system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Enum)]
@@ -88,8 +88,8 @@ impl ApiResponse for BookingBody {
     }
 }
 
-impl From<Inspected> for BookingBody {
-    fn from(found: Inspected) -> Self {
+impl From<InspectedBooking> for BookingBody {
+    fn from(found: InspectedBooking) -> Self {
         let (quantity, starts_at, ends_at) = found.shown.quantity_and_period();
         let time = |at: Option<Timestamp>| DateTime::from_timestamp_micros(at?.micros());
         Self {
@@ -116,20 +116,22 @@ pub(super) async fn get(
 ) -> Result<BookingBody, Problem> {
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
-    let reservation = match Found::find(&service, caller.account(), id).await? {
-        Found::Permanent(reservation) => reservation,
-        Found::KeyOnly(record) if is_settled(&record) => {
+    let reservation = match FoundReservation::find(&service, caller.account(), id).await? {
+        FoundReservation::Permanent(reservation) => reservation,
+        FoundReservation::KeyOnly(record) if is_settled(&record) => {
             let detail = "The reservation is rejected or released, so it has no booking.";
             let instance = representation::location(&service.public_base, id);
             return Err(Problem::new(Code::BookingRejected, detail).instance(instance));
         }
-        Found::KeyOnly(_) => return Err(tell_busy(&service, id, reservation_busy(None)).await),
+        FoundReservation::KeyOnly(_) => {
+            return Err(mention_approval_in_busy(&service, id, reservation_busy(None)).await);
+        }
     };
-    of(&service, &reservation).await
+    current_booking(&service, &reservation).await
 }
 
 /// Asks the booking system, for the caller or for an operator.
-pub(crate) async fn of(
+pub(crate) async fn current_booking(
     service: &Service,
     reservation: &Reservation,
 ) -> Result<BookingBody, Problem> {
@@ -139,9 +141,9 @@ pub(crate) async fn of(
     let db = service.db().clone();
     let id = reservation.id.clone();
     let history = service.storage(async move { change_history::of(&db, &id).await }).await?;
-    let body = ask(service, reservation, history).await.map_err(|why| {
+    let body = fetch_booking(service, reservation, history).await.map_err(|why| {
         tracing::warn!(reservation = reservation.id, %why, "cannot read the booking");
-        unanswered(&why, why.for_caller())
+        booking_system_problem(&why, why.caller_message())
     })?;
     if serde_json::to_vec(&body.details).map_or(true, |json| json.len() > DETAILS_LIMIT) {
         return Err(misconfigured("The details of this booking have more than 256 KiB."));
@@ -149,22 +151,22 @@ pub(crate) async fn of(
     Ok(body)
 }
 
-/// Looks the booking up. If a small `Age` makes the result older than our last write, this waits for
-/// those seconds and looks again.
-async fn ask(
+/// Looks the booking up. If a small `Age` makes the result older than our last write, this waits
+/// for those seconds and looks again.
+async fn fetch_booking(
     service: &Service,
     reservation: &Reservation,
     mut history: ChangeHistory,
 ) -> Result<BookingBody, Fault> {
     // A guest waits for the ticket, so the call does not go last as a refresh does.
-    let system = service.settler.gated(Priority::New);
+    let system = service.settler.limited_adapter(Priority::New);
     let context = Context::of(reservation.reference(), None, Some(reservation));
-    let window_ms = service.settler.settings().timing.settles_after_ms();
-    let lag_ms = millis(system.habits().lags_for);
+    let window_ms = service.settler.settings().timing.in_flight_window_ms();
+    let lag_ms = millis(system.properties().lags_for);
     let began = Instant::now();
     let deadline = began + service.answer_within;
     let read_at_ms = history.now_ms;
-    let mut lookups_left = MOST_LOOKUPS;
+    let mut lookups_left = MAX_LOOKUPS;
     loop {
         let lookup_began = Instant::now();
         history.now_ms = read_at_ms + millis(lookup_began - began);
@@ -179,9 +181,10 @@ async fn ask(
         if found.is_ok() && stamp.is_too_old_for_ticket(window_ms, lag_ms) {
             return Err(Fault::Cached);
         }
-        let result = found.and_then(|found| believed_body(found, stamp, reservation, &history));
+        let result = found.and_then(|found| body_unless_stale(found, stamp, reservation, &history));
         let is_too_early = matches!(result, Err(Fault::Outdated | Fault::NotListedYet));
-        let retry_at = stamp.delay_to_show(history.stored_at_ms).map(|delay| lookup_began + delay);
+        let retry_at =
+            stamp.delay_until_visible(history.stored_at_ms).map(|delay| lookup_began + delay);
         match retry_at {
             Some(at) if is_too_early && lookups_left > 0 && at < deadline => sleep_until(at).await,
             Some(_) | None => return result,
@@ -190,9 +193,9 @@ async fn ask(
 }
 
 /// Turns a lookup into the response, unless it may be from before our last write.
-fn believed_body(
-    found: Option<Inspected>,
-    stamp: Stamp,
+fn body_unless_stale(
+    found: Option<InspectedBooking>,
+    stamp: LookupStamp,
     reservation: &Reservation,
     history: &ChangeHistory,
 ) -> Result<BookingBody, Fault> {
@@ -216,7 +219,7 @@ fn believed_body(
     }
 }
 
-fn compare(found: &Inspected, reservation: &Reservation) -> TicketComparison {
+fn compare(found: &InspectedBooking, reservation: &Reservation) -> TicketComparison {
     if reservation.status == Status::Cancelled && found.state == BookingState::Booked {
         TicketComparison::NotCancelled
     } else if found.shown.differences(&reservation.details).is_empty() {

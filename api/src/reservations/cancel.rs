@@ -23,7 +23,7 @@ pub(super) async fn cancel(
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
     let cancellation = KeyedRequest::cancel(caller.principal.account, id.to_owned(), if_match);
-    approval::cancel(&service, &cancellation).await
+    approval::cancel_or_withdraw(&service, &cancellation).await
 }
 
 pub(super) async fn cancel_order(

@@ -26,5 +26,5 @@ pub(super) async fn change(
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
     let change = KeyedRequest::change(caller.principal.account, key.as_str(), id, change, if_match);
-    flow::answer(&service, &change, preference).await
+    flow::handle_request(&service, &change, preference).await
 }

@@ -2,7 +2,7 @@
 
 use poem::Request;
 
-use super::fields::{Creation, Order};
+use super::fields::{Creation, OrderRequest};
 use crate::auth::Caller;
 use crate::idempotency::flow;
 use crate::idempotency::key::IdempotencyKey;
@@ -23,17 +23,17 @@ pub(super) async fn create(
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
     let creation = KeyedRequest::create(caller.principal.account, key.as_str(), creation);
-    flow::answer(&service, &creation, preference).await
+    flow::handle_request(&service, &creation, preference).await
 }
 
 pub(super) async fn ensure(
     request: &Request,
     caller: Caller,
     preference: Preference,
-    order: Order,
+    order: OrderRequest,
 ) -> Result<KeyedResponse, Problem> {
     QueryParameters::read(request, &[])?;
     // `idempotency/order.rs` has what differs from a creation.
     let order = KeyedRequest::order(caller.principal.account, order);
-    flow::answer(&Service::of(request)?, &order, preference).await
+    flow::handle_request(&Service::of(request)?, &order, preference).await
 }

@@ -8,7 +8,7 @@ pub mod fields;
 pub(crate) mod read;
 pub(crate) mod refresh;
 
-use entity::tables::reservation::{Cursor, Selection};
+use entity::tables::reservation::{Cursor, ListSelection};
 use entity::timestamp::Timestamp;
 use poem::{Request, Result};
 use poem_openapi::param::Path;
@@ -22,8 +22,8 @@ use crate::openapi::parameters::{EntityTags, Header, KeyParameter, Query};
 use crate::openapi::responses::Tagged;
 use crate::openapi::schemas::{ReservationBody, ReservationListBody};
 use booking::BookingBody;
-use fields::{Change, Creation, Order, OrderNumber};
-use read::{ClientReference, ItemCode, Limit};
+use fields::{Change, Creation, OrderNumber, OrderRequest};
+use read::{ClientReference, ItemCode, PageLimit};
 use refresh::{Follow, RefreshBody};
 
 pub struct ReservationsApi;
@@ -80,7 +80,7 @@ impl ReservationsApi {
         /// `wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240).
         #[oai(name = "Prefer")]
         prefer: Header<Preference>,
-        body: StrictJson<Order>,
+        body: StrictJson<OrderRequest>,
     ) -> Result<KeyedResponse> {
         Ok(create::ensure(request, caller, prefer.0, body.0).await?)
     }
@@ -228,7 +228,7 @@ impl ReservationsApi {
             default = "read::default_limit",
             validator(minimum(value = "1"), maximum(value = "100"))
         )]
-        limit: Query<Limit>,
+        limit: Query<PageLimit>,
         /// `next_cursor` of the previous page.
         cursor: Query<Cursor>,
         /// Entity tags of pages that you already have. The response is 304 if one of them is still current.
@@ -243,7 +243,7 @@ impl ReservationsApi {
         #[oai(validator(min_length = 1, max_length = 64))]
         item_code: Query<ItemCode>,
     ) -> Result<Tagged<ReservationListBody>> {
-        let selection = Selection {
+        let selection = ListSelection {
             account: Some(caller.principal.account),
             status: status.0.map(Into::into),
             client_reference: client_reference.0.map(|order| order.0),

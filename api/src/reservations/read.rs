@@ -1,8 +1,8 @@
 //! `GET /reservations/{id}` and `GET /reservations`.
 
 use chrono::{DateTime, Utc};
-use entity::database::Queue;
-use entity::tables::reservation::{self, Cursor, Reservation, Selection, Status};
+use entity::database::ScanQueue;
+use entity::tables::reservation::{self, Cursor, ListSelection, Reservation, Status};
 use entity::timestamp::Timestamp;
 use jobs::engine::representation::{ReservationBody, ReservationListBody};
 use poem::Request;
@@ -10,7 +10,7 @@ use poem_openapi::types::ParseFromParameter as _;
 
 use super::StatusFilter;
 use crate::auth::Caller;
-use crate::found::{Found, unreadable};
+use crate::found::{FoundReservation, unreadable};
 use crate::openapi::parameters::QueryValue;
 use crate::problem::Problem;
 use crate::query::{QueryParameters, invalid};
@@ -24,9 +24,9 @@ pub(super) async fn get(
 ) -> Result<ReservationBody, Problem> {
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
-    match Found::find(&service, caller.account(), id).await? {
-        Found::Permanent(reservation) => Ok(ReservationBody::from(&*reservation)),
-        Found::KeyOnly(record) => {
+    match FoundReservation::find(&service, caller.account(), id).await? {
+        FoundReservation::Permanent(reservation) => Ok(ReservationBody::from(&*reservation)),
+        FoundReservation::KeyOnly(record) => {
             ReservationBody::try_from(&*record).map_err(|error| unreadable(&error))
         }
     }
@@ -34,13 +34,13 @@ pub(super) async fn get(
 
 pub(super) async fn list(
     request: &Request,
-    selection: Selection,
-    limit: Option<Limit>,
+    selection: ListSelection,
+    limit: Option<PageLimit>,
 ) -> Result<ReservationListBody, Problem> {
     QueryParameters::read(request, &LIST_PARAMETERS)?;
     let service = Service::of(request)?;
     let limit = limit.map_or(DEFAULT_LIMIT, |limit| limit.0);
-    let (page, next_cursor) = page(&service, Queue::Clients, selection, limit.into()).await?;
+    let (page, next_cursor) = page(&service, ScanQueue::Clients, selection, limit.into()).await?;
     Ok(ReservationListBody::new(&page, next_cursor.as_deref()))
 }
 
@@ -50,11 +50,11 @@ pub(crate) const LIST_PARAMETERS: [&str; 7] =
 /// Returns a page, and the cursor of the next one.
 pub(crate) async fn page(
     service: &Service,
-    queue: Queue,
-    selection: Selection,
+    queue: ScanQueue,
+    selection: ListSelection,
     limit: u64,
 ) -> Result<(Vec<Reservation>, Option<String>), Problem> {
-    if !selection.fits_its_cursor() {
+    if !selection.cursor_matches_sort() {
         return Err(invalid("cursor", "belongs to a list with other filters"));
     }
     if selection.starts_from.zip(selection.starts_before).is_some_and(|(from, to)| to < from) {
@@ -62,7 +62,7 @@ pub(crate) async fn page(
     }
     // Not in a task of its own: a list that scans must end when its caller leaves. Each of its
     // batches has a time limit.
-    let read = reservation::select_in(service.db(), queue, selection, limit).await;
+    let read = reservation::select_with_queue(service.db(), queue, selection, limit).await;
     let (page, next) = read.map_err(|error| storage_problem(&error))?;
     Ok((page, next.as_ref().map(Cursor::to_string)))
 }
@@ -112,14 +112,14 @@ impl QueryValue for Timestamp {
     type Schema = DateTime<Utc>;
 
     fn read(text: &str) -> Result<Self, String> {
-        crate::query::timestamp(text).map_err(|_| {
+        crate::query::parse_timestamp(text).map_err(|_| {
             "must be an RFC 3339 date-time with offset, such as 2031-05-01T00:00:00+09:00".into()
         })
     }
 }
 
 /// Number of reservations on a page.
-pub(super) struct Limit(u8);
+pub(super) struct PageLimit(u8);
 
 const DEFAULT_LIMIT: u8 = 20;
 
@@ -128,7 +128,7 @@ pub(super) fn default_limit() -> i32 {
     DEFAULT_LIMIT.into()
 }
 
-impl QueryValue for Limit {
+impl QueryValue for PageLimit {
     type Schema = i32;
 
     fn read(text: &str) -> Result<Self, String> {

@@ -7,7 +7,7 @@ use jobs::booking::Unknown;
 use jobs::booking::adapter::Fault;
 use jobs::engine::representation::{self, JSON, Representation, ReservationBody};
 use jobs::gate::Priority;
-use jobs::operator::refresh::{Options, RefreshReport, Refreshed, Refresher};
+use jobs::operator::refresh::{RefreshOptions, RefreshOutcome, RefreshReport, Refresher};
 use poem::{IntoResponse, Request, Response};
 use poem_openapi::payload::Json;
 use poem_openapi::registry::{MetaResponses, Registry};
@@ -16,7 +16,7 @@ use poem_openapi::{ApiResponse, Enum, Object};
 use serde::Serialize;
 
 use crate::auth::Caller;
-use crate::found::Found;
+use crate::found::FoundReservation;
 use crate::idempotency::precondition::is_settled;
 use crate::idempotency::problems::reservation_busy;
 use crate::openapi::parameters::QueryValue;
@@ -94,52 +94,52 @@ pub(super) async fn refresh(
     let service = Service::of(request)?;
     let seen = find(&service, caller.account(), id).await?;
     let asked_by = format!("account {}", caller.account());
-    Ok(refresh_seen(&service, seen, asked_by, follow.is_some()).await?.0)
+    Ok(refresh_reservation(&service, seen, asked_by, follow.is_some()).await?.0)
 }
 
 async fn find(service: &Service, account: &str, id: &str) -> Result<Arc<Reservation>, Problem> {
-    match Found::find(service, account, id).await? {
-        Found::Permanent(reservation) => Ok(reservation),
-        Found::KeyOnly(record) if is_settled(&record) => {
+    match FoundReservation::find(service, account, id).await? {
+        FoundReservation::Permanent(reservation) => Ok(reservation),
+        FoundReservation::KeyOnly(record) if is_settled(&record) => {
             let problem = Problem::new(
                 Code::BookingRejected,
                 "The reservation is rejected or released, so it has no booking to ask about.",
             );
             Err(problem.instance(representation::location(&service.public_base, id)))
         }
-        Found::KeyOnly(_) => Err(reservation_busy(None)),
+        FoundReservation::KeyOnly(_) => Err(reservation_busy(None)),
     }
 }
 
 /// Also returns what [`Refresher::run`] says could be taken over.
-pub(crate) async fn refresh_seen(
+pub(crate) async fn refresh_reservation(
     service: &Service,
     seen: Arc<Reservation>,
     asked_by: String,
     follows_changes: bool,
 ) -> Result<(RefreshBody, Option<Reservation>), Problem> {
     let RefreshReport { result: found, there, fault } = if seen.status == Status::Cancelled {
-        RefreshReport::of(Refreshed::Cancelled)
+        RefreshReport::of(RefreshOutcome::Cancelled)
     } else {
-        ask(service, Arc::clone(&seen), asked_by, follows_changes).await?
+        run_refresh(service, Arc::clone(&seen), asked_by, follows_changes).await?
     };
     let now = find(service, &seen.account, &seen.id).await?;
-    let (result, members) = match found {
+    let (result, fields) = match found {
         _ if now.status == Status::Cancelled => (RefreshResult::Cancelled, Vec::new()),
-        Refreshed::Unanswered(why) => return Err(unanswered(&why, fault.as_ref())),
-        Refreshed::Changed(members) => (RefreshResult::Changed, members),
+        RefreshOutcome::Unanswered(why) => return Err(lookup_problem(&why, fault.as_ref())),
+        RefreshOutcome::Changed(fields) => (RefreshResult::Changed, fields),
         // The booking system was asked about another version.
         _ if now.version != seen.version => return Err(reservation_busy(None)),
-        Refreshed::Same => (RefreshResult::Same, Vec::new()),
-        Refreshed::Differs(members) => (RefreshResult::Differs, members),
-        Refreshed::NotFound => (RefreshResult::NotFound, Vec::new()),
+        RefreshOutcome::Same => (RefreshResult::Same, Vec::new()),
+        RefreshOutcome::Differs(fields) => (RefreshResult::Differs, fields),
+        RefreshOutcome::NotFound => (RefreshResult::NotFound, Vec::new()),
         _ => return Err(reservation_busy(now.busy_for_ms)),
     };
-    let differences = members.into_iter().map(String::from).collect();
+    let differences = fields.into_iter().map(String::from).collect();
     Ok((RefreshBody { result, differences, reservation: ReservationBody::from(&*now) }, there))
 }
 
-async fn ask(
+async fn run_refresh(
     service: &Service,
     seen: Arc<Reservation>,
     asked_by: String,
@@ -156,16 +156,16 @@ async fn ask(
             .with_timing(&settings.timing);
     // A statement must not be cancelled half-way, even if the caller hangs up.
     let refresh = service.settler.tasks().spawn(async move {
-        refresher.run(&seen, Options { follows_changes, asked_by: Some(&asked_by) }).await
+        refresher.run(&seen, RefreshOptions { follows_changes, asked_by: Some(&asked_by) }).await
     });
     match tokio::time::timeout(service.answer_within, refresh).await {
         Ok(Ok(refreshed)) => refreshed.map_err(|error| storage_problem(&error)),
         Ok(Err(_panicked)) => Err(Problem::internal()),
-        Err(_elapsed) => Ok(RefreshReport::unanswered(Fault::TimedOut)),
+        Err(_elapsed) => Ok(RefreshReport::inconclusive(Fault::TimedOut)),
     }
 }
 
-fn unanswered(why: &Unknown, fault: Option<&Fault>) -> Problem {
+fn lookup_problem(why: &Unknown, fault: Option<&Fault>) -> Problem {
     match why {
         Unknown::Status(401 | 403 | 404 | 405 | 407) => {
             misconfigured("The booking system does not accept this service's calls.")
@@ -175,7 +175,7 @@ fn unanswered(why: &Unknown, fault: Option<&Fault>) -> Problem {
                 .retry_after_s(rand::random_range(5..=15))
         }
         _ if fault == Some(&Fault::Cached) => {
-            Problem::new(Code::BookingSystemUnavailable, Fault::Cached.for_caller())
+            Problem::new(Code::BookingSystemUnavailable, Fault::Cached.caller_message())
                 .retry_after_s(rand::random_range(5..=15))
         }
         _ => Problem::new(

@@ -11,7 +11,7 @@ pub(super) struct Booking {
     pub request: NewBooking,
 }
 
-/// The body of `POST /bookings`. Unknown members are ignored, as an older system would do.
+/// The body of `POST /bookings`. Unknown fields are ignored, as an older system would do.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct NewBooking {
     pub reference: String,
@@ -23,7 +23,7 @@ pub(super) struct NewBooking {
     pub extras: Extras,
 }
 
-/// The body of `PATCH /bookings/{reference}`. It replaces all four values, so an absent member
+/// The body of `PATCH /bookings/{reference}`. It replaces all four values, so an absent field
 /// becomes null.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Values {
@@ -66,7 +66,7 @@ impl Values {
             0..=1000,
             "note must have at most 1000 characters",
         )?;
-        match (time(self.starts_at.as_deref())?, time(self.ends_at.as_deref())?) {
+        match (parse_time(self.starts_at.as_deref())?, parse_time(self.ends_at.as_deref())?) {
             (Some(starts_at), Some(ends_at)) if ends_at <= starts_at => {
                 Err("ends_at must be after starts_at")
             }
@@ -83,7 +83,7 @@ fn check_length(
     if allowed.contains(&text.chars().count()) { Ok(()) } else { Err(otherwise) }
 }
 
-fn time(text: Option<&str>) -> Result<Option<DateTime<FixedOffset>>, &'static str> {
+fn parse_time(text: Option<&str>) -> Result<Option<DateTime<FixedOffset>>, &'static str> {
     text.map(DateTime::parse_from_rfc3339)
         .transpose()
         .map_err(|_| "starts_at and ends_at must be RFC 3339 times with an offset")

@@ -24,14 +24,14 @@ pub enum Storage {
 }
 
 /// The result of all events so far.
-pub(super) trait State: Default {
+pub(super) trait EventState: Default {
     type Event: Serialize + DeserializeOwned;
 
     fn apply(&mut self, event: Self::Event);
 }
 
 #[derive(Debug, Default)]
-struct Known<S> {
+struct ReplayedState<S> {
     state: S,
     read_bytes: u64,
     /// Inode of the file. If the file was removed and created again, it is read from its start.
@@ -42,10 +42,10 @@ struct Known<S> {
 #[derive(Debug)]
 pub(super) struct EventLog<S> {
     storage: Storage,
-    known: Mutex<Known<S>>,
+    known: Mutex<ReplayedState<S>>,
 }
 
-impl<S: State> EventLog<S> {
+impl<S: EventState> EventLog<S> {
     pub(super) fn new(storage: Storage) -> Self {
         Self { storage, known: Mutex::default() }
     }
@@ -87,7 +87,7 @@ impl<S: State> EventLog<S> {
     }
 }
 
-impl<S: State> Known<S> {
+impl<S: EventState> ReplayedState<S> {
     /// Applies the new events of the file, and removes an incomplete last line. The caller holds
     /// the lock.
     fn catch_up(&mut self, file: &mut File) -> io::Result<()> {

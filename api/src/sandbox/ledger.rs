@@ -6,7 +6,7 @@ use std::io;
 use serde::{Deserialize, Serialize};
 
 use crate::sandbox::booking::{Booking, NewBooking, Values};
-use crate::sandbox::event_log::{EventLog, State, Storage};
+use crate::sandbox::event_log::{EventLog, EventState, Storage};
 
 /// One line of the file.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -19,7 +19,7 @@ enum Event {
 
 /// The result of a `POST`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Booked {
+pub(super) enum BookResult {
     New(Booking),
     /// An earlier call with the same key made this booking.
     Before(Booking),
@@ -29,7 +29,7 @@ pub(super) enum Booked {
 
 /// A booking as `GET /bookings` lists it.
 #[derive(Debug, Clone, Serialize)]
-pub(super) struct Entry {
+pub(super) struct ListedBooking {
     #[serde(flatten)]
     pub booking: Booking,
     pub cancelled: bool,
@@ -38,7 +38,7 @@ pub(super) struct Entry {
 /// The result of all events read so far.
 #[derive(Debug, Default)]
 struct Bookings {
-    entries: Vec<Entry>,
+    entries: Vec<ListedBooking>,
     by_key: HashMap<String, usize>,
     by_reference: HashMap<String, usize>,
     /// The response to each change, by its key. A late repetition gets it again, and does not undo
@@ -56,27 +56,27 @@ impl Ledger {
     }
 
     /// Books at most once per key.
-    pub(super) fn book(&self, key: &str, request: NewBooking) -> io::Result<Booked> {
+    pub(super) fn book(&self, key: &str, request: NewBooking) -> io::Result<BookResult> {
         self.0.transact(|bookings| {
             if let Some(&index) = bookings.by_key.get(key) {
-                return (Booked::Before(bookings.entries[index].booking.clone()), None);
+                return (BookResult::Before(bookings.entries[index].booking.clone()), None);
             }
             if bookings.by_reference.contains_key(&request.reference) {
-                return (Booked::ReferenceTaken, None);
+                return (BookResult::ReferenceTaken, None);
             }
             let booking = Booking::new(request);
-            (Booked::New(booking.clone()), Some(Event::Booked { key: key.to_owned(), booking }))
+            (BookResult::New(booking.clone()), Some(Event::Booked { key: key.to_owned(), booking }))
         })
     }
 
-    pub(super) fn booked_under(&self, key: &str) -> io::Result<Option<Booking>> {
+    pub(super) fn find_by_key(&self, key: &str) -> io::Result<Option<Booking>> {
         self.0.transact(|bookings| {
             (bookings.by_key.get(key).map(|&index| bookings.entries[index].booking.clone()), None)
         })
     }
 
     /// Finds a booking, also a cancelled one.
-    pub(super) fn find(&self, reference: &str) -> io::Result<Option<Entry>> {
+    pub(super) fn find(&self, reference: &str) -> io::Result<Option<ListedBooking>> {
         self.0.transact(|bookings| {
             (
                 bookings.by_reference.get(reference).map(|&index| bookings.entries[index].clone()),
@@ -99,7 +99,9 @@ impl Ledger {
             {
                 return (Some(response.clone()), None);
             }
-            let Some(mut booking) = bookings.live(reference).cloned() else { return (None, None) };
+            let Some(mut booking) = bookings.active_booking(reference).cloned() else {
+                return (None, None);
+            };
             booking.request.values = values.clone();
             (
                 Some(booking),
@@ -114,7 +116,7 @@ impl Ledger {
 
     /// Returns `None` if there is no such booking, or if it is already cancelled.
     pub(super) fn cancel(&self, reference: &str) -> io::Result<Option<Booking>> {
-        self.0.transact(|bookings| match bookings.live(reference).cloned() {
+        self.0.transact(|bookings| match bookings.active_booking(reference).cloned() {
             Some(booking) => {
                 (Some(booking), Some(Event::Cancelled { reference: reference.to_owned() }))
             }
@@ -123,7 +125,7 @@ impl Ledger {
     }
 
     /// Returns the newest bookings first, including cancelled ones.
-    pub(super) fn newest(&self, limit: usize) -> io::Result<Vec<Entry>> {
+    pub(super) fn newest(&self, limit: usize) -> io::Result<Vec<ListedBooking>> {
         self.0.transact(|bookings| {
             (bookings.entries.iter().rev().take(limit).cloned().collect(), None)
         })
@@ -131,17 +133,17 @@ impl Ledger {
 }
 
 impl Bookings {
-    fn live(&self, reference: &str) -> Option<&Booking> {
+    fn active_booking(&self, reference: &str) -> Option<&Booking> {
         let entry = &self.entries[*self.by_reference.get(reference)?];
         (!entry.cancelled).then_some(&entry.booking)
     }
 
-    fn entry_mut(&mut self, reference: &str) -> Option<&mut Entry> {
+    fn entry_mut(&mut self, reference: &str) -> Option<&mut ListedBooking> {
         self.by_reference.get(reference).map(|&index| &mut self.entries[index])
     }
 }
 
-impl State for Bookings {
+impl EventState for Bookings {
     type Event = Event;
 
     fn apply(&mut self, event: Event) {
@@ -150,7 +152,7 @@ impl State for Bookings {
                 let index = self.entries.len();
                 self.by_key.insert(key, index);
                 self.by_reference.insert(booking.request.reference.clone(), index);
-                self.entries.push(Entry { booking, cancelled: false });
+                self.entries.push(ListedBooking { booking, cancelled: false });
             }
             Event::Changed { key, reference, values } => {
                 if let Some(entry) = self.entry_mut(&reference) {

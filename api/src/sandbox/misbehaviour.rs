@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// Upper limit for the n in `SLOW-n`.
-const SLOWEST: Duration = Duration::from_secs(600);
+const MAX_SLOW_SECONDS: Duration = Duration::from_secs(600);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Behaviour {
@@ -18,7 +18,7 @@ pub(super) enum Behaviour {
 }
 
 /// Explains the item codes on the page of the sandbox.
-pub(super) const CATALOGUE: [(&str, &str); 7] = [
+pub(super) const ITEM_CODE_DESCRIPTIONS: [(&str, &str); 7] = [
     ("SOLD-OUT", "refuses with 409"),
     (
         "SLOW-n",
@@ -45,7 +45,7 @@ impl Behaviour {
                 .strip_prefix("SLOW-")
                 .and_then(|seconds| seconds.parse().ok())
                 .map_or(Self::Proper, |seconds| {
-                    Self::Slow(Duration::from_secs(seconds).min(SLOWEST))
+                    Self::Slow(Duration::from_secs(seconds).min(MAX_SLOW_SECONDS))
                 }),
         }
     }

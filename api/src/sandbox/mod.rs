@@ -25,7 +25,7 @@ use ledger::Ledger;
 
 /// A stop waits no longer than this. Only requests that were meant to be slow can still be running
 /// then.
-const GRACE: Duration = Duration::from_secs(1);
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
 
 /// Returns the file `NAME.sandbox.jsonl` beside a SQLite database, and memory for any other
 /// database.
@@ -59,14 +59,14 @@ pub async fn start(
     match protocol {
         Protocol::Octo => {
             let endpoint = octo::endpoint(storage, loopback_only).await.map_err(unusable)?;
-            Ok(listener::serve(listener, endpoint, Limits::default(), shutdown, GRACE)
+            Ok(listener::serve(listener, endpoint, Limits::default(), shutdown, SHUTDOWN_GRACE)
                 .map(drop)
                 .boxed())
         }
         Protocol::Http => {
             let ledger = Arc::new(Ledger::new(storage));
             // This read makes an unusable file stop the start instead of the first booking.
-            routes::on_ledger(&ledger, |ledger| ledger.newest(1).map(drop))
+            routes::with_ledger(&ledger, |ledger| ledger.newest(1).map(drop))
                 .await
                 .map_err(unusable)?;
             Ok(listener::serve(
@@ -74,7 +74,7 @@ pub async fn start(
                 routes::endpoint(ledger, loopback_only),
                 Limits::default(),
                 shutdown,
-                GRACE,
+                SHUTDOWN_GRACE,
             )
             .map(drop)
             .boxed())

@@ -3,8 +3,8 @@
 use std::fmt::Write as _;
 
 use crate::problem::page::escape;
-use crate::sandbox::ledger::Entry;
-use crate::sandbox::misbehaviour::CATALOGUE;
+use crate::sandbox::ledger::ListedBooking;
+use crate::sandbox::misbehaviour::ITEM_CODE_DESCRIPTIONS;
 
 const HEAD: &str = r#"<!doctype html>
 <html lang="en">
@@ -24,10 +24,10 @@ API description: <a href="openapi.yaml">openapi.yaml</a>, <a href="openapi.json"
 <p>Reserve one of these through the API. Lookups, changes and cancellations always work.</p>
 "#;
 
-pub(super) fn render(entries: &[Entry], limit: usize) -> String {
+pub(super) fn render(entries: &[ListedBooking], limit: usize) -> String {
     let mut page = String::from(HEAD);
     page.push_str("<table>\n");
-    for (code, behaviour) in CATALOGUE {
+    for (code, behaviour) in ITEM_CODE_DESCRIPTIONS {
         let _ = writeln!(page, "<tr><td><code>{code}</code><td>{behaviour}");
     }
     let _ = write!(
@@ -39,7 +39,7 @@ pub(super) fn render(entries: &[Entry], limit: usize) -> String {
         let _ = write!(page, "<th>{title}");
     }
     page.push('\n');
-    for Entry { booking, cancelled } in entries {
+    for ListedBooking { booking, cancelled } in entries {
         let request = &booking.request;
         page.push_str(if *cancelled {
             "<tr class=\"cancelled\" title=\"cancelled\">"

@@ -18,7 +18,7 @@ use tokio::time::{sleep, timeout};
 use crate::body::is_json;
 use crate::openapi::yaml;
 use crate::sandbox::booking::{Booking, NewBooking, Values};
-use crate::sandbox::ledger::{Booked, Entry, Ledger};
+use crate::sandbox::ledger::{BookResult, Ledger, ListedBooking};
 use crate::sandbox::misbehaviour::Behaviour;
 use crate::sandbox::page;
 use crate::server::middleware::{add_security_headers, check_is_local};
@@ -29,8 +29,9 @@ const BODY_LIMIT_BYTES: usize = 64 * 1024;
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 /// "Never" ends after this time, so that a caller without a timeout does not hold its connection
 /// forever.
-pub(super) const NEVER: Duration = Duration::from_secs(600);
-const PAGE_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
+pub(super) const HANG_DURATION: Duration = Duration::from_secs(600);
+const CONTENT_SECURITY_POLICY: &str =
+    "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
 
 type SharedLedger = Arc<Ledger>;
 
@@ -52,11 +53,11 @@ pub(super) fn endpoint(
             }
             Ok(request)
         })
-        .catch_all_error(as_json)
+        .catch_all_error(error_to_json)
         .around(add_security_headers)
 }
 
-pub(super) async fn on_ledger<T: Send + 'static>(
+pub(super) async fn with_ledger<T: Send + 'static>(
     ledger: &SharedLedger,
     call: impl FnOnce(&Ledger) -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
@@ -71,7 +72,7 @@ async fn book(
     Data(ledger): Data<&SharedLedger>,
 ) -> Result<Response> {
     let key = key(request)?;
-    let new: NewBooking = read(request, body).await?;
+    let new: NewBooking = read_json_body(request, body).await?;
     new.check().map_err(invalid)?;
     let behaviour = Behaviour::of(&new.item_code);
     match behaviour {
@@ -89,16 +90,17 @@ async fn book(
         | Behaviour::Garbage => {}
     }
 
-    let booked = on_ledger(ledger, move |ledger| ledger.book(&key, new)).await.map_err(storage)?;
-    if booked == Booked::ReferenceTaken {
+    let booked =
+        with_ledger(ledger, move |ledger| ledger.book(&key, new)).await.map_err(storage_error)?;
+    if booked == BookResult::ReferenceTaken {
         return Ok(booked_response(&booked));
     }
     match behaviour {
         Behaviour::Timeout => {
-            sleep(NEVER).await;
-            cut(request).await
+            sleep(HANG_DURATION).await;
+            cut_connection(request).await
         }
-        Behaviour::Drop => cut(request).await,
+        Behaviour::Drop => cut_connection(request).await,
         Behaviour::Error => {
             Ok(response(StatusCode::INTERNAL_SERVER_ERROR, &json!({"error": "failed on demand"})))
         }
@@ -121,16 +123,17 @@ async fn book_slowly(
     wait: Duration,
 ) -> Result<Response> {
     let again = key.clone();
-    if let Some(booking) =
-        on_ledger(&ledger, move |ledger| ledger.booked_under(&again)).await.map_err(storage)?
+    if let Some(booking) = with_ledger(&ledger, move |ledger| ledger.find_by_key(&again))
+        .await
+        .map_err(storage_error)?
     {
-        return Ok(booked_response(&Booked::Before(booking)));
+        return Ok(booked_response(&BookResult::Before(booking)));
     }
     let slow = tokio::spawn(async move {
         sleep(wait).await;
-        on_ledger(&ledger, move |ledger| ledger.book(&key, new)).await
+        with_ledger(&ledger, move |ledger| ledger.book(&key, new)).await
     });
-    let booked = slow.await.map_err(io::Error::other).flatten().map_err(storage)?;
+    let booked = slow.await.map_err(io::Error::other).flatten().map_err(storage_error)?;
     Ok(booked_response(&booked))
 }
 
@@ -139,14 +142,15 @@ async fn find(
     Path(reference): Path<String>,
     Data(ledger): Data<&SharedLedger>,
 ) -> Result<Response> {
-    let found = on_ledger(ledger, move |ledger| ledger.find(&reference)).await.map_err(storage)?;
-    let Some(Entry { booking, cancelled }) = found else { return Ok(booking_or_404(None)) };
+    let found =
+        with_ledger(ledger, move |ledger| ledger.find(&reference)).await.map_err(storage_error)?;
+    let Some(ListedBooking { booking, cancelled }) = found else { return Ok(booking_or_404(None)) };
     if !cancelled {
         let mut shown = json!(booking);
         shown["details"] = json!({"tickets": booking.tickets()});
         return Ok(response(StatusCode::OK, &shown));
     }
-    // Not 200: release 0.3.0 ignores `status`, and would take the booking for one that stands.
+    // Not 200: release 0.3.0 ignores `status`, and would take the booking for one that is active.
     let booking_id = booking.booking_id;
     let reference = booking.request.reference;
     let shown = json!({
@@ -166,11 +170,11 @@ async fn change(
     Data(ledger): Data<&SharedLedger>,
 ) -> Result<Response> {
     let key = key(request)?;
-    let values: Values = read(request, body).await?;
+    let values: Values = read_json_body(request, body).await?;
     values.check().map_err(invalid)?;
-    let changed = on_ledger(ledger, move |ledger| ledger.change(&key, &reference, values))
+    let changed = with_ledger(ledger, move |ledger| ledger.change(&key, &reference, values))
         .await
-        .map_err(storage)?;
+        .map_err(storage_error)?;
     Ok(booking_or_404(changed.as_ref()))
 }
 
@@ -179,23 +183,26 @@ async fn cancel(
     Path(reference): Path<String>,
     Data(ledger): Data<&SharedLedger>,
 ) -> Result<Response> {
-    let cancelled =
-        on_ledger(ledger, move |ledger| ledger.cancel(&reference)).await.map_err(storage)?;
+    let cancelled = with_ledger(ledger, move |ledger| ledger.cancel(&reference))
+        .await
+        .map_err(storage_error)?;
     Ok(booking_or_404(cancelled.as_ref()))
 }
 
 #[handler]
 async fn list(Data(ledger): Data<&SharedLedger>) -> Result<Response> {
-    let items = on_ledger(ledger, |ledger| ledger.newest(LIST_LIMIT)).await.map_err(storage)?;
+    let items =
+        with_ledger(ledger, |ledger| ledger.newest(LIST_LIMIT)).await.map_err(storage_error)?;
     Ok(response(StatusCode::OK, &json!({ "items": items })))
 }
 
 #[handler]
 async fn overview(Data(ledger): Data<&SharedLedger>) -> Result<Response> {
-    let entries = on_ledger(ledger, |ledger| ledger.newest(LIST_LIMIT)).await.map_err(storage)?;
+    let entries =
+        with_ledger(ledger, |ledger| ledger.newest(LIST_LIMIT)).await.map_err(storage_error)?;
     Ok(Response::builder()
         .content_type("text/html; charset=utf-8")
-        .header(header::CONTENT_SECURITY_POLICY, PAGE_POLICY)
+        .header(header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY)
         .body(page::render(&entries, LIST_LIMIT)))
 }
 
@@ -228,7 +235,10 @@ fn key(request: &Request) -> Result<String> {
 
 /// Requires JSON. For a page of another site, a browser sends it only after a preflight, which
 /// fails here.
-pub(super) async fn read<T: DeserializeOwned>(request: &Request, body: Body) -> Result<T> {
+pub(super) async fn read_json_body<T: DeserializeOwned>(
+    request: &Request,
+    body: Body,
+) -> Result<T> {
     if !request.content_type().is_some_and(is_json) {
         return Err(Error::from_string(
             "the body must be application/json",
@@ -245,7 +255,7 @@ pub(super) async fn read<T: DeserializeOwned>(request: &Request, body: Body) -> 
         .map_err(|error| Error::from_string(error.to_string(), StatusCode::BAD_REQUEST))
 }
 
-pub(super) async fn cut(request: &Request) -> Result<Response> {
+pub(super) async fn cut_connection(request: &Request) -> Result<Response> {
     match request.data::<ConnectionCutter>() {
         Some(connection) => match connection.cut().await {},
         None => Err(Error::from_string(
@@ -255,11 +265,11 @@ pub(super) async fn cut(request: &Request) -> Result<Response> {
     }
 }
 
-fn booked_response(booked: &Booked) -> Response {
+fn booked_response(booked: &BookResult) -> Response {
     match booked {
-        Booked::New(booking) => response(StatusCode::CREATED, &json!(booking)),
-        Booked::Before(booking) => response(StatusCode::OK, &json!(booking)),
-        Booked::ReferenceTaken => {
+        BookResult::New(booking) => response(StatusCode::CREATED, &json!(booking)),
+        BookResult::Before(booking) => response(StatusCode::OK, &json!(booking)),
+        BookResult::ReferenceTaken => {
             refusal("reference_taken", "This reference was booked under another key.")
         }
     }
@@ -285,11 +295,11 @@ fn invalid(why: &'static str) -> Error {
     Error::from_string(why, StatusCode::BAD_REQUEST)
 }
 
-pub(super) fn storage(error: io::Error) -> Error {
+pub(super) fn storage_error(error: io::Error) -> Error {
     tracing::error!(%error, "the sandbox cannot read or write its bookings");
     Error::from_string("the bookings cannot be read or written", StatusCode::INTERNAL_SERVER_ERROR)
 }
 
-pub(super) async fn as_json(error: Error) -> Response {
+pub(super) async fn error_to_json(error: Error) -> Response {
     response(error.status(), &json!({"error": error.to_string()}))
 }

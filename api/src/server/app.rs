@@ -22,8 +22,8 @@ use crate::problem::{Code, Problem};
 use crate::server::health::{self, Stopping};
 use crate::server::memory::RequestMemory;
 use crate::server::middleware::{
-    add_cors_headers, add_security_headers, admit_operators, check_is_local, check_page,
-    close_while_stopping,
+    add_cors_headers, add_security_headers, admit_operators, check_is_local, close_while_stopping,
+    refuse_cross_origin_writes,
 };
 use crate::server::root::{KnownPath, Root};
 use crate::state::Service;
@@ -42,7 +42,7 @@ pub struct AppSettings {
     pub stopping: CancellationToken,
 }
 
-/// Memory for all requests of operators that are under way.
+/// Memory for all requests of operators that are in progress.
 const OPERATOR_MEMORY: usize = 64 * 1024 * 1024;
 
 /// Paths that are not in the OpenAPI document.
@@ -68,8 +68,7 @@ pub fn app(
     service: Arc<Service>,
     settings: AppSettings,
 ) -> impl Endpoint<Output = Response> + 'static {
-    // Under a sub-path the address must be complete: from `/sub-path`, `./docs` would lead to
-    // `/docs`.
+    // Under a sub-path the URL must be complete: from `/sub-path`, `./docs` would lead to `/docs`.
     let docs = if settings.public_base.is_empty() {
         "./docs".to_owned()
     } else {
@@ -79,7 +78,7 @@ pub fn app(
     // Callers of a booking system that hangs fill theirs. Operators must get in all the same.
     let operator_memory = RequestMemory::new(OPERATOR_MEMORY, LIST_LIMIT_BYTES);
     let routes = Route::new()
-        .nest("/docs", on_first_use(swagger_ui::endpoint))
+        .nest("/docs", lazy_endpoint(swagger_ui::endpoint))
         .at("/openapi.yaml", get(document::endpoint("application/yaml", document::yaml)))
         .at(
             "/openapi.json",
@@ -92,17 +91,19 @@ pub fn app(
         .at("/favicon.ico", get(icon))
         .nest(
             operator::PREFIX,
-            on_first_use(operator::service).around(admit_operators).around(
+            lazy_endpoint(operator::service).around(admit_operators).around(
                 move |operations, request| operator_memory.clone().limit(operations, request),
             ),
         )
-        .nest("/console", on_first_use(crate::console::endpoint))
+        .nest("/console", lazy_endpoint(crate::console::endpoint))
         // The operations are nested at the root, so they also get the requests for `/` itself.
         .nest_no_strip(
             "/",
             document::service()
                 .around(move |operations, request| memory.clone().limit(operations, request))
-                .around(move |operations, request| root_to_docs(operations, request, docs.clone())),
+                .around(move |operations, request| {
+                    redirect_root_to_docs(operations, request, docs.clone())
+                }),
         );
     let sub_path = settings
         .public_base
@@ -116,7 +117,8 @@ pub fn app(
         .data(Stopping(settings.stopping.clone()))
         .before(move |request| {
             let checked = match settings.open {
-                true => check_is_local(&request).and_then(|()| check_page(&request, &listed)),
+                true => check_is_local(&request)
+                    .and_then(|()| refuse_cross_origin_writes(&request, &listed)),
                 false => Ok(()),
             };
             std::future::ready(checked.map(|()| request).map_err(poem::Error::from))
@@ -138,7 +140,7 @@ pub fn app(
 
 /// Builds a group of routes at its first request. poem compiles a regular expression for each
 /// route, which would otherwise take a third of the start.
-fn on_first_use<E>(build: fn() -> E) -> impl Endpoint<Output = Response>
+fn lazy_endpoint<E>(build: fn() -> E) -> impl Endpoint<Output = Response>
 where
     E: IntoEndpoint<Endpoint: 'static> + 'static,
 {
@@ -163,7 +165,7 @@ fn known_paths() -> Vec<KnownPath> {
 }
 
 /// Redirects `GET /` to the documentation.
-async fn root_to_docs<E: Endpoint<Output = Response>>(
+async fn redirect_root_to_docs<E: Endpoint<Output = Response>>(
     operations: E,
     request: Request,
     docs: String,
@@ -178,8 +180,8 @@ async fn root_to_docs<E: Endpoint<Output = Response>>(
     }
 }
 
-/// The address of this server as the reader of a page knows it.
-fn address(request: &Request, public_base: &str) -> String {
+/// The URL of this server as the reader of a page knows it.
+fn server_url(request: &Request, public_base: &str) -> String {
     if !public_base.is_empty() {
         return public_base.to_owned();
     }
@@ -224,7 +226,7 @@ fn problem_page(
         .lang
         .and_then(|tag| tag.parse().ok())
         .unwrap_or_else(|| Language::of(request.headers()));
-    let page = page::page(code, language, &address(request, &service.public_base));
+    let page = page::page(code, language, &server_url(request, &service.public_base));
     Ok(Response::builder()
         .content_type("text/html; charset=utf-8")
         .header(header::CONTENT_LANGUAGE, language.tag())

@@ -1,4 +1,4 @@
-//! Limits the memory of all requests that are under way (`REQUEST_MEMORY`).
+//! Limits the memory of all requests that are in progress (`REQUEST_MEMORY`).
 
 use std::sync::Arc;
 
@@ -8,6 +8,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use crate::body::declared_length;
 use crate::problem::{Code, Problem};
 
+// Programs written for earlier releases use this name.
+pub use self::MemoryShare as Share;
+
 /// Memory of a request beside its body: its connection, its task, and its call to the booking
 /// system.
 const REQUEST_BYTES: usize = 96 * 1024;
@@ -15,14 +18,14 @@ const REQUEST_BYTES: usize = 96 * 1024;
 const COPIES_OF_A_BODY: usize = 2;
 
 tokio::task_local! {
-    static SHARE: Share;
+    static SHARE: MemoryShare;
 }
 
 /// The memory of one request. It is free again when the last clone is dropped.
-pub type Share = Arc<OwnedSemaphorePermit>;
+pub type MemoryShare = Arc<OwnedSemaphorePermit>;
 
 /// For work that goes on after its caller has hung up. `None` outside a request.
-pub fn share() -> Option<Share> {
+pub fn share() -> Option<MemoryShare> {
     SHARE.try_with(Arc::clone).ok()
 }
 
@@ -79,7 +82,7 @@ mod tests {
 
     /// Keeps the memory of its request, as the work for a caller that has hung up does.
     #[handler]
-    fn keeps(kept: poem::web::Data<&Arc<std::sync::Mutex<Vec<Share>>>>) {
+    fn keeps(kept: poem::web::Data<&Arc<std::sync::Mutex<Vec<MemoryShare>>>>) {
         kept.lock().unwrap().extend(share());
     }
 
@@ -90,7 +93,7 @@ mod tests {
             (REQUEST_BYTES + COPIES_OF_A_BODY * body_limit) * 2 + REQUEST_BYTES * 2,
             body_limit,
         );
-        let kept = Arc::new(std::sync::Mutex::new(Vec::<Share>::new()));
+        let kept = Arc::new(std::sync::Mutex::new(Vec::<MemoryShare>::new()));
         let handler = Arc::new(poem::EndpointExt::data(get(keeps), Arc::clone(&kept)));
         let status = async |length: Option<&str>, body: Body| {
             let request = length

@@ -57,20 +57,20 @@ impl<E: Endpoint> Endpoint for Root<E> {
         );
         let traced = sends_spans();
         if traced {
-            span.record("otel.name", known_method(&method)).record("otel.kind", "server");
+            span.record("otel.name", method_label(&method)).record("otel.kind", "server");
             continue_trace(
                 &span,
                 request.headers().get("traceparent").and_then(|value| value.to_str().ok()),
             );
         }
         let mut response = match CURRENT_REQUEST
-            .scope(id.clone(), caught(&method, self.inner.call(request)))
+            .scope(id.clone(), catch_panic(&method, self.inner.call(request)))
             .instrument(span.clone())
             .await
         {
             Ok(response) => response.into_response(),
             Err(error) if error.is_from_response() => error.into_response(),
-            Err(error) => self.problem(from_poem_error(&error), &method, &path, language),
+            Err(error) => self.problem_response(from_poem_error(&error), &method, &path, language),
         };
         if traced {
             span.record("status", response.status().as_u16());
@@ -85,7 +85,7 @@ impl<E: Endpoint> Endpoint for Root<E> {
                 .then_some(Code::BookingRejected.as_str())
         };
         let code = response.extensions().get::<Code>().map(|code| code.as_str()).or_else(stored);
-        let method = known_method(&method);
+        let method = method_label(&method);
         let status = response.status().as_u16();
         let took = began.elapsed();
         self.service.metrics.answered(method, status, code, replayed, took);
@@ -95,14 +95,21 @@ impl<E: Endpoint> Endpoint for Root<E> {
             if status < 400 && (replayed || matches!(method, "GET" | "HEAD" | "OPTIONS")) {
                 tracing::debug!(
                     method,
-                    path = self.template(&path),
+                    path = self.path_template(&path),
                     status,
                     replayed,
                     ms,
                     "responded"
                 );
             } else {
-                tracing::info!(method, path = self.template(&path), status, code, ms, "responded");
+                tracing::info!(
+                    method,
+                    path = self.path_template(&path),
+                    status,
+                    code,
+                    ms,
+                    "responded"
+                );
             }
         });
         if let Ok(id) = HeaderValue::try_from(id) {
@@ -113,7 +120,7 @@ impl<E: Endpoint> Endpoint for Root<E> {
 }
 
 /// Turns a panic into `internal`. The panic hook has already written its message to standard error.
-async fn caught<T>(method: &Method, handling: impl Future<Output = Result<T>>) -> Result<T> {
+async fn catch_panic<T>(method: &Method, handling: impl Future<Output = Result<T>>) -> Result<T> {
     AssertUnwindSafe(handling).catch_unwind().await.unwrap_or_else(|_panic| {
         tracing::error!(
             %method, "a request handler panicked; its key records whether anything was booked"
@@ -128,7 +135,7 @@ impl<E> Root<E> {
     fn strip_sub_path(&self, request: &mut Request) {
         let path = request.uri().path();
         let Some(rest) = path.strip_prefix(&self.sub_path) else { return };
-        if self.sub_path.is_empty() || (self.knows(path) && !self.knows(rest)) {
+        if self.sub_path.is_empty() || (self.is_known_path(path) && !self.is_known_path(rest)) {
             return;
         }
         let stripped = |uri: &Uri| {
@@ -145,12 +152,12 @@ impl<E> Root<E> {
         }
     }
 
-    fn knows(&self, path: &str) -> bool {
+    fn is_known_path(&self, path: &str) -> bool {
         self.paths.iter().any(|known| known.matches(path))
     }
 
     /// The path without the ids and keys in it, for the log.
-    fn template(&self, path: &str) -> &str {
+    fn path_template(&self, path: &str) -> &str {
         // As in the router, `/reservations/ensure` comes before `/reservations/{id}`.
         let matching = self.paths.iter().filter(|known| known.matches(path));
         matching
@@ -158,7 +165,7 @@ impl<E> Root<E> {
             .map_or("unknown", |known| &known.template)
     }
 
-    fn problem(
+    fn problem_response(
         &self,
         problem: Problem,
         method: &Method,
@@ -166,7 +173,7 @@ impl<E> Root<E> {
         language: Language,
     ) -> Response {
         let allow = || {
-            let template = self.template(path);
+            let template = self.path_template(path);
             let mut methods: Vec<String> = self
                 .paths
                 .iter()
@@ -226,7 +233,7 @@ impl KnownPath {
 }
 
 /// Callers can invent methods, so all unknown ones share one label in the metrics.
-fn known_method(method: &Method) -> &'static str {
+fn method_label(method: &Method) -> &'static str {
     ["GET", "HEAD", "POST", "PATCH", "DELETE", "PUT", "OPTIONS"]
         .into_iter()
         .find(|known| *known == method.as_str())
@@ -242,7 +249,7 @@ mod tests {
     async fn a_panic_becomes_a_problem_without_its_message() {
         let handling =
             async { if true { panic!("on purpose, at a secret place") } else { Ok(()) } };
-        let error = caught(&Method::POST, handling).await.unwrap_err();
+        let error = catch_panic(&Method::POST, handling).await.unwrap_err();
         let problem = from_poem_error(&error);
         assert_eq!(problem.code(), Code::Internal);
         let response = problem.to_response(Language::English, "");
@@ -251,6 +258,6 @@ mod tests {
             (500, Some("application/problem+json"))
         );
         assert!(!response.into_body().into_string().await.unwrap().contains("secret"));
-        assert!(matches!(caught(&Method::POST, async { Ok(1) }).await, Ok(1)));
+        assert!(matches!(catch_panic(&Method::POST, async { Ok(1) }).await, Ok(1)));
     }
 }

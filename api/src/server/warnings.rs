@@ -5,7 +5,7 @@ use std::convert::Infallible;
 
 use entity::database::Database;
 use jobs::config::{AcceptedArgs, months_warning, retention_warning};
-use migration::postgres_advice::unchecked_certificate;
+use migration::postgres_advice::unchecked_certificate_warning;
 
 use crate::config::Settings;
 
@@ -14,7 +14,7 @@ pub(crate) async fn log(
     settings: &Settings,
     accepted: AcceptedArgs,
 ) -> Result<(), Infallible> {
-    for warning in of_settings(settings, accepted) {
+    for warning in settings_warnings(settings, accepted) {
         tracing::warn!("{warning}");
     }
     match db.other_token_writers().await {
@@ -30,11 +30,12 @@ pub(crate) async fn log(
     Ok(())
 }
 
-fn of_settings(
+fn settings_warnings(
     Settings { database, booking, keys, schedule, http }: &Settings,
     accepted: AcceptedArgs,
 ) -> Vec<String> {
-    let unprotected = [booking.clear_text_warning(), unchecked_certificate(&database.database_url)];
+    let unprotected =
+        [booking.clear_text_warning(), unchecked_certificate_warning(&database.database_url)];
     let short_durations = [
         ("ABSENT_AFTER", booking.absent_after),
         ("ANSWER_WITHIN", booking.answer_within),

@@ -16,7 +16,7 @@ use tokio::sync::Barrier;
 use tokio::time::{Instant, sleep};
 
 use super::caller::{exchange, new_key};
-use super::common::booking_system::{Kind, Limits, System};
+use super::common::booking_system::{Limits, System, SystemCapabilities};
 use super::common::database::Database;
 use super::common::mock;
 use super::common::ports::free_port;
@@ -28,7 +28,7 @@ use super::server::PrivateServer;
 use super::world::is_ready;
 
 const REQUESTS: usize = 1000;
-/// Without lookups, each fault leaves the calls under way unknown, and an outage also its probes.
+/// Without lookups, each fault leaves the calls in flight unknown, and an outage also its probes.
 const MOST_UNKNOWN: usize = 200;
 const DRAINS_WITHIN: Duration = Duration::from_secs(900);
 const OUTAGES: [(Outage, u64); 4] = [
@@ -43,14 +43,17 @@ const OUTAGES: [(Outage, u64); 4] = [
 async fn accepted_requests_are_booked_although_nobody_sends_them_again() {
     let server = PrivateServer::start(false).await.expect("the server programs of PostgreSQL");
     let together = Barrier::new(2);
-    let results =
-        join_all([Kind::Both, Kind::Neither].map(|kind| run(kind, &server, &together))).await;
+    let results = join_all(
+        [SystemCapabilities::Both, SystemCapabilities::Neither]
+            .map(|kind| run(kind, &server, &together)),
+    )
+    .await;
     server.stop().await;
     assert_eq!(results, [true; 2], "a promise was broken; see the figures above");
 }
 
-/// Returns whether the promise was kept.
-async fn run(kind: Kind, server: &PrivateServer, together: &Barrier) -> bool {
+/// Returns whether the guarantee was kept.
+async fn run(kind: SystemCapabilities, server: &PrivateServer, together: &Barrier) -> bool {
     let folder = TempDir::with_prefix("reservation-accepted-").expect("a folder");
     let database = Database::create_on(server.url()).await;
     let limits =
@@ -65,8 +68,8 @@ async fn run(kind: Kind, server: &PrivateServer, together: &Barrier) -> bool {
             ("LISTEN", format!("127.0.0.1:{port}")),
             ("DATABASE_URL", database.url(None)),
             ("BOOKING_URL", format!("http://127.0.0.1:{booking_port}")),
-            ("BOOKING_IDEMPOTENT", (kind == Kind::Both).to_string()),
-            ("BOOKING_LOOKUP", (kind == Kind::Both).to_string()),
+            ("BOOKING_IDEMPOTENT", (kind == SystemCapabilities::Both).to_string()),
+            ("BOOKING_LOOKUP", (kind == SystemCapabilities::Both).to_string()),
         ];
         let settings = BTreeMap::from(settings.map(|(name, value)| (name.to_owned(), value)));
         Process::start(Program::new(binary("api"), settings, folder.path(), &port.to_string()))
@@ -132,13 +135,13 @@ async fn run(kind: Kind, server: &PrivateServer, together: &Barrier) -> bool {
         "deduplication and lookup: {}; after {:.0?}: {missing} of {} open orders have no booking, \
          {standing} cancelled orders have one; {unknown} keys unknown, {released} released; \
          {} sends, {} booked twice",
-        kind == Kind::Both,
+        kind == SystemCapabilities::Both,
         began.elapsed(),
         open.len(),
         counts.sends,
         counts.booked_twice,
     );
-    let most_unknown = if kind == Kind::Both { 0 } else { MOST_UNKNOWN };
+    let most_unknown = if kind == SystemCapabilities::Both { 0 } else { MOST_UNKNOWN };
     counts.booked_twice == 0
         && is_drained().await
         && unknown <= most_unknown

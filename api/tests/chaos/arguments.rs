@@ -5,17 +5,17 @@ use std::time::Duration;
 use super::common::database::Engine;
 use super::faults::{self, Fault};
 
-/// The longest storm. A longer run consists of several storms. So each has few keys, the pauses
-/// between rechecks stay short, and violations are easier to analyse.
-const STORM: Duration = Duration::from_secs(20);
-const SHORT_STORM: Duration = Duration::from_secs(8);
+/// The longest chaos test. A longer run consists of several chaos tests. So each has few keys, the
+/// pauses between rechecks stay short, and violations are easier to analyse.
+const CHAOS_RUN: Duration = Duration::from_secs(20);
+const SHORT_CHAOS_RUN: Duration = Duration::from_secs(8);
 
 #[derive(Clone)]
 pub struct Arguments {
-    /// The seed of the first storm. Each further storm uses the next number.
+    /// The seed of the first chaos test. Each further chaos test uses the next number.
     pub seed: u64,
-    pub storms: u64,
-    pub storm: Duration,
+    pub chaos_runs: u64,
+    pub chaos_run: Duration,
     /// The run also ends after this many faults have hit a process.
     pub max_faults: Option<u64>,
     pub kinds: Vec<(u64, &'static str, Fault)>,
@@ -24,7 +24,7 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    /// Without arguments, a run is one short storm with a fixed seed.
+    /// Without arguments, a run is one short chaos test with a fixed seed.
     pub fn read() -> Self {
         let seconds = number("SECONDS");
         let max_faults = number("MAX_FAULTS");
@@ -37,12 +37,12 @@ impl Arguments {
             None => 1,
         };
         let faults = argument("FAULTS");
-        let total = seconds.map_or(SHORT_STORM, Duration::from_secs);
-        let storms = total.as_secs().div_ceil(STORM.as_secs()).max(1);
+        let total = seconds.map_or(SHORT_CHAOS_RUN, Duration::from_secs);
+        let chaos_runs = total.as_secs().div_ceil(CHAOS_RUN.as_secs()).max(1);
         Self {
             seed,
-            storms,
-            storm: total.min(STORM),
+            chaos_runs,
+            chaos_run: total.min(CHAOS_RUN),
             max_faults,
             kinds: kinds(faults.as_deref()),
             faults,
@@ -60,7 +60,7 @@ impl Arguments {
         }
     }
 
-    /// The command that repeats one storm.
+    /// The command that repeats one chaos test.
     pub fn repeat_command(&self, database: &str, seed: u64) -> String {
         let faults =
             self.faults.as_ref().map_or(String::new(), |faults| format!(" FAULTS={faults}"));
@@ -68,7 +68,7 @@ impl Arguments {
             argument("PROGRAMS").map_or(String::new(), |folder| format!(" PROGRAMS={folder}"));
         format!(
             "make chaos DB={database} SEED={seed} SECONDS={}{faults}{programs}",
-            self.storm.as_secs()
+            self.chaos_run.as_secs()
         )
     }
 }

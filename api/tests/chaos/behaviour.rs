@@ -1,11 +1,11 @@
 //! How the booking system treats a request: whether and when it takes effect, and what the response
 //! is.
 
-use super::common::dice::Dice;
+use super::common::seeded_rng::SeededRng;
 
 /// When a request takes effect.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Effect {
+pub enum EffectTiming {
     Now,
     /// After this many milliseconds, even if the caller has gone.
     Late(u64),
@@ -31,7 +31,7 @@ pub enum ResponseKind {
 pub struct Behaviour {
     pub name: &'static str,
     pub wait_ms: u64,
-    pub effect: Effect,
+    pub effect: EffectTiming,
     pub response: ResponseKind,
     /// Whether a scarce item is refused.
     pub is_out_of_stock: bool,
@@ -45,16 +45,16 @@ impl Behaviour {
     pub const GOOD: Self = Self {
         name: "normal",
         wait_ms: 0,
-        effect: Effect::Now,
+        effect: EffectTiming::Now,
         response: ResponseKind::Truthful,
         is_out_of_stock: false,
     };
 
-    /// Every send fails and its outcome stays unknown. Some faults need this for a while.
+    /// Every write fails and its outcome stays unknown. Some faults need this for a while.
     pub const OUT_OF_ORDER: Self = Self {
         name: "out of order",
         response: ResponseKind::Page(503),
-        effect: Effect::None,
+        effect: EffectTiming::None,
         ..Self::GOOD
     };
 
@@ -62,7 +62,7 @@ impl Behaviour {
     pub const BEHIND_GATEWAY: Self = Self {
         name: "gateway 404 again",
         response: ResponseKind::Page(404),
-        effect: Effect::None,
+        effect: EffectTiming::None,
         ..Self::GOOD
     };
 
@@ -70,7 +70,7 @@ impl Behaviour {
     pub const QUEUE_FULL: Self = Self {
         name: "queue full, 429",
         response: ResponseKind::Status(429),
-        effect: Effect::None,
+        effect: EffectTiming::None,
         ..Self::GOOD
     };
 
@@ -84,23 +84,23 @@ impl Behaviour {
 
     /// Whether the request took effect but the caller cannot know.
     pub fn loses_response(self) -> bool {
-        self.effect == Effect::Now && self.response != ResponseKind::Truthful
+        self.effect == EffectTiming::Now && self.response != ResponseKind::Truthful
     }
 
     /// Whether the request had no effect but the caller cannot know.
     pub fn fails_silently(self) -> bool {
-        self.effect == Effect::None
+        self.effect == EffectTiming::None
             && !matches!(self.response, ResponseKind::Truthful | ResponseKind::Status(_))
     }
 
-    /// Whether the response shows that the send had no effect.
+    /// Whether the response shows that the call had no effect.
     pub fn reports_no_effect(self) -> bool {
-        self.effect == Effect::None
+        self.effect == EffectTiming::None
             && matches!(self.response, ResponseKind::Status(401 | 405 | 429))
     }
 
-    pub fn roll(dice: &mut Dice, method: &str) -> Self {
-        use Effect::{Late, None, Now};
+    pub fn roll(rng: &mut SeededRng, method: &str) -> Self {
+        use EffectTiming::{Late, None, Now};
         use ResponseKind::{Close, Garbage, Half, Page, Reset, Silence, Status, Truthful};
         let sends = [
             (50, ("normal", Now, Truthful)),
@@ -133,12 +133,12 @@ impl Behaviour {
             (2, ("closed", None, Close)),
         ];
         let (name, effect, response) =
-            if method == "GET" { dice.weighted(&look_ups) } else { dice.weighted(&sends) };
-        let wait_ms = if name == "slow" { dice.between(100, 600) } else { dice.between(0, 20) };
+            if method == "GET" { rng.weighted(&look_ups) } else { rng.weighted(&sends) };
+        let wait_ms = if name == "slow" { rng.between(100, 600) } else { rng.between(0, 20) };
         let effect = match effect {
-            Late(_) => Late(dice.between(50, LATEST_MS)),
+            Late(_) => Late(rng.between(50, LATEST_MS)),
             Now | None => effect,
         };
-        Self { name, wait_ms, effect, response, is_out_of_stock: dice.percent(50) }
+        Self { name, wait_ms, effect, response, is_out_of_stock: rng.percent(50) }
     }
 }

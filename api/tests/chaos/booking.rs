@@ -1,5 +1,5 @@
-//! The booking system. The dice of each request decide how it misbehaves, but it keeps the promises
-//! of its mode.
+//! The booking system. The dice of each request decide how it misbehaves, but it keeps the
+//! guarantees of its mode.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -7,28 +7,28 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use super::behaviour::{Behaviour, Effect, ResponseKind};
+use super::behaviour::{Behaviour, EffectTiming, ResponseKind};
 use super::booking_request::BookingRequest;
-use super::bookings::{Booking, Memory, Response};
+use super::bookings::{Booking, BookingStore, Response};
+use super::calls::BookingCall;
 use super::capacity::Capacity;
-use super::common::dice::Dice;
-use super::common::wire::{Unframed, Wire, response};
+use super::common::seeded_rng::SeededRng;
+use super::common::wire::{HttpConnection, UnframedBody, response};
 use super::database::Database;
 use super::forgotten;
 use super::lease;
 use super::ledger::Ledger;
-use super::sends::Sent;
-use super::traps::{Moment, Traps};
+use super::traps::{FaultPoint, FaultTraps};
 use crate::common::mock;
 
-/// The promises of a booking system.
+/// The guarantees of a booking system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Mode {
+pub struct SystemCapabilities {
     /// A repeated POST, PATCH or DELETE with the same key changes nothing.
     pub deduplicates: bool,
     /// Lookups find bookings. Otherwise every lookup gets 404.
     pub looks_up: bool,
-    /// It promises to remember a key for `settings::REMEMBERED_MS` only.
+    /// It guarantees to remember a key for `settings::REMEMBERED_MS` only.
     pub forgets: bool,
 }
 
@@ -37,26 +37,35 @@ pub struct Mode {
 pub struct BookingSystem(Arc<Inner>);
 
 struct Inner {
-    mode: Mode,
+    mode: SystemCapabilities,
     seed: u64,
     ledger: Arc<Ledger>,
-    memory: Mutex<Memory>,
+    memory: Mutex<BookingStore>,
     capacity: Mutex<Capacity>,
-    /// The storm is over, so it responds normally.
+    /// The period of faults is over, so it responds normally.
     calm: AtomicBool,
     /// How it turns calls away, the pause after each one that it takes, and the end of that pause.
-    turns_away: Mutex<Option<(Behaviour, Duration, Instant)>>,
+    rejects: Mutex<Option<(Behaviour, Duration, Instant)>>,
     /// The number of effects that are still pending.
     pending_effects: AtomicUsize,
-    traps: Traps,
+    traps: FaultTraps,
     database: Arc<Database>,
 }
 
 impl BookingSystem {
-    pub fn new(mode: Mode, seed: u64, ledger: Arc<Ledger>, database: Arc<Database>) -> Self {
-        let (memory, calm, pending_effects, traps) =
-            (Mutex::default(), AtomicBool::default(), AtomicUsize::default(), Traps::default());
-        let capacity = Mutex::new(Capacity::roll(&mut Dice::of(seed, "capacity")));
+    pub fn new(
+        mode: SystemCapabilities,
+        seed: u64,
+        ledger: Arc<Ledger>,
+        database: Arc<Database>,
+    ) -> Self {
+        let (memory, calm, pending_effects, traps) = (
+            Mutex::default(),
+            AtomicBool::default(),
+            AtomicUsize::default(),
+            FaultTraps::default(),
+        );
+        let capacity = Mutex::new(Capacity::roll(&mut SeededRng::of(seed, "capacity")));
         Self(Arc::new(Inner {
             mode,
             seed,
@@ -64,7 +73,7 @@ impl BookingSystem {
             memory,
             capacity,
             calm,
-            turns_away: Mutex::default(),
+            rejects: Mutex::default(),
             pending_effects,
             traps,
             database,
@@ -75,11 +84,11 @@ impl BookingSystem {
         self.0.capacity.lock().unwrap().to_string()
     }
 
-    pub fn traps(&self) -> &Traps {
+    pub fn traps(&self) -> &FaultTraps {
         &self.0.traps
     }
 
-    /// Opens a separate port for one process, so that each send can be assigned to its process.
+    /// Opens a separate port for one process, so that each call can be assigned to its process.
     /// Returns the address.
     pub async fn listen(&self, process: &str) -> String {
         let state = (self.clone(), process.to_owned());
@@ -110,15 +119,16 @@ impl BookingSystem {
         }
     }
 
-    /// For `length`, it takes only one call after each `pause`. Returns false if it does so already.
-    pub async fn turn_away(&self, how: Behaviour, pause: Duration, length: Duration) -> bool {
-        let turns_away = || self.0.turns_away.lock().unwrap();
-        if turns_away().is_some() {
+    /// For `length`, it takes only one call after each `pause`. Returns false if it does so
+    /// already.
+    pub async fn reject(&self, how: Behaviour, pause: Duration, length: Duration) -> bool {
+        let rejects = || self.0.rejects.lock().unwrap();
+        if rejects().is_some() {
             return false;
         }
-        *turns_away() = Some((how, pause, Instant::now() + pause));
+        *rejects() = Some((how, pause, Instant::now() + pause));
         tokio::time::sleep(length).await;
-        *turns_away() = None;
+        *rejects() = None;
         true
     }
 
@@ -144,21 +154,21 @@ impl BookingSystem {
     }
 
     /// All POSTs received so far.
-    pub fn sends(&self) -> Vec<Sent> {
+    pub fn sends(&self) -> Vec<BookingCall> {
         self.memory().sends.all().cloned().collect()
     }
 
-    /// The send for this reference, or `None` if there were several.
-    pub fn only_send(&self, reference: &str) -> Option<Sent> {
+    /// The call for this reference, or `None` if there were several.
+    pub fn only_send(&self, reference: &str) -> Option<BookingCall> {
         self.memory().sends.only_one(reference)
     }
 
-    fn memory(&self) -> MutexGuard<'_, Memory> {
+    fn memory(&self) -> MutexGuard<'_, BookingStore> {
         self.0.memory.lock().unwrap()
     }
 
-    async fn serve(&self, mut wire: Wire, process: &str) {
-        while let Ok(message) = wire.read(Unframed::Empty).await {
+    async fn serve(&self, mut wire: HttpConnection, process: &str) {
+        while let Ok(message) = wire.read(UnframedBody::Empty).await {
             let request = BookingRequest::new(&message);
             let behaviour = self.behaviour(&request);
             self.0.ledger.count("booking system", format!("{} {}", request.method, behaviour.name));
@@ -172,20 +182,20 @@ impl BookingSystem {
     /// behaviour on a slow machine, unless the queue is full.
     fn behaviour(&self, request: &BookingRequest) -> Behaviour {
         let (what, times) = self.memory().count_request(request);
-        // This fault may outlast the storm. It ends by itself.
+        // This fault may outlast the period of faults. It ends by itself.
         if request.method == "GET" && self.memory().behind_gateway.contains(&request.reference) {
             return Behaviour::BEHIND_GATEWAY;
         }
         if self.0.calm.load(Ordering::SeqCst) {
             return Behaviour::GOOD;
         }
-        if let Some((how, pause, until)) = &mut *self.0.turns_away.lock().unwrap() {
+        if let Some((how, pause, until)) = &mut *self.0.rejects.lock().unwrap() {
             if Instant::now() < *until {
                 return *how;
             }
             *until = Instant::now() + *pause;
         }
-        let keeps_outcome_unknown = |memory: &Memory| {
+        let keeps_outcome_unknown = |memory: &BookingStore| {
             request.is_to_be_forgotten() && !memory.forgotten.contains(&request.text("reference"))
         };
         if request.method == "POST"
@@ -195,7 +205,7 @@ impl BookingSystem {
             return Behaviour::OUT_OF_ORDER;
         }
         let behaviour = Behaviour::roll(
-            &mut Dice::of(self.0.seed, &format!("{what} {times}")),
+            &mut SeededRng::of(self.0.seed, &format!("{what} {times}")),
             &request.method,
         );
         // `delay_until_forgotten` aims at a moment, which a queue would make it miss.
@@ -218,8 +228,8 @@ impl BookingSystem {
     }
 
     /// Records an arriving request. Returns the true response, whether the request will take
-    /// effect, and, for a POST, whether its sender may assume that no earlier send is still under
-    /// way.
+    /// effect, and, for a POST, whether its sender may assume that no earlier call is still in
+    /// flight.
     fn record_arrival(
         &self,
         request: &BookingRequest,
@@ -234,7 +244,8 @@ impl BookingSystem {
         } else {
             memory.truth(self.0.mode, request)
         };
-        let has_effect = request.method != "GET" && !refused && behaviour.effect != Effect::None;
+        let has_effect =
+            request.method != "GET" && !refused && behaviour.effect != EffectTiming::None;
         let is_conclusive = memory.sends.is_conclusive(&request.text("reference"));
         match request.method.as_str() {
             "POST" => {
@@ -268,7 +279,7 @@ impl BookingSystem {
     /// Handles a request. Returns whether the connection stays open.
     async fn respond(
         &self,
-        wire: &mut Wire,
+        wire: &mut HttpConnection,
         request: &BookingRequest,
         behaviour: Behaviour,
         process: &str,
@@ -288,26 +299,26 @@ impl BookingSystem {
         if request.method == "POST" {
             self.0
                 .traps
-                .reach(&Moment::Sent { reference: reference.clone() }, &reference, process)
+                .reach(&FaultPoint::Sent { reference: reference.clone() }, &reference, process)
                 .await;
             if behaviour.fails_silently() && self.0.mode.deduplicates {
-                self.0.traps.reach(&Moment::Unknown, &reference, process).await;
+                self.0.traps.reach(&FaultPoint::Unknown, &reference, process).await;
             }
             if behaviour.loses_response() && self.0.mode.looks_up {
-                self.0.traps.reach(&Moment::Lost, &reference, process).await;
+                self.0.traps.reach(&FaultPoint::Lost, &reference, process).await;
             }
         }
         tokio::time::sleep(Duration::from_millis(behaviour.wait_ms)).await;
         match behaviour.effect {
-            Effect::Late(ms) if has_effect => self.carry_out_later(request.clone(), ms),
-            Effect::Now if has_effect => truth = self.carry_out(request),
-            Effect::Late(_) | Effect::Now | Effect::None => {}
+            EffectTiming::Late(ms) if has_effect => self.carry_out_later(request.clone(), ms),
+            EffectTiming::Now if has_effect => truth = self.carry_out(request),
+            EffectTiming::Late(_) | EffectTiming::Now | EffectTiming::None => {}
         }
         if request.method == "POST" && behaviour.response == ResponseKind::Truthful {
             match truth.0 {
-                200 | 201 => self.0.traps.reach(&Moment::Booked, &reference, process).await,
+                200 | 201 => self.0.traps.reach(&FaultPoint::Booked, &reference, process).await,
                 _ if request.is_scarce() => {
-                    self.0.traps.reach(&Moment::Refused, &reference, process).await
+                    self.0.traps.reach(&FaultPoint::Refused, &reference, process).await
                 }
                 _ => {}
             }

@@ -37,7 +37,7 @@ impl BookingRequest {
         self.text("item_code").starts_with("SCARCE")
     }
 
-    /// Every send for such an item stays unknown until its key is forgotten.
+    /// Every call for such an item stays unknown until its key is forgotten.
     pub fn is_to_be_forgotten(&self) -> bool {
         self.text("item_code").starts_with("FORGOTTEN")
     }

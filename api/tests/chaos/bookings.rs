@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::booking::Mode;
+use super::booking::SystemCapabilities;
 use super::booking_request::BookingRequest;
-use super::sends::Sends;
+use super::calls::BookingCalls;
 
 #[derive(Clone, Debug)]
 pub struct Booking {
@@ -20,9 +20,9 @@ pub struct Booking {
 
 /// The state of the booking system.
 #[derive(Default)]
-pub struct Memory {
+pub struct BookingStore {
     pub bookings: Vec<Booking>,
-    pub sends: Sends,
+    pub sends: BookingCalls,
     /// References whose bookings fail with an unknown outcome.
     pub out_of_order: BTreeSet<String>,
     /// References whose sends all stay unknown until their key is forgotten.
@@ -39,7 +39,7 @@ pub struct Memory {
 /// A status and a body.
 pub type Response = (u16, Value);
 
-impl Memory {
+impl BookingStore {
     /// Identifies a request independently of the run, and counts it. It uses the item, because
     /// references differ between runs.
     pub fn count_request(&mut self, request: &BookingRequest) -> (String, u64) {
@@ -59,12 +59,12 @@ impl Memory {
     }
 
     /// Whether the booking system recognises this as a repeated send.
-    pub fn is_repeated(&self, mode: Mode, request: &BookingRequest) -> bool {
+    pub fn is_repeated(&self, mode: SystemCapabilities, request: &BookingRequest) -> bool {
         mode.deduplicates && self.bookings.iter().any(|b| b.key == request.key)
     }
 
     /// The true response before the request takes effect. Without lookup, every GET gets 404.
-    pub fn truth(&self, mode: Mode, request: &BookingRequest) -> Response {
+    pub fn truth(&self, mode: SystemCapabilities, request: &BookingRequest) -> Response {
         let found = self.bookings.iter().find(|b| b.reference == request.reference && !b.cancelled);
         match found.filter(|_| mode.looks_up || request.method != "GET") {
             Some(booking) => (200, to_json(booking)),
@@ -75,7 +75,7 @@ impl Memory {
     /// Applies a request. Returns the response, and a violation if there is one.
     pub fn carry_out(
         &mut self,
-        mode: Mode,
+        mode: SystemCapabilities,
         request: &BookingRequest,
     ) -> (Response, Option<String>) {
         if request.method == "POST" {
@@ -98,7 +98,11 @@ impl Memory {
         ((200, to_json(booking)), None)
     }
 
-    fn book(&mut self, mode: Mode, request: &BookingRequest) -> (Response, Option<String>) {
+    fn book(
+        &mut self,
+        mode: SystemCapabilities,
+        request: &BookingRequest,
+    ) -> (Response, Option<String>) {
         if let Some(earlier) =
             self.bookings.iter().find(|b| mode.deduplicates && b.key == request.key)
         {

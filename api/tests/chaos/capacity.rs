@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::time::{Duration, Instant};
 
-use super::common::dice::Dice;
+use super::common::seeded_rng::SeededRng;
 
 /// No call spends more than 720 ms here: 18 calls, 2 workers, 80 ms each. `settings::PAUSE_MS`
 /// allows for that.
@@ -18,12 +18,12 @@ pub struct Capacity {
 }
 
 impl Capacity {
-    pub fn roll(dice: &mut Dice) -> Self {
-        let (workers, queue) = (dice.between(2, 4) as usize, dice.between(2, 16) as usize);
+    pub fn roll(rng: &mut SeededRng) -> Self {
+        let (workers, queue) = (rng.between(2, 4) as usize, rng.between(2, 16) as usize);
         Self {
             workers,
             queue,
-            takes: Duration::from_millis(dice.between(30, 80)),
+            takes: Duration::from_millis(rng.between(30, 80)),
             ends: VecDeque::new(),
         }
     }

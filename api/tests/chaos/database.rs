@@ -29,7 +29,7 @@ impl Deref for Database {
 /// The lease of a key as the database sees it.
 pub struct Lease {
     pub state: String,
-    /// The remaining time. Negative if the lease has lapsed, `None` if the key has no lease.
+    /// The remaining time. Negative if the lease has expired, `None` if the key has no lease.
     pub left_ms: Option<i64>,
     /// The age of its reference.
     pub age_ms: i64,

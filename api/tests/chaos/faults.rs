@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::common::database::Engine;
-use super::common::dice::Dice;
 use super::common::proxy::Disturbance;
+use super::common::seeded_rng::SeededRng;
+use super::fault_periods::FaultEffect;
 use super::strike::strike;
-use super::troubles::Kind;
 use super::world::World;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,17 +55,17 @@ pub enum Fault {
     WallClock,
     /// A process and its machine vanish while a transaction is open. The database is not told.
     Vanish,
-    Wire(Side, Damage),
+    Wire(NetworkSide, NetworkFault),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Side {
+pub enum NetworkSide {
     Database,
     Booking,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Damage {
+pub enum NetworkFault {
     Cut,
     Down,
     /// The open connections carry nothing any more.
@@ -97,16 +97,16 @@ pub fn all() -> Vec<(u64, &'static str, Fault)> {
         (1, "wall-clock", Fault::WallClock),
         (3, "vanish", Fault::Vanish),
     ];
-    for (side, prefix) in [(Side::Database, "database"), (Side::Booking, "booking")] {
+    for (side, prefix) in [(NetworkSide::Database, "database"), (NetworkSide::Booking, "booking")] {
         for (weight, name, damage) in [
-            (2, "cut", Damage::Cut),
-            (1, "down", Damage::Down),
-            (1, "forgotten", Damage::Forgotten),
-            (2, "hold", Damage::Disturb(Disturbance::Hold)),
-            (1, "slow", Damage::Disturb(Disturbance::Slow(40))),
-            (3, "lose-answers", Damage::Disturb(Disturbance::LoseResponses)),
-            (1, "lose-questions", Damage::Disturb(Disturbance::LoseRequests)),
-            (1, "half-close", Damage::Disturb(Disturbance::HalfClose)),
+            (2, "cut", NetworkFault::Cut),
+            (1, "down", NetworkFault::Down),
+            (1, "forgotten", NetworkFault::Forgotten),
+            (2, "hold", NetworkFault::Disturb(Disturbance::Hold)),
+            (1, "slow", NetworkFault::Disturb(Disturbance::Slow(40))),
+            (3, "lose-answers", NetworkFault::Disturb(Disturbance::LoseResponses)),
+            (1, "lose-questions", NetworkFault::Disturb(Disturbance::LoseRequests)),
+            (1, "half-close", NetworkFault::Disturb(Disturbance::HalfClose)),
         ] {
             // A few names per run, so the leak does not matter.
             all.push((weight, &*format!("{prefix}-{name}").leak(), Fault::Wire(side, damage)));
@@ -129,7 +129,7 @@ impl Fault {
             | Self::Vanish => {
                 matches!(engine, Engine::Postgres)
             }
-            Self::Sessions | Self::Restart | Self::Wire(Side::Database, _) => {
+            Self::Sessions | Self::Restart | Self::Wire(NetworkSide::Database, _) => {
                 matches!(engine, Engine::Postgres)
             }
             // On PostgreSQL, the limit would hit the shared server.
@@ -142,12 +142,12 @@ impl Fault {
             | Self::RateLimit
             | Self::Lock
             | Self::Clock
-            | Self::Wire(Side::Booking, _) => true,
+            | Self::Wire(NetworkSide::Booking, _) => true,
         }
     }
 
     /// How the fault affects a process.
-    pub const fn kind(self) -> Kind {
+    pub const fn kind(self) -> FaultEffect {
         match self {
             Self::Kill
             | Self::Stop
@@ -157,19 +157,19 @@ impl Fault {
             | Self::Gateway
             | Self::RevokedToken
             | Self::RateLimit
-            | Self::Wire(Side::Booking, _) => Kind::Sending,
-            Self::Sessions | Self::CutWhenBooked | Self::Wire(Side::Database, Damage::Cut) => {
-                Kind::Sudden
-            }
+            | Self::Wire(NetworkSide::Booking, _) => FaultEffect::Sending,
+            Self::Sessions
+            | Self::CutWhenBooked
+            | Self::Wire(NetworkSide::Database, NetworkFault::Cut) => FaultEffect::Sudden,
             Self::Silence
             | Self::Deaf
             | Self::LateRefusal
             | Self::SilentWhileTrying
-            | Self::Wire(Side::Database, _) => Kind::Storing,
-            Self::Lock | Self::Restart | Self::Full => Kind::Storing,
+            | Self::Wire(NetworkSide::Database, _) => FaultEffect::Storing,
+            Self::Lock | Self::Restart | Self::Full => FaultEffect::Storing,
             // Nothing that concerns a lease depends on the wall clock.
-            Self::WallClock => Kind::Sudden,
-            Self::Clock => Kind::Stepped,
+            Self::WallClock => FaultEffect::Sudden,
+            Self::Clock => FaultEffect::Stepped,
         }
     }
 
@@ -195,25 +195,25 @@ impl Fault {
     }
 }
 
-/// Starts faults until the storm is over, and returns when all of them have ended.
+/// Starts faults until the period of faults is over, and returns when all of them have ended.
 pub async fn run(world: &Arc<World>, kinds: &[(u64, &'static str, Fault)]) {
     let kinds: Vec<_> =
         kinds.iter().filter(|(_, _, fault)| fault.applies(world.database.engine)).collect();
-    let mut dice = Dice::of(world.seed, "faults");
+    let mut rng = SeededRng::of(world.seed, "faults");
     let mut running = tokio::task::JoinSet::new();
     while !world.is_calm() && !kinds.is_empty() {
         let choice: Vec<_> =
             kinds.iter().enumerate().map(|(at, (weight, ..))| (*weight, at)).collect();
-        let (_, name, fault) = *kinds[dice.weighted(&choice)];
+        let (_, name, fault) = *kinds[rng.weighted(&choice)];
         let (world_of_fault, mut own) =
-            (Arc::clone(world), Dice::of(dice.between(0, u64::MAX - 1), name));
+            (Arc::clone(world), SeededRng::of(rng.between(0, u64::MAX - 1), name));
         running.spawn(async move {
             if strike(&world_of_fault, &mut own, fault).await {
                 world_of_fault.ledger.count("faults", name);
                 world_of_fault.shared.fault_limit.count_one();
             }
         });
-        tokio::time::sleep(Duration::from_millis(dice.between(100, 500))).await;
+        tokio::time::sleep(Duration::from_millis(rng.between(100, 500))).await;
     }
     while let Some(ended) = running.join_next().await {
         ended.expect("a fault does not panic");

@@ -1,21 +1,21 @@
-//! Checks sends to a booking system that forgets keys. A later send must follow a conclusive
+//! Checks sends to a booking system that forgets keys. A later write must follow a conclusive
 //! lookup.
 
 use std::time::{Duration, Instant};
 
 use super::booking_request::BookingRequest;
 use super::database::Lease;
+use super::fault_periods::FaultEffect;
 use super::ledger::Ledger;
 use super::settings::{REMEMBERED_MS, SETTLES_AFTER};
-use super::troubles::Kind;
 
-/// Allowance for the time between the worker's check and the arrival of its send.
+/// Allowance for the time between the worker's check and the arrival of its call.
 const LATE_MS: i64 = 250;
-/// How long ago a fault may have started that delays a send or makes two clocks differ.
+/// How long ago a fault may have started that delays a call or makes two clocks differ.
 const BEFORE: Duration = Duration::from_secs(4);
 
 /// From this age of a reference on, a worker may no longer rely on its key being remembered,
-/// because its send may be under way for `SETTLES_AFTER`.
+/// because its call may be in flight for `SETTLES_AFTER`.
 fn limit_ms() -> i64 {
     i64::try_from(REMEMBERED_MS).unwrap_or(i64::MAX)
         - i64::try_from(SETTLES_AFTER.as_millis()).unwrap_or(i64::MAX)
@@ -38,7 +38,7 @@ pub fn check_send(ledger: &Ledger, request: &BookingRequest, process: &str, leas
     }
     let now = Instant::now();
     let before = now.checked_sub(BEFORE).unwrap_or(now);
-    if ledger.troubles.hit(&[Kind::Sending, Kind::Stepped], process, before, now) {
+    if ledger.troubles.hit(&[FaultEffect::Sending, FaultEffect::Stepped], process, before, now) {
         return ledger.count("checks", "late sends during a fault");
     }
     let (reference, age_ms) = (request.text("reference"), lease.age_ms);

@@ -1,5 +1,5 @@
 //! A gateway before the booking system of `accepted.rs`. It has outages, serves cancellations, and
-//! knows whose bookings stand.
+//! knows whose bookings are active.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -9,7 +9,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::common::booking_system::System;
-use super::common::wire::{Message, Unframed, Wire, response};
+use super::common::wire::{HttpConnection, Message, UnframedBody, response};
 
 #[derive(Debug, Clone, Copy)]
 pub enum Outage {
@@ -32,7 +32,7 @@ struct State {
     outage: Option<Outage>,
     calls: usize,
     last_passed: Option<Instant>,
-    /// The guest of each booking that stands, by its reference.
+    /// The guest of each booking that is active, by its reference.
     guests: HashMap<String, String>,
 }
 
@@ -49,8 +49,8 @@ impl Gateway {
         self.state().guests.values().cloned().collect()
     }
 
-    pub async fn serve_one(self: Arc<Self>, mut wire: Wire) {
-        while let Ok(request) = wire.read(Unframed::Empty).await {
+    pub async fn serve_one(self: Arc<Self>, mut wire: HttpConnection) {
+        while let Ok(request) = wire.read(UnframedBody::Empty).await {
             if wire.write(&self.answer(&request).await).await.is_err() {
                 break;
             }

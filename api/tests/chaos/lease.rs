@@ -4,19 +4,19 @@ use std::time::{Duration, Instant};
 
 use super::booking_request::BookingRequest;
 use super::database::{Database, Lease};
+use super::fault_periods::FaultEffect;
 use super::ledger::Ledger;
-use super::troubles::Kind;
 
-/// Allowance for the time between the worker's check and the arrival of its send. The worker makes
+/// Allowance for the time between the worker's check and the arrival of its call. The worker makes
 /// sure that 200 ms of its lease are left (`BOOKING_CONNECT_TIMEOUT`).
 const LATE_MS: i64 = 300;
 /// If the database takes longer, skip the check. Another worker may have the key by then.
 const SOON: Duration = Duration::from_millis(150);
-/// How long ago a fault may have started that delays a send.
+/// How long ago a fault may have started that delays a call.
 const BEFORE: Duration = Duration::from_secs(2);
 
-/// Checks the lease of a send. A worker checks its lease just before it sends, so it must have one
-/// unless a fault delayed the send. Returns the lease, or `None` if the database did not respond in
+/// Checks the lease of a call. A worker checks its lease just before it sends, so it must have one
+/// unless a fault delayed the call. Returns the lease, or `None` if the database did not respond in
 /// time.
 pub async fn check_send(
     database: &Database,
@@ -50,10 +50,10 @@ fn compare(
         return ledger.count("checks", "valid leases");
     }
     let before = arrived.checked_sub(BEFORE).unwrap_or(arrived);
-    if ledger.troubles.hit(&[Kind::Sending], process, before, Instant::now()) {
+    if ledger.troubles.hit(&[FaultEffect::Sending], process, before, Instant::now()) {
         return ledger.count("checks", "sends during a fault");
     }
-    if ledger.troubles.hit(&[Kind::Stepped], process, arrived, arrived) {
+    if ledger.troubles.hit(&[FaultEffect::Stepped], process, arrived, arrived) {
         return ledger.count("checks", "leases ended by a clock step");
     }
     ledger.violation(format!(

@@ -5,11 +5,11 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Instant;
 
 use super::common::reply::Reply;
-use super::requests::{Number, Requests};
-use super::troubles::Troubles;
+use super::fault_periods::FaultPeriods;
+use super::requests::{RequestNumber, Requests};
 
 /// The parts of a final response that must be identical in every replay.
-pub type Stored = (u16, [Option<String>; 3], Vec<u8>);
+pub type ReplayedParts = (u16, [Option<String>; 3], Vec<u8>);
 
 /// A request that a caller wants to complete.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,19 +23,19 @@ pub struct Intent {
 }
 
 #[derive(Default)]
-struct Seen {
+struct Observations {
     counts: BTreeMap<(&'static str, String), u64>,
     violations: Vec<String>,
     /// Every request with a key, with its final response.
-    intents: BTreeMap<String, (Intent, Option<Stored>)>,
+    intents: BTreeMap<String, (Intent, Option<ReplayedParts>)>,
     /// Requests that were told that nothing was sent, and that nobody repeats.
     given_up: Vec<Intent>,
     /// The reservations of requests that got a 202, and that nobody repeats.
-    promised: Vec<String>,
+    accepted: Vec<String>,
     /// Items whose cancellation got 204.
     cancelled: Vec<String>,
     /// The expected final state of each reservation.
-    last: BTreeMap<String, Last>,
+    last: BTreeMap<String, LastKnownState>,
     /// References whose worker lost its database connections just before it learned that it had
     /// booked.
     cut_when_booked: Vec<String>,
@@ -44,20 +44,20 @@ struct Seen {
 
 /// The last state that the caller of a reservation got. No other caller changes it.
 #[derive(Clone, Copy, Debug)]
-pub struct Last {
+pub struct LastKnownState {
     pub quantity: i64,
     pub cancelled: bool,
 }
 
 pub struct Ledger {
     pub started: Instant,
-    pub troubles: Troubles,
-    seen: Mutex<Seen>,
+    pub troubles: FaultPeriods,
+    seen: Mutex<Observations>,
 }
 
 impl Ledger {
     pub fn new() -> Self {
-        Self { started: Instant::now(), troubles: Troubles::default(), seen: Mutex::default() }
+        Self { started: Instant::now(), troubles: FaultPeriods::default(), seen: Mutex::default() }
     }
 
     pub fn count(&self, what: &'static str, kind: impl Into<String>) {
@@ -86,15 +86,15 @@ impl Ledger {
         seen.given_up.push(intent.clone());
     }
 
-    pub fn record_promise(&self, intent: &Intent, id: String) {
+    pub fn record_guarantee(&self, intent: &Intent, id: String) {
         self.count("checks", "callers who left after their 202");
         let mut seen = self.seen();
         seen.intents.retain(|_, (known, _)| known != intent);
-        seen.promised.push(id);
+        seen.accepted.push(id);
     }
 
-    pub fn promised(&self) -> Vec<String> {
-        self.seen().promised.clone()
+    pub fn accepted(&self) -> Vec<String> {
+        self.seen().accepted.clone()
     }
 
     pub fn given_up(&self) -> Vec<Intent> {
@@ -137,11 +137,11 @@ impl Ledger {
     }
 
     /// Records that a request to create a reservation is being sent to a process.
-    pub fn record_request(&self, process: &str, item: &str) -> Number {
+    pub fn record_request(&self, process: &str, item: &str) -> RequestNumber {
         self.seen().requests.record(process, item)
     }
 
-    pub fn record_not_sent(&self, number: &Number) {
+    pub fn record_not_sent(&self, number: &RequestNumber) {
         self.seen().requests.record_not_sent(number);
     }
 
@@ -157,16 +157,16 @@ impl Ledger {
         self.seen().cut_when_booked.clone()
     }
 
-    pub fn record_last_state(&self, reservation: String, last: Last) {
+    pub fn record_last_state(&self, reservation: String, last: LastKnownState) {
         self.seen().last.insert(reservation, last);
     }
 
-    pub fn last(&self) -> BTreeMap<String, Last> {
+    pub fn last(&self) -> BTreeMap<String, LastKnownState> {
         self.seen().last.clone()
     }
 
     /// Every request with a key, with its final response.
-    pub fn intents(&self) -> Vec<(Intent, Option<Stored>)> {
+    pub fn intents(&self) -> Vec<(Intent, Option<ReplayedParts>)> {
         self.seen().intents.values().cloned().collect()
     }
 
@@ -191,11 +191,11 @@ impl Ledger {
         self.seen().counts.iter().filter(|((of, _), _)| *of == what).map(|(_, n)| n).sum()
     }
 
-    fn seen(&self) -> MutexGuard<'_, Seen> {
+    fn seen(&self) -> MutexGuard<'_, Observations> {
         self.seen.lock().unwrap()
     }
 }
 
-pub fn show((status, headers, body): &Stored) -> String {
+pub fn show((status, headers, body): &ReplayedParts) -> String {
     format!("{status} {headers:?} {}", String::from_utf8_lossy(body))
 }

@@ -1,14 +1,14 @@
 //! Chaos tests. They run several `api` and `jobs` processes on one database, with a faulty booking
 //! system, broken connections, killed and paused processes, and callers that retry as documented.
-//! After each storm the faults stop, and the test compares the bookings, the database and every
-//! response.
+//! At the end of each chaos test the faults stop, and the test compares the bookings, the database
+//! and every response.
 //!
-//! `make chaos` runs a short storm on each database, or longer ones on request.
+//! `make chaos` runs a short chaos test on each database, or longer ones on request.
 //! `docs/develop/testing.md` explains the checks and the results.
 //!
-//! A storm runs four worlds, one for each kind of booking system, with 16 callers each. An operator
-//! settles unknown keys by what the booking system shows. That system has a few workers and a short
-//! queue, and responds with 429 when it is full.
+//! A chaos test runs four worlds, one for each kind of booking system, with 16 callers each. An
+//! operator settles unknown keys by what the booking system shows. That system has a few workers
+//! and a short queue, and responds with 429 when it is full.
 //!
 //! A third of the reservations are orders, which are repeated while their keys expire, or cancelled
 //! at a random moment. Some callers ask for a 202, and then stay away or delete the reservation.
@@ -29,10 +29,12 @@ mod booking;
 mod booking_request;
 mod bookings;
 mod caller;
+mod calls;
 mod capacity;
 #[path = "../common/mod.rs"]
 mod common;
 mod database;
+mod fault_periods;
 mod faults;
 mod forgotten;
 mod gateway;
@@ -44,23 +46,21 @@ mod oracle;
 mod orders;
 mod process;
 mod requests;
-mod sends;
 mod server;
 mod settings;
 mod shared;
 mod strike;
 mod traps;
-mod troubles;
 mod world;
 
 use std::sync::Arc;
 
 use arguments::Arguments;
-use booking::Mode;
+use booking::SystemCapabilities;
 use common::database::Engine;
 use faults::Fault;
 use server::PrivateServer;
-use shared::{FaultLimit, Shared};
+use shared::{FaultLimit, SharedResources};
 use world::World;
 
 #[test]
@@ -73,10 +73,10 @@ fn postgres() {
     run(Engine::Postgres);
 }
 
-/// The sums over all storms of a run.
+/// The sums over all chaos tests of a run.
 #[derive(Default)]
-struct Total {
-    storms: u64,
+struct RunTotals {
+    chaos_runs: u64,
     faults: u64,
     requests: u64,
     bookings: u64,
@@ -86,7 +86,7 @@ struct Total {
     violations: Vec<String>,
 }
 
-/// What all storms of a run share.
+/// What all chaos tests of a run share.
 #[derive(Clone)]
 struct Environment {
     engine: Engine,
@@ -129,18 +129,17 @@ fn run(engine: Engine) {
         .build()
         .expect("a runtime");
     let environment = runtime.block_on(Environment::prepare(engine, &mut arguments));
-    let (first, mut total) = (arguments.seed, Total::default());
-    for seed in (0..arguments.storms).map(|n| first.wrapping_add(n)) {
+    let (first, mut total) = (arguments.seed, RunTotals::default());
+    for seed in (0..arguments.chaos_runs).map(|n| first.wrapping_add(n)) {
         let repeat_command = arguments.repeat_command(database, seed);
-        let (arguments_of_storm, environment_of_storm) = (arguments.clone(), environment.clone());
+        let (arguments_of_chaos_run, environment_of_chaos_run) =
+            (arguments.clone(), environment.clone());
         // A panic is an error of this test program or its environment and says nothing about the
         // service. Violations of the service are collected in `total`.
-        match runtime.block_on(
-            runtime.spawn(
-                async move { storm(&environment_of_storm, seed, &arguments_of_storm).await },
-            ),
-        ) {
-            Ok(storm) => total.add(storm),
+        match runtime.block_on(runtime.spawn(async move {
+            chaos_run(&environment_of_chaos_run, seed, &arguments_of_chaos_run).await
+        })) {
+            Ok(chaos_run) => total.add(chaos_run),
             Err(panicked) => panic!(
                 "HARNESS FAULT, no result for the service: {panicked}\nrepeat with: \
                  {repeat_command}"
@@ -164,10 +163,10 @@ fn run(engine: Engine) {
 }
 
 /// Runs one world for each of the four kinds of booking system, all at the same time.
-async fn storm(environment: &Environment, seed: u64, arguments: &Arguments) -> Total {
+async fn chaos_run(environment: &Environment, seed: u64, arguments: &Arguments) -> RunTotals {
     let engine = environment.engine;
     let modes = [(true, true), (true, false), (false, true), (false, false)];
-    let shared = &Arc::new(Shared::new(
+    let shared = &Arc::new(SharedResources::new(
         modes.len(),
         environment.server.clone(),
         Arc::clone(&environment.fault_limit),
@@ -177,16 +176,17 @@ async fn storm(environment: &Environment, seed: u64, arguments: &Arguments) -> T
         // so that a takeover may send again.
         let forgets = deduplicates && looks_up && seed % 2 == 1;
         let seed = seed.wrapping_mul(4).wrapping_add(number as u64);
-        let (mode, ledger) = (Mode { deduplicates, looks_up, forgets }, &shared.ledgers[number]);
+        let (mode, ledger) =
+            (SystemCapabilities { deduplicates, looks_up, forgets }, &shared.ledgers[number]);
         let world = Arc::new(
             World::create(engine, mode, seed, ledger, shared, environment.has_clocks).await,
         );
-        world.run(arguments.storm, &arguments.kinds).await;
+        world.run(arguments.chaos_run, &arguments.kinds).await;
         world
     });
     let worlds = futures_util::future::join_all(worlds).await;
-    println!("chaos on {}, SEED={seed}, {} s", engine.name(), arguments.storm.as_secs());
-    let mut total = Total { storms: 1, ..Total::default() };
+    println!("chaos on {}, SEED={seed}, {} s", engine.name(), arguments.chaos_run.as_secs());
+    let mut total = RunTotals { chaos_runs: 1, ..RunTotals::default() };
     for world in worlds {
         println!("{}", world.report());
         total.faults += world.ledger.sum("faults");
@@ -201,9 +201,9 @@ async fn storm(environment: &Environment, seed: u64, arguments: &Arguments) -> T
     total
 }
 
-impl Total {
+impl RunTotals {
     fn add(&mut self, other: Self) {
-        self.storms += other.storms;
+        self.chaos_runs += other.chaos_runs;
         self.faults += other.faults;
         self.requests += other.requests;
         self.bookings += other.bookings;
@@ -211,7 +211,7 @@ impl Total {
         self.finalize_retries.1 += other.finalize_retries.1;
         self.violations.extend(other.violations);
         // A single worker may run out of time, but most must succeed. These cases are rare, so
-        // count them over all storms of a run.
+        // count them over all chaos tests of a run.
         let (stored, not_stored) = self.finalize_retries;
         if not_stored >= 3 && stored < not_stored {
             let what = format!(
@@ -224,7 +224,7 @@ impl Total {
 
     fn summary(&self, database: &str, first: u64, last: u64) -> String {
         let Self {
-            storms,
+            chaos_runs,
             faults,
             requests,
             bookings,
@@ -232,7 +232,7 @@ impl Total {
             violations,
         } = self;
         format!(
-            "TOTAL {database}: {storms} storms (seeds {first} to {last}), {faults} faults \
+            "TOTAL {database}: {chaos_runs} storms (seeds {first} to {last}), {faults} faults \
              injected, {requests} requests, {bookings} bookings, {} violations; finalize retries: \
              {stored} stored, {not_stored} not stored",
             violations.len()

@@ -1,8 +1,8 @@
-//! Weights for [`Dice`], which only storms need.
+//! Weights for [`SeededRng`], which only chaos tests need.
 
-use super::common::dice::Dice;
+use super::common::seeded_rng::SeededRng;
 
-impl Dice {
+impl SeededRng {
     /// Picks one element according to the weights.
     pub fn weighted<T: Copy>(&mut self, all: &[(u64, T)]) -> T {
         let mut left = self.between(1, all.iter().map(|(weight, _)| weight).sum());

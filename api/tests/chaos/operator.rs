@@ -4,21 +4,21 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use super::bookings::Booking;
-use super::common::dice::Dice;
 use super::common::process::binary;
+use super::common::seeded_rng::SeededRng;
 use super::database::UnknownKey;
 use super::world::World;
 
-/// Settles one key per second until the storm is over. Never returns.
+/// Settles one key per second until the period of faults is over. Never returns.
 pub async fn run(world: &World) {
-    let mut dice = Dice::of(world.seed, "operator");
+    let mut rng = SeededRng::of(world.seed, "operator");
     loop {
         tokio::time::sleep(Duration::from_secs(1)).await;
         let keys = if world.is_calm() { Vec::new() } else { world.database.unknown_keys().await };
         if !keys.is_empty() {
             // Cancellations are rare, and the release job soon settles them.
             let cancellation = keys.iter().find(|key| key.operation == "cancelReservation");
-            settle(world, cancellation.unwrap_or_else(|| dice.one_of(&keys))).await;
+            settle(world, cancellation.unwrap_or_else(|| rng.one_of(&keys))).await;
         }
     }
 }

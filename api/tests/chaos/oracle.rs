@@ -8,8 +8,8 @@ use serde_json::Value;
 use super::bookings::Booking;
 use super::caller::exchange;
 use super::database::Reservation;
-use super::ledger::{Intent, Stored, show};
-use super::troubles::Kind;
+use super::fault_periods::FaultEffect;
+use super::ledger::{Intent, ReplayedParts, show};
 use super::world::World;
 use super::{operator, settings};
 
@@ -34,7 +34,7 @@ pub async fn check(world: &World) {
     check_sends(world);
     check_final_responses(world);
     check_given_up(world);
-    check_promises(world, &unknown).await;
+    check_guarantees(world, &unknown).await;
     check_replays(world).await;
     check_cancelled(world).await;
     for process in &world.processes {
@@ -57,7 +57,7 @@ async fn wait_until_settled(world: &World) {
     }
 }
 
-/// Closed orders whose booking stands, without those that only an operator can settle.
+/// Closed orders whose booking is active, without those that only an operator can settle.
 async fn left_to_cancel(world: &World) -> Vec<String> {
     let mut orders = world.database.closed_orders().await;
     let unknown = world.database.unknown_keys().await;
@@ -67,7 +67,7 @@ async fn left_to_cancel(world: &World) -> Vec<String> {
     orders
 }
 
-/// No booking stands after a 204, nor for a closed order whose caller has left.
+/// No booking is active after a 204, nor for a closed order whose caller has left.
 async fn check_cancelled(world: &World) {
     for item in world.ledger.cancelled().into_iter().chain(left_to_cancel(world).await) {
         if let Some(reference) = world.standing(&item) {
@@ -154,7 +154,7 @@ fn count_finalize_retries(world: &World, unknown: &[&str]) {
         };
         let from = sent.arrived.checked_sub(BEFORE).unwrap_or(sent.arrived);
         if !world.ledger.troubles.hit(
-            &[Kind::Sending, Kind::Storing],
+            &[FaultEffect::Sending, FaultEffect::Storing],
             &sent.process,
             from,
             answered + AFTER,
@@ -222,9 +222,9 @@ fn check_given_up(world: &World) {
 
 /// A request with a 202 is booked or refused without its caller, or a person is told. An `unknown`
 /// key is listed after ten minutes.
-async fn check_promises(world: &World, unknown: &[&str]) {
+async fn check_guarantees(world: &World, unknown: &[&str]) {
     let (completed, listed) = (world.database.completed().await, operator::list(world).await);
-    for id in world.ledger.promised() {
+    for id in world.ledger.accepted() {
         if !completed.contains(&id) && !unknown.contains(&id.as_str()) && !listed.contains(&id) {
             world.ledger.violation(format!("{id} got a 202, and is neither settled nor listed"));
         }
@@ -270,7 +270,7 @@ async fn send_again(
     intent: &Intent,
     ports: &[u16],
     at: usize,
-) -> Option<(Stored, Option<String>, bool)> {
+) -> Option<(ReplayedParts, Option<String>, bool)> {
     for attempt in 0..100 {
         if let Ok(reply) = exchange(ports[(at + attempt) % ports.len()], intent, "").await {
             return Some((reply.stored_part(), reply.code(), reply.is_replay()));

@@ -7,8 +7,10 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::caller::{End, attempt, attempt_with, new_key, retry, retry_until_final, text};
-use super::common::dice::Dice;
+use super::caller::{
+    RequestOutcome, attempt, attempt_with, new_key, retry, retry_until_final, text,
+};
+use super::common::seeded_rng::SeededRng;
 use super::ledger::Intent;
 use super::world::World;
 
@@ -24,45 +26,48 @@ fn order(number: &str, item_code: &str) -> Intent {
 }
 
 /// Cancels an order before, during or after its `ensure`, or after the 202 of a keyed request.
-pub async fn cancel(world: &World, dice: &mut Dice, item: &str) {
+pub async fn cancel(world: &World, rng: &mut SeededRng, item: &str) {
     let ensure = order(item, item);
-    let mut other = Dice::of(world.seed, &format!("cancel {item}"));
+    let mut other = SeededRng::of(world.seed, &format!("cancel {item}"));
     let cancelling = close(world, &mut other, item);
-    if dice.percent(40) {
+    if rng.percent(40) {
         // After its 202 nobody repeats it, not even the oracle: a later claim may still book.
         let keyed = Intent { target: "/reservations".into(), key: Some(new_key()), ..ensure };
-        let reply = attempt_with(world, dice, &keyed, "Prefer: respond-async\r\n").await;
+        let reply = attempt_with(world, rng, &keyed, "Prefer: respond-async\r\n").await;
         if reply.is_some_and(|reply| reply.status == 202) {
             world.ledger.count("checks", "keyed orders closed after their 202");
             cancelling.await;
         } else {
-            retry(world, dice, &keyed, false).await;
+            retry(world, rng, &keyed, false).await;
         }
         return;
     }
     // A caller that has given up must not ask again.
-    if let ((), End::Final(_)) = tokio::join!(cancelling, retry_until_final(world, dice, &ensure)) {
-        attempt(world, dice, &ensure).await;
+    if let ((), RequestOutcome::Final(_)) =
+        tokio::join!(cancelling, retry_until_final(world, rng, &ensure))
+    {
+        attempt(world, rng, &ensure).await;
     }
 }
 
 /// The shop may leave before it has its 204: then the server must cancel the booking by itself.
-async fn close(world: &World, dice: &mut Dice, item: &str) {
+async fn close(world: &World, rng: &mut SeededRng, item: &str) {
     let cancel = post("/reservations/cancel", &json!({"client_reference": item}));
-    let latest_ms = *dice.one_of(&[1, 20, 200, 2000]);
-    tokio::time::sleep(Duration::from_millis(dice.between(0, latest_ms))).await;
-    for _ in 0..dice.between(1, 4) {
-        if attempt(world, dice, &cancel).await.is_some_and(|reply| reply.status == 204) {
+    let latest_ms = *rng.one_of(&[1, 20, 200, 2000]);
+    tokio::time::sleep(Duration::from_millis(rng.between(0, latest_ms))).await;
+    for _ in 0..rng.between(1, 4) {
+        if attempt(world, rng, &cancel).await.is_some_and(|reply| reply.status == 204) {
             return world.record_cancelled(item, "cancelled orders");
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
 }
 
-pub async fn ensure(world: &World, dice: &mut Dice, item: &str) {
+pub async fn ensure(world: &World, rng: &mut SeededRng, item: &str) {
     let intent = |item_code: &str| order(item, item_code);
     let mut item_code = item.to_owned();
-    let End::Final(mut first) = retry_until_final(world, dice, &intent(&item_code)).await else {
+    let RequestOutcome::Final(mut first) = retry_until_final(world, rng, &intent(&item_code)).await
+    else {
         return;
     };
     if first.status == 422 {
@@ -73,7 +78,8 @@ pub async fn ensure(world: &World, dice: &mut Dice, item: &str) {
             return;
         }
         item_code = format!("ITEM-instead-of-{item}");
-        let End::Final(corrected) = retry_until_final(world, dice, &intent(&item_code)).await
+        let RequestOutcome::Final(corrected) =
+            retry_until_final(world, rng, &intent(&item_code)).await
         else {
             return;
         };
@@ -96,8 +102,9 @@ pub async fn ensure(world: &World, dice: &mut Dice, item: &str) {
              AND state = 'completed'"
         );
         let has_expired = world.database.try_rows(&expire).await.is_ok();
-        tokio::time::sleep(Duration::from_millis(dice.between(0, 700))).await;
-        let End::Final(again) = retry(world, dice, &intent(&item_code), false).await else {
+        tokio::time::sleep(Duration::from_millis(rng.between(0, 700))).await;
+        let RequestOutcome::Final(again) = retry(world, rng, &intent(&item_code), false).await
+        else {
             return;
         };
         if (again.status, again.body()) != (200, first.body()) {

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
 use super::common::process;
-use super::common::proxy::{Proxy, Verdict};
+use super::common::proxy::{Proxy, ProxyAction};
 
 pub struct Process {
     pub name: String,
@@ -25,8 +25,8 @@ pub struct Process {
 
 impl Process {
     /// Gives exclusive control over the process until the result is dropped. `None` if it is taken.
-    pub fn take(&self) -> Option<Control<'_>> {
-        (!self.is_taken.swap(true, Ordering::SeqCst)).then(|| Control(self))
+    pub fn take(&self) -> Option<ProcessControl<'_>> {
+        (!self.is_taken.swap(true, Ordering::SeqCst)).then(|| ProcessControl(self))
     }
 
     /// The last lines of its log.
@@ -36,7 +36,7 @@ impl Process {
         lines[lines.len().saturating_sub(5)..].join(" | ")
     }
 
-    /// Stops the process and its proxies for good, which frees their ports for later worlds.
+    /// Stops the process and its proxies permanently, which frees their ports for later worlds.
     pub fn shut_down(&self) {
         self.process.kill();
         self.booking_link.end();
@@ -47,9 +47,9 @@ impl Process {
 }
 
 /// Exclusive control over a process.
-pub struct Control<'a>(&'a Process);
+pub struct ProcessControl<'a>(&'a Process);
 
-impl Deref for Control<'_> {
+impl Deref for ProcessControl<'_> {
     type Target = process::Process;
 
     fn deref(&self) -> &process::Process {
@@ -57,13 +57,13 @@ impl Deref for Control<'_> {
     }
 }
 
-impl Drop for Control<'_> {
+impl Drop for ProcessControl<'_> {
     fn drop(&mut self) {
         self.0.is_taken.store(false, Ordering::SeqCst);
     }
 }
 
-impl Control<'_> {
+impl ProcessControl<'_> {
     /// Sends SIGTERM, and SIGKILL if the process has not ended in time.
     pub async fn terminate(&self, timeout: Duration) {
         self.signal("TERM");
@@ -102,9 +102,9 @@ impl Commits {
             let commits = is_request && piece.windows(6).any(|word| word == b"COMMIT");
             let stopped = if commits { all.0.lock().unwrap().take() } else { None };
             if stopped.is_some_and(|stopped| stopped.send(()).is_ok()) {
-                Verdict::Keep
+                ProxyAction::Keep
             } else {
-                Verdict::Pass
+                ProxyAction::Pass
             }
         };
         Proxy::inspected(database, move || Box::new(inspect.clone())).await

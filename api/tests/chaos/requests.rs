@@ -1,5 +1,5 @@
 //! Records the requests to each process. A request that got `storage-unavailable` must not cause a
-//! send later.
+//! call later.
 
 use std::time::Instant;
 
@@ -17,24 +17,24 @@ struct Request {
 pub struct Requests(Vec<Request>);
 
 /// The number of a recorded request.
-pub struct Number(usize);
+pub struct RequestNumber(usize);
 
 impl Requests {
-    pub fn record(&mut self, process: &str, item: &str) -> Number {
+    pub fn record(&mut self, process: &str, item: &str) -> RequestNumber {
         self.0.push(Request {
             process: process.to_owned(),
             item: item.to_owned(),
             left: Instant::now(),
             sent_nothing: false,
         });
-        Number(self.0.len() - 1)
+        RequestNumber(self.0.len() - 1)
     }
 
-    pub fn record_not_sent(&mut self, Number(number): &Number) {
+    pub fn record_not_sent(&mut self, RequestNumber(number): &RequestNumber) {
         self.0[*number].sent_nothing = true;
     }
 
-    /// Whether a recorded request explains a send for this item by this process at this time.
+    /// Whether a recorded request explains a call for this item by this process at this time.
     pub fn explains_send(&self, process: &str, item: &str, arrived: Instant) -> bool {
         self.0
             .iter()

@@ -60,7 +60,7 @@ impl PrivateServer {
     }
 
     /// Stops the server (see `Server::stop` for the modes), waits, and starts it again. Returns
-    /// false if a restart is under way or has just ended.
+    /// false if a restart is in progress or has just ended.
     pub async fn restart(&self, mode: &str, length: Duration) -> bool {
         let Ok(mut up_since) = self.up_since.try_lock() else { return false };
         if up_since.elapsed() < UP {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::booking::Mode;
+use super::booking::SystemCapabilities;
 
 /// The server that also runs the jobs.
 pub const WITH_EMBEDDED_JOBS: &str = "api-1";
@@ -11,11 +11,11 @@ pub const WITH_EMBEDDED_JOBS: &str = "api-1";
 pub const WITH_A_QUEUE: &str = "api-2";
 pub const LEASE_MS: u64 = 1200;
 /// A pause lasts longer than a lease. Without deduplication, a process that is paused between its
-/// lease check and its send can book twice, if it sleeps until a 404 is believed.
+/// lease check and its call can book twice, if it sleeps until a 404 is believed.
 /// `docs/start/guarantees.md` lists this as a remaining risk, so no pause is that long. A pause, a
 /// delayed connection, the queue (`capacity.rs`) and a late effect (`behaviour::LATEST_MS`) add up
-/// to 4220 ms (1700 + 800 + 720 + 1000). `BOOKING_TIMEOUT` + `ABSENT_AFTER` are 5700 ms.
-/// The difference allows for a slow machine.
+/// to 4220 ms (1700 + 800 + 720 + 1000). `BOOKING_TIMEOUT` + `ABSENT_AFTER` are 5700 ms. The
+/// difference allows for a slow machine.
 pub const PAUSE_MS: (u64, u64) = (LEASE_MS + 100, 1700);
 pub const HOLD_MS: (u64, u64) = (100, 800);
 /// The connection of a process to its database is silent for longer than a lease, so everything
@@ -32,13 +32,17 @@ pub const FULL_MS: (u64, u64) = (1000, 4000);
 /// How long the fault `sleep` stops a process.
 pub const SLEEP_MS: u64 = 9000;
 
-/// `BOOKING_TIMEOUT` + `ABSENT_AFTER`. After this time, the service assumes that an unknown send is
-/// over.
+/// `BOOKING_TIMEOUT` + `ABSENT_AFTER`. After this time, the service assumes that a call with an
+/// unknown outcome is over.
 pub const SETTLES_AFTER: Duration = Duration::from_millis(5700);
 /// `BOOKING_KEY_RETENTION` of a booking system that forgets keys.
 pub const REMEMBERED_MS: u64 = 7000;
 
-pub fn for_process(mode: Mode, rebooks: bool, booking_port: u16) -> BTreeMap<String, String> {
+pub fn for_process(
+    mode: SystemCapabilities,
+    rebooks: bool,
+    booking_port: u16,
+) -> BTreeMap<String, String> {
     let settings = [
         ("LEASE", format!("{LEASE_MS}ms")),
         ("BOOKING_CONNECT_TIMEOUT", "200ms".into()),

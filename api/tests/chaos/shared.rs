@@ -1,5 +1,5 @@
-//! What the four worlds of a storm share: their start and end, and the PostgreSQL server with its
-//! faults.
+//! What the four worlds of a chaos test share: their start and end, and the PostgreSQL server with
+//! its faults.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use tokio::sync::{Barrier, watch};
 use super::ledger::Ledger;
 use super::server::PrivateServer;
 
-pub struct Shared {
+pub struct SharedResources {
     /// The private PostgreSQL server, if there is one.
     pub server: Option<Arc<PrivateServer>>,
     /// One ledger per world.
@@ -17,7 +17,7 @@ pub struct Shared {
     barrier: Barrier,
 }
 
-impl Shared {
+impl SharedResources {
     pub fn new(
         worlds: usize,
         server: Option<Arc<PrivateServer>>,
@@ -34,7 +34,7 @@ impl Shared {
     }
 }
 
-/// Counts the faults that have hit a process in all storms of a run, and holds the limit of
+/// Counts the faults that have hit a process in all chaos tests of a run, and holds the limit of
 /// `MAX_FAULTS`.
 pub struct FaultLimit {
     hits: watch::Sender<u64>,

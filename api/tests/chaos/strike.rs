@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use super::behaviour::Behaviour;
-use super::common::dice::Dice;
 use super::common::proxy::{Disturbance, Proxy};
-use super::faults::{Damage, Fault, Side};
-use super::process::{Control, Process};
+use super::common::seeded_rng::SeededRng;
+use super::faults::{Fault, NetworkFault, NetworkSide};
+use super::process::{Process, ProcessControl};
 use super::settings::{
     DEAF_MS, FULL_MS, HOLD_MS, LEASE_MS, PAUSE_MS, SILENCE_MS, SLEEP_MS, STEP_MS,
 };
-use super::traps::Moment;
+use super::traps::FaultPoint;
 use super::world::World;
 
 /// How long a fault waits for its moment before it gives up.
@@ -19,7 +19,7 @@ const SOON: Duration = Duration::from_secs(4);
 const TAKEN_OVER: Duration = Duration::from_secs(12);
 
 /// Runs one fault. Returns false if it hit no process.
-pub async fn strike(world: &World, dice: &mut Dice, fault: Fault) -> bool {
+pub async fn strike(world: &World, rng: &mut SeededRng, fault: Fault) -> bool {
     // A server without responses from its database serves no requests, so only `jobs` processes are
     // interesting.
     let choice: Vec<_> = world
@@ -27,9 +27,9 @@ pub async fn strike(world: &World, dice: &mut Dice, fault: Fault) -> bool {
         .iter()
         .filter(|process| fault != Fault::Deaf || process.port.is_none())
         .collect();
-    let process = *dice.one_of(&choice);
-    let hold = Duration::from_millis(dice.between(HOLD_MS.0, HOLD_MS.1));
-    let mut length = |(least, most)| Duration::from_millis(dice.between(least, most));
+    let process = *rng.one_of(&choice);
+    let hold = Duration::from_millis(rng.between(HOLD_MS.0, HOLD_MS.1));
+    let mut length = |(least, most)| Duration::from_millis(rng.between(least, most));
     // These faults wait for their moment and record the trouble themselves.
     let waits_for_moment = matches!(
         fault,
@@ -69,24 +69,24 @@ pub async fn strike(world: &World, dice: &mut Dice, fault: Fault) -> bool {
         (Fault::SilentWhileTrying, Some(_)) => silence_while_trying(world).await,
         (Fault::Gateway, _) => hide_behind_a_gateway(world).await,
         (Fault::RevokedToken, _) => {
-            world.booking.turn_away(Behaviour::REVOKED_TOKEN, hold * 3, hold * 3).await
+            world.booking.reject(Behaviour::REVOKED_TOKEN, hold * 3, hold * 3).await
         }
         (Fault::RateLimit, _) => {
             let pause = Duration::from_millis(500);
-            world.booking.turn_away(Behaviour::RATE_LIMIT, pause, hold * 4).await
+            world.booking.reject(Behaviour::RATE_LIMIT, pause, hold * 4).await
         }
         (Fault::Lock, _) => world.database.block_writes(hold * 3).await,
         (Fault::Sessions, _) => world.database.end_sessions().await,
         (Fault::Restart, _) => match &world.shared.server {
             Some(server) => {
-                server.restart(if dice.percent(50) { "fast" } else { "immediate" }, hold).await
+                server.restart(if rng.percent(50) { "fast" } else { "immediate" }, hold).await
             }
             None => false,
         },
         (Fault::Full, _) => fill_the_disk(world, length(FULL_MS)).await,
-        (Fault::Clock, _) => step_the_clock(world, dice).await,
+        (Fault::Clock, _) => step_the_clock(world, rng).await,
         (Fault::WallClock, _) => world.wall_clock.as_ref().is_some_and(|clock| {
-            clock.set(i64::try_from(dice.between(0, 14_400_000)).unwrap_or_default() - 7_200_000);
+            clock.set(i64::try_from(rng.between(0, 14_400_000)).unwrap_or_default() - 7_200_000);
             true
         }),
         (Fault::Vanish, Some(proxy)) => {
@@ -100,17 +100,22 @@ pub async fn strike(world: &World, dice: &mut Dice, fault: Fault) -> bool {
             }
             vanishes
         }
-        (Fault::Wire(Side::Booking, damage), _) => {
+        (Fault::Wire(NetworkSide::Booking, damage), _) => {
             disturb_proxy(&process.booking_link, damage, hold).await
         }
-        (Fault::Wire(Side::Database, damage), Some(proxy)) => {
+        (Fault::Wire(NetworkSide::Database, damage), Some(proxy)) => {
             disturb_proxy(proxy, damage, hold).await
         }
         (_, None) => false,
     }
 }
 
-async fn disturb_process(control: &Control<'_>, fault: Fault, hold: Duration, pause: Duration) {
+async fn disturb_process(
+    control: &ProcessControl<'_>,
+    fault: Fault,
+    hold: Duration,
+    pause: Duration,
+) {
     match fault {
         Fault::Kill => {
             control.kill();
@@ -129,14 +134,14 @@ async fn disturb_process(control: &Control<'_>, fault: Fault, hold: Duration, pa
     }
 }
 
-/// The worker stores a refusal after its lease has lapsed. The database must reject this. Otherwise
-/// the refusal would complete a key that another worker is just booking.
+/// The worker stores a refusal after its lease has expired. The database must reject this.
+/// Otherwise the refusal would complete a key that another worker is just booking.
 async fn refuse_late(world: &World) -> bool {
     // Without deduplication and lookup, nothing is sent again, so the moment never comes.
     if world.needs_operator() {
         return false;
     }
-    let Some(caught) = world.booking.traps().wait(Moment::Refused, SOON).await else {
+    let Some(caught) = world.booking.traps().wait(FaultPoint::Refused, SOON).await else {
         return false;
     };
     let Some((process, proxy)) = database_proxy(world, &caught.process) else { return false };
@@ -144,7 +149,7 @@ async fn refuse_late(world: &World) -> bool {
     let sent_again = async {
         let reference = caught.reference.clone();
         drop(caught);
-        world.booking.traps().wait(Moment::Sent { reference }, TAKEN_OVER).await
+        world.booking.traps().wait(FaultPoint::Sent { reference }, TAKEN_OVER).await
     };
     let Some(another) = proxy.disturb_until(Disturbance::Hold, sent_again).await else {
         return false;
@@ -156,7 +161,9 @@ async fn refuse_late(world: &World) -> bool {
 
 /// The worker still has its lease and can open new connections, so it must retry its finalize.
 async fn cut_when_booked(world: &World) -> bool {
-    let Some(caught) = world.booking.traps().wait(Moment::Booked, SOON).await else { return false };
+    let Some(caught) = world.booking.traps().wait(FaultPoint::Booked, SOON).await else {
+        return false;
+    };
     let Some((process, proxy)) = database_proxy(world, &caught.process) else { return false };
     let _trouble = world.ledger.troubles.begin(Fault::CutWhenBooked.kind(), Some(&process.name));
     proxy.cut();
@@ -164,10 +171,10 @@ async fn cut_when_booked(world: &World) -> bool {
     true
 }
 
-/// The worker cannot renew its lease. It must stop sending when the lease lapses (`lease.rs` checks
-/// this), even before `ANSWER_WITHIN`.
+/// The worker cannot renew its lease. It must stop sending when the lease expires (`lease.rs`
+/// checks this), even before `ANSWER_WITHIN`.
 async fn silence_while_trying(world: &World) -> bool {
-    let Some(caught) = world.booking.traps().wait(Moment::Unknown, SOON).await else {
+    let Some(caught) = world.booking.traps().wait(FaultPoint::Unknown, SOON).await else {
         return false;
     };
     let Some((process, proxy)) = database_proxy(world, &caught.process) else { return false };
@@ -186,7 +193,7 @@ async fn silence_while_trying(world: &World) -> bool {
 
 /// This lasts longer than the time after which a real 404 would be believed.
 async fn hide_behind_a_gateway(world: &World) -> bool {
-    let Some(lost) = world.booking.traps().wait(Moment::Lost, SOON).await else { return false };
+    let Some(lost) = world.booking.traps().wait(FaultPoint::Lost, SOON).await else { return false };
     let reference = lost.reference.clone();
     world.booking.set_behind_gateway(&reference, true);
     drop(lost);
@@ -208,9 +215,9 @@ async fn fill_the_disk(world: &World, length: Duration) -> bool {
 }
 
 /// The fault lasts for one lease, because leases from before the step are affected.
-async fn step_the_clock(world: &World, dice: &mut Dice) -> bool {
+async fn step_the_clock(world: &World, rng: &mut SeededRng) -> bool {
     let Some(clock) = world.clock() else { return false };
-    clock.set(i64::try_from(dice.between(0, STEP_MS)).unwrap_or_default());
+    clock.set(i64::try_from(rng.between(0, STEP_MS)).unwrap_or_default());
     tokio::time::sleep(Duration::from_millis(LEASE_MS)).await;
     true
 }
@@ -220,17 +227,17 @@ fn database_proxy<'a>(world: &'a World, name: &str) -> Option<(&'a Process, &'a 
     Some((process, process.database_link.as_ref()?))
 }
 
-async fn disturb_proxy(proxy: &Proxy, damage: Damage, length: Duration) -> bool {
+async fn disturb_proxy(proxy: &Proxy, damage: NetworkFault, length: Duration) -> bool {
     match damage {
-        Damage::Cut => {
+        NetworkFault::Cut => {
             proxy.cut();
             true
         }
-        Damage::Down => proxy.take_down(length).await,
-        Damage::Forgotten => {
+        NetworkFault::Down => proxy.take_down(length).await,
+        NetworkFault::Forgotten => {
             proxy.forget();
             true
         }
-        Damage::Disturb(disturbance) => proxy.disturb(disturbance, length).await,
+        NetworkFault::Disturb(disturbance) => proxy.disturb(disturbance, length).await,
     }
 }

@@ -7,12 +7,12 @@ use tokio::sync::oneshot;
 
 /// A moment at which a fault can strike.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Moment {
+pub enum FaultPoint {
     /// A process is about to learn that it has booked.
     Booked,
     /// A process is about to learn that a scarce item is sold out.
     Refused,
-    /// A send had no effect, but its outcome will stay unknown to the process, which may send
+    /// A call had no effect, but its outcome will stay unknown to the process, which may send
     /// again.
     Unknown,
     /// A process has booked, but the response will be lost.
@@ -22,7 +22,7 @@ pub enum Moment {
 }
 
 /// The moment has come. The booking system waits until this is dropped, for at most a second.
-pub struct Caught {
+pub struct FaultPointGuard {
     pub reference: String,
     /// The process that sent.
     pub process: String,
@@ -30,18 +30,18 @@ pub struct Caught {
 }
 
 #[derive(Default)]
-pub struct Traps(Mutex<Vec<(Moment, oneshot::Sender<Caught>)>>);
+pub struct FaultTraps(Mutex<Vec<(FaultPoint, oneshot::Sender<FaultPointGuard>)>>);
 
-impl Traps {
+impl FaultTraps {
     /// Waits for a moment. Returns `None` if it does not come in time.
-    pub async fn wait(&self, when: Moment, timeout: Duration) -> Option<Caught> {
+    pub async fn wait(&self, when: FaultPoint, timeout: Duration) -> Option<FaultPointGuard> {
         let (sender, receiver) = oneshot::channel();
         self.0.lock().unwrap().push((when, sender));
         tokio::time::timeout(timeout, receiver).await.ok()?.ok()
     }
 
     /// Reports a moment and gives a waiting fault up to a second to act.
-    pub async fn reach(&self, now: &Moment, reference: &str, process: &str) {
+    pub async fn reach(&self, now: &FaultPoint, reference: &str, process: &str) {
         let waiting = {
             let mut all = self.0.lock().unwrap();
             all.retain(|(_, sender)| !sender.is_closed());
@@ -50,7 +50,7 @@ impl Traps {
         let Some((_, sender)) = waiting else { return };
         let (resume, resumed) = oneshot::channel();
         if sender
-            .send(Caught {
+            .send(FaultPointGuard {
                 reference: reference.to_owned(),
                 process: process.to_owned(),
                 _resume: resume,

@@ -1,5 +1,5 @@
 //! A world consists of a database, a booking system, several processes of the service, and callers.
-//! It goes through a storm of faults, a quiet time, and the final checks.
+//! It goes through a period of faults, a quiet time, and the final checks.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -9,22 +9,22 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-use super::booking::{BookingSystem, Mode};
+use super::booking::{BookingSystem, SystemCapabilities};
 use super::common::clock::Clock;
 use super::common::database::Engine;
-use super::common::dice::Dice;
 use super::common::ports::free_port;
 use super::common::process::{self, Program};
 use super::common::proxy::Proxy;
+use super::common::seeded_rng::SeededRng;
 use super::database::Database;
 use super::faults::{self, Fault};
 use super::ledger::{Intent, Ledger};
 use super::process::{Commits, Process};
-use super::shared::Shared;
+use super::shared::SharedResources;
 use super::{caller, operator, oracle, settings};
 
-/// How long callers and jobs may take to settle everything after the storm. This is a multiple of
-/// the storm, because the pauses between rechecks grow and the machine may be slow.
+/// How long callers and jobs may take to settle everything after the faults end. This is a multiple
+/// of their period, because the pauses between rechecks grow and the machine may be slow.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(150);
 const CALLERS: u64 = 16;
 
@@ -34,14 +34,14 @@ pub struct World {
     pub database: Arc<Database>,
     pub processes: Vec<Process>,
     pub ledger: Arc<Ledger>,
-    pub shared: Arc<Shared>,
+    pub shared: Arc<SharedResources>,
     /// Held during a fault of the disk, so that there is only one at a time.
     disk: tokio::sync::Mutex<()>,
     /// The wall clock of the processes, if it can be changed and is not that of the database.
     pub wall_clock: Option<Clock>,
     /// The environment of the commands that an operator runs.
     pub settings_of_operator: BTreeMap<String, String>,
-    mode: Mode,
+    mode: SystemCapabilities,
     calm_since: OnceLock<Instant>,
     settled_after: OnceLock<Duration>,
     longest_stall_ms: AtomicU64,
@@ -52,10 +52,10 @@ impl World {
     /// Starts everything. The faults begin later.
     pub async fn create(
         engine: Engine,
-        mode: Mode,
+        mode: SystemCapabilities,
         seed: u64,
         ledger: &Arc<Ledger>,
-        shared: &Arc<Shared>,
+        shared: &Arc<SharedResources>,
         has_clocks: bool,
     ) -> Self {
         let folder = TempDir::with_prefix("reservation-chaos-").expect("a folder");
@@ -64,9 +64,9 @@ impl World {
             Database::create(engine, folder.path(), shared.server.as_deref(), has_clocks).await,
         );
         let booking = BookingSystem::new(mode, seed, Arc::clone(&ledger), Arc::clone(&database));
-        let mut dice = Dice::of(seed, "world");
-        let (servers, jobs) = (dice.between(2, 3), dice.between(1, 2));
-        let rebooks = dice.percent(50);
+        let mut rng = SeededRng::of(seed, "world");
+        let (servers, jobs) = (rng.between(2, 3), rng.between(1, 2));
+        let rebooks = rng.percent(50);
         let wall_clock = (has_clocks && engine == Engine::Postgres)
             .then(|| Clock::new(folder.path(), "wall-clock"));
         let mut processes = Vec::new();
@@ -118,10 +118,10 @@ impl World {
         }
     }
 
-    /// Runs the storm, waits until everything is settled, and makes the final checks.
-    pub async fn run(self: &Arc<Self>, storm: Duration, kinds: &[(u64, &'static str, Fault)]) {
+    /// Injects the faults, waits until everything is settled, and makes the final checks.
+    pub async fn run(self: &Arc<Self>, chaos_run: Duration, kinds: &[(u64, &'static str, Fault)]) {
         tokio::select! {
-            () = self.run_storm(storm, kinds) => {}
+            () = self.run_chaos_test(chaos_run, kinds) => {}
             () = self.keep_alive() => {}
             () = operator::run(self) => {}
             () = self.ledger.troubles.watch_for_stalls(|late| {
@@ -133,7 +133,11 @@ impl World {
         let _ = self.settled_after.set(self.ledger.started.elapsed());
     }
 
-    async fn run_storm(self: &Arc<Self>, storm: Duration, kinds: &[(u64, &'static str, Fault)]) {
+    async fn run_chaos_test(
+        self: &Arc<Self>,
+        chaos_run: Duration,
+        kinds: &[(u64, &'static str, Fault)],
+    ) {
         if let Some(unready) = self.find_unready_server(SETTLE_TIMEOUT).await {
             panic!("the world did not start: {unready}");
         }
@@ -144,7 +148,7 @@ impl World {
         }));
         let clock = async {
             tokio::select! {
-                () = tokio::time::sleep(storm) => {}
+                () = tokio::time::sleep(chaos_run) => {}
                 () = self.shared.fault_limit.reached() => {}
             }
             let _ = self.calm_since.set(Instant::now());
@@ -184,7 +188,7 @@ impl World {
         self.disk.try_lock().ok()
     }
 
-    /// Whether the storm is over.
+    /// Whether the period of faults is over.
     pub fn is_calm(&self) -> bool {
         self.calm_since.get().is_some()
     }
@@ -204,7 +208,7 @@ impl World {
         !self.mode.deduplicates && !self.mode.looks_up
     }
 
-    /// A caller got 204 for this item, so no booking of it may stand, now or later.
+    /// A caller got 204 for this item, so no booking of it may be active, now or later.
     pub fn record_cancelled(&self, item: &str, kind: &str) {
         self.ledger.count("checks", kind);
         self.ledger.record_cancelled(item);
@@ -255,7 +259,7 @@ impl World {
     }
 
     pub fn report(&self) -> String {
-        let Mode { deduplicates, looks_up, forgets } = self.mode;
+        let SystemCapabilities { deduplicates, looks_up, forgets } = self.mode;
         let names: Vec<_> = self.processes.iter().map(|process| process.name.as_str()).collect();
         let counted = |what| format!("  {what}: {}", self.ledger.summary(what));
         let mut lines = vec![format!(
@@ -326,7 +330,7 @@ pub async fn is_ready(port: u16) -> bool {
 async fn start(
     program: &'static str,
     number: u64,
-    (mode, rebooks): (Mode, bool),
+    (mode, rebooks): (SystemCapabilities, bool),
     database: &Database,
     booking: &BookingSystem,
     wall_clock: Option<&Clock>,

@@ -9,27 +9,27 @@ use serde_json::{Value, json};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::time::Instant;
 
-use super::wire::{Message, Unframed, Wire, response};
+use super::wire::{HttpConnection, Message, UnframedBody, response};
 
-/// With [`Kind::Stateless`], a call for this item gets no response.
+/// With [`SystemCapabilities::Stateless`], a call for this item gets no response.
 pub const HELD_ITEM: &str = "HELD-101";
-/// With [`Kind::Stateless`], a call for this item takes [`SLOW_TAKES`].
+/// With [`SystemCapabilities::Stateless`], a call for this item takes [`SLOW_TAKES`].
 pub const SLOW_ITEM: &str = "SLOW-101";
 pub const SLOW_TAKES: Duration = Duration::from_secs(1);
 
-/// What the booking system promises.
+/// What the booking system guarantees.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub enum SystemCapabilities {
     /// It deduplicates and answers lookups.
     Both,
     Lookup,
     Neither,
-    /// It confirms at once and remembers nothing, so that its own work is not what is measured.
+    /// It confirms immediately and remembers nothing, so that its own work is not what is measured.
     Stateless,
 }
 
 #[derive(Clone, Copy)]
-pub enum Trouble {
+pub enum Slowdown {
     /// Each call takes ten times as long.
     Tenth,
     /// No call ends.
@@ -43,20 +43,20 @@ pub struct Quota {
     pub per: Duration,
 }
 
-/// Times count from the start of the rush.
+/// Times count from the start of the traffic spike.
 #[derive(Clone, Default)]
 pub struct Limits {
-    /// `None`: it serves any number of calls at once.
+    /// `None`: it serves any number of calls at the same time.
     pub workers: Option<usize>,
     pub takes: Duration,
-    pub trouble: Option<(Trouble, Range<Duration>)>,
+    pub trouble: Option<(Slowdown, Range<Duration>)>,
     pub quota: Option<Quota>,
 }
 
 impl Limits {
     /// The time that these calls need if none is wasted and none comes late.
     pub fn least_time(&self, calls: usize) -> Duration {
-        let mut schedule = Schedule::default();
+        let mut schedule = CallScheduler::default();
         let (mut now, mut last_end, mut left) = (Duration::ZERO, Duration::ZERO, calls);
         while left > 0 {
             match schedule.accept(self, now) {
@@ -69,8 +69,8 @@ impl Limits {
 
     fn end_of_call(&self, start: Duration) -> Duration {
         match &self.trouble {
-            Some((Trouble::Tenth, during)) if during.contains(&start) => start + self.takes * 10,
-            Some((Trouble::Hang, during)) if during.contains(&start) => during.end + self.takes,
+            Some((Slowdown::Tenth, during)) if during.contains(&start) => start + self.takes * 10,
+            Some((Slowdown::Hang, during)) if during.contains(&start) => during.end + self.takes,
             _ => start + self.takes,
         }
     }
@@ -79,14 +79,14 @@ impl Limits {
 /// Decides at its arrival when a call ends. So a late timer on a busy machine does not lower the
 /// capacity.
 #[derive(Default)]
-struct Schedule {
+struct CallScheduler {
     /// When each worker that has had a call is free again.
     free_at: Vec<Duration>,
     /// The arrivals that count against the quota.
     accepted: VecDeque<Duration>,
 }
 
-impl Schedule {
+impl CallScheduler {
     /// Returns when the call ends, or how long the quota is still used up.
     fn accept(&mut self, limits: &Limits, now: Duration) -> Result<Duration, Duration> {
         if let Some(Quota { calls, per }) = limits.quota {
@@ -107,14 +107,14 @@ impl Schedule {
 
 /// What the booking system has seen.
 #[derive(Clone, Default)]
-pub struct Counts {
+pub struct CallCounts {
     pub sends: usize,
     pub lookups: usize,
     pub refused_with_429: usize,
     /// Calls that a worker has, or that wait for one.
-    pub under_way: usize,
-    pub lookups_under_way: usize,
-    pub most_lookups_at_once: usize,
+    pub in_flight: usize,
+    pub lookups_in_flight: usize,
+    pub max_concurrent_lookups: usize,
     pub booked_at: Vec<Duration>,
     /// Bookings for a guest who had one already. Each key has a guest of its own.
     pub booked_twice: usize,
@@ -122,8 +122,8 @@ pub struct Counts {
 
 #[derive(Default)]
 struct State {
-    schedule: Schedule,
-    counts: Counts,
+    schedule: CallScheduler,
+    counts: CallCounts,
     /// The id of each booking, by its reference.
     bookings: HashMap<String, usize>,
     guests: HashSet<String>,
@@ -131,14 +131,14 @@ struct State {
 }
 
 pub struct System {
-    kind: Kind,
+    kind: SystemCapabilities,
     limits: Limits,
     began: Instant,
     state: Mutex<State>,
 }
 
-/// Opens a port whose backlog takes a whole rush: connections must wait in the simulated queue, not
-/// be dropped before it.
+/// Opens a port whose backlog takes a whole traffic spike: connections must wait in the simulated
+/// queue, not be dropped before it.
 pub fn listen() -> std::io::Result<TcpListener> {
     let socket = TcpSocket::new_v4()?;
     socket.bind(([127, 0, 0, 1], 0).into())?;
@@ -146,17 +146,21 @@ pub fn listen() -> std::io::Result<TcpListener> {
 }
 
 impl System {
-    pub fn new(kind: Kind, limits: Limits, began: Instant) -> Arc<Self> {
+    pub fn new(kind: SystemCapabilities, limits: Limits, began: Instant) -> Arc<Self> {
         Arc::new(Self { kind, limits, began, state: Mutex::default() })
     }
 
-    pub fn counts(&self) -> Counts {
+    pub fn counts(&self) -> CallCounts {
         self.state().counts.clone()
     }
 
     /// Starts a system whose calls take this long, however many there are. Returns it and its URL.
     pub fn start(takes: Duration) -> (Arc<Self>, String) {
-        let system = Self::new(Kind::Both, Limits { takes, ..Limits::default() }, Instant::now());
+        let system = Self::new(
+            SystemCapabilities::Both,
+            Limits { takes, ..Limits::default() },
+            Instant::now(),
+        );
         let (serving, listener) = (Arc::clone(&system), listen().expect("a port"));
         let url = format!("http://{}", listener.local_addr().expect("an address"));
         tokio::spawn(async move { serving.serve(listener).await });
@@ -166,24 +170,26 @@ impl System {
     /// While it is down, it responds to everything with 503, but still makes every second booking.
     pub fn set_down(&self, is_down: bool) {
         let mut state = self.state();
-        (state.is_down, state.counts.most_lookups_at_once) = (is_down, 0);
+        (state.is_down, state.counts.max_concurrent_lookups) = (is_down, 0);
     }
 
     /// Serves until it cannot accept a connection.
     pub async fn serve(self: &Arc<Self>, listener: TcpListener) -> std::io::Error {
         loop {
             match listener.accept().await {
-                Ok((stream, _)) => tokio::spawn(Arc::clone(self).serve_one(Wire::new(stream))),
+                Ok((stream, _)) => {
+                    tokio::spawn(Arc::clone(self).serve_one(HttpConnection::new(stream)))
+                }
                 Err(error) => return error,
             };
         }
     }
 
     /// Nothing reads from the connection during a call, so the call goes on if its sender hangs up.
-    pub async fn serve_one(self: Arc<Self>, mut wire: Wire) {
-        while let Ok(request) = wire.read(Unframed::Empty).await {
+    pub async fn serve_one(self: Arc<Self>, mut wire: HttpConnection) {
+        while let Ok(request) = wire.read(UnframedBody::Empty).await {
             let answer = match self.kind {
-                Kind::Stateless => stateless_answer(&request).await,
+                SystemCapabilities::Stateless => stateless_answer(&request).await,
                 _ => self.answer(&request).await,
             };
             if wire.write(&answer).await.is_err() {
@@ -218,12 +224,16 @@ impl System {
             }
         }
         let mut state = self.state();
-        state.counts.under_way -= 1;
-        state.counts.lookups_under_way -= usize::from(looked_up.is_some());
+        state.counts.in_flight -= 1;
+        state.counts.lookups_in_flight -= usize::from(looked_up.is_some());
         let (status, body) = match looked_up {
             None => (201, self.book(&mut state, &new)),
             Some(reference) => {
-                match state.bookings.get(reference).filter(|_| self.kind != Kind::Neither) {
+                match state
+                    .bookings
+                    .get(reference)
+                    .filter(|_| self.kind != SystemCapabilities::Neither)
+                {
                     Some(id) => (200, booking(*id, reference)),
                     None => (404, json!({})),
                 }
@@ -236,16 +246,18 @@ impl System {
         let State { schedule, counts, .. } = &mut *self.state();
         *(if is_lookup { &mut counts.lookups } else { &mut counts.sends }) += 1;
         let accepted = schedule.accept(&self.limits, self.began.elapsed());
-        *(if accepted.is_ok() { &mut counts.under_way } else { &mut counts.refused_with_429 }) += 1;
-        counts.lookups_under_way += usize::from(is_lookup && accepted.is_ok());
-        counts.most_lookups_at_once = counts.most_lookups_at_once.max(counts.lookups_under_way);
+        *(if accepted.is_ok() { &mut counts.in_flight } else { &mut counts.refused_with_429 }) += 1;
+        counts.lookups_in_flight += usize::from(is_lookup && accepted.is_ok());
+        counts.max_concurrent_lookups = counts.max_concurrent_lookups.max(counts.lookups_in_flight);
         accepted
     }
 
     fn book(&self, state: &mut State, request: &Value) -> Value {
         let [reference, guest] =
             ["reference", "reserved_by"].map(|name| request[name].as_str().unwrap_or_default());
-        if let Some(id) = state.bookings.get(reference).filter(|_| self.kind == Kind::Both) {
+        if let Some(id) =
+            state.bookings.get(reference).filter(|_| self.kind == SystemCapabilities::Both)
+        {
             return booking(*id, reference);
         }
         state.counts.booked_at.push(self.began.elapsed());

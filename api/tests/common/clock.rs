@@ -90,7 +90,7 @@ impl Clock {
         self.write(since, then, speed);
     }
 
-    /// Replaces the file at once, so that no process reads half of it.
+    /// Replaces the file atomically, so that no process reads half of it.
     fn write(&self, since_ms: i64, then_ms: i64, speed: u32) {
         let new = self.file.with_extension("new");
         std::fs::write(&new, format!("{since_ms} {then_ms} {speed}")).unwrap();

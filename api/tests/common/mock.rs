@@ -7,12 +7,12 @@ use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
 use super::wait::eventually;
-use super::wire::Wire;
+use super::wire::HttpConnection;
 
 /// Serves on a new port until the test ends, and returns the port.
 pub async fn serve<S: Clone + Send + 'static, F: Future<Output = ()> + Send + 'static>(
     state: &S,
-    answer: fn(S, Wire) -> F,
+    answer: fn(S, HttpConnection) -> F,
 ) -> u16 {
     Server::default().open(0, state, answer).await
 }
@@ -30,7 +30,7 @@ struct Tasks {
 
 impl Server {
     /// Runs `answer` for each connection, and returns the port.
-    pub async fn open<S, F>(&self, port: u16, state: &S, answer: fn(S, Wire) -> F) -> u16
+    pub async fn open<S, F>(&self, port: u16, state: &S, answer: fn(S, HttpConnection) -> F) -> u16
     where
         S: Clone + Send + 'static,
         F: Future<Output = ()> + Send + 'static,
@@ -47,7 +47,9 @@ impl Server {
                 let mut tasks = tasks.lock().unwrap();
                 tasks.accepted += 1;
                 tasks.connections.retain(|task| !task.is_finished());
-                tasks.connections.push(tokio::spawn(answer(state.clone(), Wire::new(stream))));
+                tasks
+                    .connections
+                    .push(tokio::spawn(answer(state.clone(), HttpConnection::new(stream))));
             }
         });
         self.0.lock().unwrap().listener = Some(listening);

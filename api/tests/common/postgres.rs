@@ -14,8 +14,8 @@ pub struct Programs {
 }
 
 impl Programs {
-    /// Finds those in `POSTGRES_BIN`, or else the newest version on this machine, in the same way as
-    /// `.ci/with-postgres`. Debian keeps them out of PATH.
+    /// Finds those in `POSTGRES_BIN`, or else the newest version on this machine, in the same way
+    /// as `.ci/with-postgres`. Debian keeps them out of PATH.
     pub fn find() -> Option<Self> {
         let run = |command: &str| {
             let output = Command::new("sh").args(["-c", command]).output().expect("a shell");

@@ -33,7 +33,7 @@ pub enum Disturbance {
 
 /// What an inspector wants done with a piece of data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum ProxyAction {
     Pass,
     Lose,
     /// The connection ends.
@@ -44,7 +44,7 @@ pub enum Verdict {
 
 /// Sees each piece of data of one connection before it is passed on. `is_request` tells its
 /// direction.
-pub type Inspector = Box<dyn FnMut(bool, &[u8]) -> Verdict + Send>;
+pub type Inspector = Box<dyn FnMut(bool, &[u8]) -> ProxyAction + Send>;
 
 /// The proxy. Clones share it.
 #[derive(Clone)]
@@ -70,7 +70,7 @@ struct Inner {
 
 impl Proxy {
     pub async fn to(target: String) -> Self {
-        Self::inspected(target, || Box::new(|_, _| Verdict::Pass)).await
+        Self::inspected(target, || Box::new(|_, _| ProxyAction::Pass)).await
     }
 
     pub async fn inspected(
@@ -168,7 +168,7 @@ impl Proxy {
         self.cut();
     }
 
-    /// Ends everything for good.
+    /// Ends everything permanently.
     pub fn end(&self) {
         self.down();
         self.0.forgotten.lock().unwrap().drain(..).for_each(|c| c.abort());
@@ -208,14 +208,14 @@ impl Proxy {
         let (from_client, to_client) = client.into_split();
         let (from_server, to_server) = server.into_split();
         let inspector = Mutex::new((self.0.inspector)());
-        // Requests are forwarded even if their sender has gone. This is how a send takes effect
+        // Requests are forwarded even if their sender has gone. This is how a call takes effect
         // late.
         let requests = self.forward(number, from_client, to_server, &inspector, true);
         let responses = self.forward(number, from_server, to_client, &inspector, false);
         let _ = tokio::try_join!(requests, responses);
     }
 
-    /// An error ends the whole connection at once.
+    /// An error ends the whole connection immediately.
     async fn forward(
         &self,
         number: u64,
@@ -263,11 +263,11 @@ impl Proxy {
                 (Disturbance::LoseResponses, false) | (Disturbance::LoseRequests, true)
             );
             match verdict {
-                Verdict::Keep => std::future::pending().await,
-                Verdict::Cut => return Err(()),
-                Verdict::Lose => {}
-                Verdict::Pass if lost => {}
-                Verdict::Pass => {
+                ProxyAction::Keep => std::future::pending().await,
+                ProxyAction::Cut => return Err(()),
+                ProxyAction::Lose => {}
+                ProxyAction::Pass if lost => {}
+                ProxyAction::Pass => {
                     if to.write_all(&piece[..length]).await.is_err() {
                         break;
                     }

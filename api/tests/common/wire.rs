@@ -33,21 +33,21 @@ pub fn response(status: u16, media_type: &str, headers: &[(&str, &str)], body: &
 
 /// How to read the body of a message without a length.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Unframed {
+pub enum UnframedBody {
     Empty,
     UntilClose,
     NeverAny,
 }
 
 /// A connection and the bytes that were read ahead.
-pub struct Wire {
+pub struct HttpConnection {
     pub stream: TcpStream,
     buffer: Vec<u8>,
 }
 
-impl Wire {
+impl HttpConnection {
     pub fn new(stream: TcpStream) -> Self {
-        // Some tests send a message in small pieces. Each piece must leave at once.
+        // Some tests send a message in small pieces. Each piece must leave immediately.
         let _ = stream.set_nodelay(true);
         Self { stream, buffer: Vec::new() }
     }
@@ -61,7 +61,7 @@ impl Wire {
     }
 
     /// Reads the next message and skips interim responses (1xx).
-    pub async fn read(&mut self, unframed: Unframed) -> Result<Message> {
+    pub async fn read(&mut self, unframed: UnframedBody) -> Result<Message> {
         let (start_line, headers) = loop {
             let head = self.take_until(b"\r\n\r\n").await?;
             let head = String::from_utf8_lossy(&head).into_owned();
@@ -80,7 +80,7 @@ impl Wire {
         let without_body = [" 204", " 304"]
             .iter()
             .any(|s| message.start_line.starts_with("HTTP/") && message.start_line.contains(s));
-        if unframed == Unframed::NeverAny || without_body {
+        if unframed == UnframedBody::NeverAny || without_body {
             return Ok(message);
         }
         if message.header("transfer-encoding").is_some_and(|v| v.contains("chunked")) {
@@ -88,7 +88,7 @@ impl Wire {
         } else if let Some(length) = message.header("content-length") {
             let length = length.parse().map_err(|_| broken("Content-Length is not a number"))?;
             message.body = self.take(length).await?;
-        } else if unframed == Unframed::UntilClose {
+        } else if unframed == UnframedBody::UntilClose {
             while self.more().await.is_ok() {}
             message.body = std::mem::take(&mut self.buffer);
         }

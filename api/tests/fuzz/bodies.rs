@@ -55,11 +55,11 @@ const WORDS: &[&str] = &[
     "\"quantit\\u0079\":2",
 ];
 
-/// Counts the members of all objects in a value.
-fn members(value: &Value) -> usize {
+/// Counts the fields of all objects in a value.
+fn fields(value: &Value) -> usize {
     match value {
-        Value::Object(object) => object.len() + object.values().map(members).sum::<usize>(),
-        Value::Array(items) => items.iter().map(members).sum(),
+        Value::Object(object) => object.len() + object.values().map(fields).sum::<usize>(),
+        Value::Array(items) => items.iter().map(fields).sum(),
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => 0,
     }
 }
@@ -75,7 +75,7 @@ fn has_nul(value: &Value) -> bool {
     }
 }
 
-/// Counts the colons outside of strings. There is one per written member, duplicates included.
+/// Counts the colons outside of strings. There is one per written field, duplicates included.
 fn colons(json: &[u8]) -> usize {
     let (mut inside, mut escaped, mut n) = (false, false, 0);
     for &byte in json {
@@ -106,10 +106,10 @@ fn any_bytes_are_a_request_or_a_list_of_errors() {
         let value = match parse_strict(&body) {
             Ok(value) => value,
             Err(errors) => {
-                // Only U+0000 and duplicate members make this parser stricter than serde_json.
+                // Only U+0000 and duplicate fields make this parser stricter than serde_json.
                 if let Ok(usual) = usual {
                     prop_assert!(
-                        has_nul(&usual) || colons(&body) > members(&usual),
+                        has_nul(&usual) || colons(&body) > fields(&usual),
                         "refused without a reason: {:?}",
                         errors
                     );
@@ -120,7 +120,7 @@ fn any_bytes_are_a_request_or_a_list_of_errors() {
         let usual = usual.ok();
         prop_assert_eq!(Some(&value), usual.as_ref());
         prop_assert!(
-            !has_nul(&value) && colons(&body) == members(&value),
+            !has_nul(&value) && colons(&body) == fields(&value),
             "wrongly accepted: {}",
             value
         );

@@ -13,7 +13,7 @@ use entity::timestamp::Timestamp;
 use proptest::prelude::*;
 use serde_json::json;
 
-/// Uses few values, so that two requests are often equal or differ in one member only.
+/// Uses few values, so that two requests are often equal or differ in one field only.
 fn text() -> impl Strategy<Value = String> {
     prop_oneof![
         prop::sample::select(vec![
@@ -129,16 +129,16 @@ impl Spelling {
         }
     }
 
-    /// Writes the members as a JSON object.
-    fn write(&self, mut members: Vec<(&str, String)>) -> String {
-        let n = members.len().max(1);
-        members.rotate_left(self.turn % n);
+    /// Writes the fields as a JSON object.
+    fn write(&self, mut fields: Vec<(&str, String)>) -> String {
+        let n = fields.len().max(1);
+        fields.rotate_left(self.turn % n);
         let space = &self.space;
-        let members: Vec<_> = members
+        let fields: Vec<_> = fields
             .iter()
             .map(|(name, value)| format!("{space}{}{space}:{space}{value}{space}", self.text(name)))
             .collect();
-        format!("{space}{{{}}}{space}", members.join(","))
+        format!("{space}{{{}}}{space}", fields.join(","))
     }
 
     fn contact(&self, Contact { email, phone }: &Contact) -> String {
@@ -162,7 +162,7 @@ impl Spelling {
                 extras.metadata.iter().map(|(name, value)| (name.as_str(), self.text(value)));
             Some(self.write(pairs.collect()))
         };
-        let members = [
+        let fields = [
             ("contact", extras.contact.as_ref().map(|contact| self.contact(contact)).or_else(null)),
             ("metadata", metadata),
             ("item_code", Some(self.text(&details.item_code))),
@@ -180,12 +180,12 @@ impl Spelling {
                     .or_else(null),
             ),
         ];
-        self.write(members.into_iter().filter_map(|(name, value)| Some((name, value?))).collect())
+        self.write(fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect())
     }
 
     fn change(&self, change: &Change) -> String {
         let or_null = |value: Option<String>| value.unwrap_or_else(|| "null".to_owned());
-        let members = [
+        let fields = [
             ("quantity", change.quantity.map(|quantity| quantity.to_string())),
             ("starts_at", change.starts_at.map(|at| or_null(at.map(|at| self.instant(at))))),
             ("ends_at", change.ends_at.map(|at| or_null(at.map(|at| self.instant(at))))),
@@ -194,7 +194,7 @@ impl Spelling {
                 change.note.as_ref().map(|note| or_null(note.as_ref().map(|note| self.text(note)))),
             ),
         ];
-        self.write(members.into_iter().filter_map(|(name, value)| Some((name, value?))).collect())
+        self.write(fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect())
     }
 }
 
@@ -213,12 +213,12 @@ fn of_change(id: &str, text: &str) -> (Change, Fingerprint) {
 }
 
 fn changes() -> impl Strategy<Value = Change> {
-    let member = |keep: bool| keep;
+    let field = |keep: bool| keep;
     (details(), any::<[bool; 4]>(), any::<[bool; 4]>()).prop_filter_map(
         "nothing to change",
         move |(details, present, cleared)| {
             let change = Change {
-                quantity: member(present[0]).then_some(details.quantity),
+                quantity: field(present[0]).then_some(details.quantity),
                 starts_at: present[1].then(|| details.starts_at.filter(|_| !cleared[1])),
                 ends_at: present[2].then(|| details.ends_at.filter(|_| !cleared[2])),
                 note: present[3].then(|| details.note.filter(|_| !cleared[3])),
@@ -233,13 +233,13 @@ fn only_equal_requests_have_equal_fingerprints() {
     fuzz(
         "fingerprints-create",
         (creations(), creations(), 0..10_usize, spelling(), spelling()),
-        |(one, other, member, spelling, other_spelling)| {
+        |(one, other, field, spelling, other_spelling)| {
             let (read, fingerprint) = of_create(&spelling.create(&one));
             prop_assert_eq!(&read, &one);
             prop_assert_eq!(of_create(&other_spelling.create(&one)), (read, fingerprint));
-            // The second request differs completely or only in some members.
+            // The second request differs completely or only in some fields.
             let mut near = one.clone();
-            match member {
+            match field {
                 0 => near.details.item_code = other.details.item_code,
                 1 => near.details.quantity = other.details.quantity,
                 2 => near.details.reserved_by = other.details.reserved_by,

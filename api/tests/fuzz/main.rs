@@ -12,9 +12,9 @@
     reason = "a test that cannot continue reports why and stops"
 )]
 
-mod answers;
 mod bodies;
 mod fingerprints;
 mod keys;
 mod mappings;
+mod responses;
 mod runner;

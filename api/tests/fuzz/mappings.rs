@@ -48,7 +48,7 @@ const WORDS: &[&str] = &[
 ];
 
 #[test]
-fn any_text_is_a_mapping_or_a_mistake_with_its_line() {
+fn any_text_is_a_mapping_or_an_error_with_its_line() {
     let edits = prop::collection::vec((any::<Index>(), any::<bool>(), bytes(LINES, WORDS)), 1..3);
     fuzz("mappings", (prop::sample::select(&FILES[..]), edits), |(file, edits)| {
         let mut lines: Vec<_> = file.lines().map(str::to_owned).collect();
@@ -66,11 +66,10 @@ fn any_text_is_a_mapping_or_a_mistake_with_its_line() {
             }
         }
         let text = lines.join("\n");
-        if let Err(mistake) = Mapping::parse(&text) {
+        if let Err(error) = Mapping::parse(&text) {
             prop_assert!(
-                (1..=text.split('\n').count()).contains(&mistake.line)
-                    && !mistake.message.is_empty(),
-                "{mistake}"
+                (1..=text.split('\n').count()).contains(&error.line) && !error.message.is_empty(),
+                "{error}"
             );
         }
         Ok(())

@@ -20,7 +20,7 @@ use super::sql::Sql;
 ///
 /// Every column but the first may be NULL.
 pub(crate) struct BatchSql<const COLUMNS: usize> {
-    columns: [(&'static str, Kind); COLUMNS],
+    columns: [(&'static str, ColumnType); COLUMNS],
     statement: Sql,
     /// On PostgreSQL.
     for_one_row: Sql,
@@ -55,14 +55,14 @@ const LIMIT_LOCKS: &str = "set_config('lock_timeout', '1s', true)";
 
 /// Type of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum ColumnType {
     Bytes,
     Text,
     Number,
 }
 
-impl Kind {
-    const fn on_postgres(self) -> (ArrayType, &'static str) {
+impl ColumnType {
+    const fn postgres_type(self) -> (ArrayType, &'static str) {
         match self {
             Self::Bytes => (ArrayType::Bytes, "bytea"),
             Self::Text => (ArrayType::String, "text"),
@@ -76,7 +76,7 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
     /// table expressions.
     pub(crate) fn new(
         name: &'static str,
-        columns: [(&'static str, Kind); COLUMNS],
+        columns: [(&'static str, ColumnType); COLUMNS],
         postgres: &str,
         sqlite: &str,
     ) -> Self {
@@ -85,7 +85,7 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
             let values = columns
                 .iter()
                 .enumerate()
-                .map(|(i, (_, kind))| format!("${}::{}{array}", i + 1, kind.on_postgres().1));
+                .map(|(i, (_, kind))| format!("${}::{}{array}", i + 1, kind.postgres_type().1));
             values.collect::<Vec<_>>().join(", ")
         };
         let many = format!(
@@ -109,7 +109,7 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
             sqlite.split(SEPARATOR).map(with_rows).collect::<Vec<_>>().join(&SEPARATOR.to_string());
         Self {
             columns,
-            statement: Sql::for_each(name, &many, &sqlite),
+            statement: Sql::per_backend(name, &many, &sqlite),
             for_one_row: Sql::new(name, &one),
             filled: [const { OnceLock::new() }; 32],
         }
@@ -132,14 +132,18 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
     }
 
     pub(crate) fn batch(&self, backend: DatabaseBackend, rows: Vec<[Value; COLUMNS]>) -> Batch {
-        Batch { name: self.name(), statement: self.with(backend, rows) }
+        Batch { name: self.name(), statement: self.with_rows(backend, rows) }
     }
 
-    pub(super) fn with(&self, backend: DatabaseBackend, rows: Vec<[Value; COLUMNS]>) -> Statement {
+    pub(super) fn with_rows(
+        &self,
+        backend: DatabaseBackend,
+        rows: Vec<[Value; COLUMNS]>,
+    ) -> Statement {
         let text = self.statement.text(backend);
         if backend == DatabaseBackend::Postgres {
             if rows.len() == 1 {
-                return self.for_one_row.with(backend, rows.into_iter().flatten().collect());
+                return self.for_one_row.with_values(backend, rows.into_iter().flatten().collect());
             }
             let mut arrays = self.columns.map(|_| Vec::with_capacity(rows.len()));
             for row in rows {
@@ -149,7 +153,7 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
             }
             let values = arrays.into_iter().zip(self.columns);
             let values = values.map(|(array, (_, kind))| {
-                Value::Array(kind.on_postgres().0, Some(Box::new(array)))
+                Value::Array(kind.postgres_type().0, Some(Box::new(array)))
             });
             return Statement::from_sql_and_values(backend, text, values);
         }

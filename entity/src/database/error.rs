@@ -38,7 +38,7 @@ impl StoreError {
     /// Whether the database refused the statement because of a single row: bad data, a lock held
     /// too long, or a deadlock. The statement changed nothing, and the other rows may well succeed
     /// without that one.
-    pub(crate) fn is_refusal(&self) -> bool {
+    pub(crate) fn is_row_error(&self) -> bool {
         let Self::Unavailable(
             DbErr::Exec(RuntimeErr::SqlxError(error)) | DbErr::Query(RuntimeErr::SqlxError(error)),
         ) = self

@@ -1,7 +1,7 @@
-//! Rows that arrive while a statement is under way share the next one, and so its commit.
+//! Rows that arrive while a statement is in flight share the next one, and so its commit.
 //!
-//! There is no timer: a row that finds nothing under way is sent at once. Under load the batches
-//! grow by themselves, up to a limit in rows and bytes. Every row gets a result of its own:
+//! There is no timer: a row that finds nothing in flight is sent immediately. Under load the
+//! batches grow by themselves, up to a limit in rows and bytes. Every row gets a result of its own:
 //!
 //! - A statement that the database refuses has changed nothing. Its rows are sent again, each
 //!   alone, so one bad row fails alone.
@@ -33,10 +33,10 @@ const MAX_BYTES: usize = 1 << 20;
 /// At most this many rows wait. More could not be sent in the time that a caller waits.
 const MAX_WAITING: usize = 20_000;
 /// A batch that takes longer waits for a database that does not respond.
-const SLOW: Duration = Duration::from_secs(2);
+const STUCK_AFTER: Duration = Duration::from_secs(2);
 
 /// A row that can share a batch with others.
-pub(crate) trait Batched: Sized + Send + Sync + 'static {
+pub(crate) trait BatchRow: Sized + Send + Sync + 'static {
     /// Result of one row.
     type Output: Send + 'static;
 
@@ -55,16 +55,16 @@ pub(crate) trait Batched: Sized + Send + Sync + 'static {
 }
 
 /// The rows that wait for their batch. Clones share them.
-pub(crate) struct GroupCommit<R: Batched>(Arc<Mutex<Queue<R>>>);
+pub(crate) struct GroupCommit<R: BatchRow>(Arc<Mutex<CommitQueue<R>>>);
 
-impl<R: Batched> Clone for GroupCommit<R> {
+impl<R: BatchRow> Clone for GroupCommit<R> {
     fn clone(&self) -> Self {
         Self(Arc::clone(&self.0))
     }
 }
 
-struct Queue<R: Batched> {
-    waiting: VecDeque<Entry<R>>,
+struct CommitQueue<R: BatchRow> {
+    waiting: VecDeque<QueuedRow<R>>,
     /// Keys whose rows failed alone. They are not put into a batch again before they succeed.
     alone: HashSet<KeyDigest>,
     /// Tasks that send batches.
@@ -72,20 +72,20 @@ struct Queue<R: Batched> {
     max_senders: usize,
     /// Number of rows that were ever handed over.
     rows: u64,
-    /// When the batch under way was begun.
+    /// When the batch in flight was begun.
     sending_since: Option<Instant>,
 }
 
-struct Entry<R: Batched> {
+struct QueuedRow<R: BatchRow> {
     number: u64,
     row: R,
     result: oneshot::Sender<Result<R::Output, StoreError>>,
 }
 
-impl<R: Batched> GroupCommit<R> {
-    /// `max_senders`: batches under way at once.
+impl<R: BatchRow> GroupCommit<R> {
+    /// `max_senders`: batches in flight at the same time.
     pub(crate) fn new(max_senders: usize) -> Self {
-        Self(Arc::new(Mutex::new(Queue {
+        Self(Arc::new(Mutex::new(CommitQueue {
             waiting: VecDeque::new(),
             alone: HashSet::new(),
             senders: 0,
@@ -97,11 +97,11 @@ impl<R: Batched> GroupCommit<R> {
 
     /// Whether the rows that arrive now wait for a database that does not respond.
     pub(crate) fn is_stuck(&self) -> bool {
-        self.queue().sending_since.is_some_and(|since| since.elapsed() > SLOW)
+        self.queue().sending_since.is_some_and(|since| since.elapsed() > STUCK_AFTER)
     }
 
     /// How many rows were ever handed over.
-    pub(crate) fn rows(&self) -> u64 {
+    pub(crate) fn total_enqueued(&self) -> u64 {
         self.queue().rows
     }
 
@@ -110,9 +110,9 @@ impl<R: Batched> GroupCommit<R> {
     /// # Errors
     /// [`StoreError`]: the row may or may not be committed, unless the database refused it.
     pub(crate) async fn commit(&self, db: &Database, row: R) -> Result<R::Output, StoreError> {
-        let (number, mut outcome) = self.hand_over(db, row);
+        let (number, mut outcome) = self.enqueue(db, row);
         let ended = match tokio::time::timeout(db.acquire_timeout(), &mut outcome).await {
-            Err(_elapsed) if self.take_back(number) => return Err(StoreError::timed_out()),
+            Err(_elapsed) if self.remove_queued(number) => return Err(StoreError::timed_out()),
             // The row is being sent, and only the end tells whether it was stored.
             Err(_elapsed) => outcome.await,
             Ok(ended) => ended,
@@ -120,7 +120,7 @@ impl<R: Batched> GroupCommit<R> {
         ended.unwrap_or_else(|_| Err(StoreError::no_result()))
     }
 
-    fn hand_over(
+    fn enqueue(
         &self,
         db: &Database,
         row: R,
@@ -129,14 +129,14 @@ impl<R: Batched> GroupCommit<R> {
         let mut queue = self.queue();
         queue.rows += 1;
         let number = queue.rows;
-        let entry = Entry { number, row, result };
+        let entry = QueuedRow { number, row, result };
         if queue.alone.contains(entry.row.digest()) {
             drop(queue);
             self.send_alone(db, entry);
         } else if queue.waiting.len() < MAX_WAITING {
             queue.waiting.push_back(entry);
             drop(queue);
-            self.send_what_waits(db);
+            self.spawn_sender_if_needed(db);
         } else {
             let _ = entry.result.send(Err(StoreError::timed_out()));
         }
@@ -144,7 +144,7 @@ impl<R: Batched> GroupCommit<R> {
     }
 
     /// Returns false if the row does not wait any more.
-    fn take_back(&self, number: u64) -> bool {
+    fn remove_queued(&self, number: u64) -> bool {
         let mut queue = self.queue();
         // The numbers in the queue rise.
         queue
@@ -153,11 +153,11 @@ impl<R: Batched> GroupCommit<R> {
             .is_ok_and(|at| queue.waiting.remove(at).is_some())
     }
 
-    fn queue(&self) -> MutexGuard<'_, Queue<R>> {
+    fn queue(&self) -> MutexGuard<'_, CommitQueue<R>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn send_what_waits(&self, db: &Database) {
+    fn spawn_sender_if_needed(&self, db: &Database) {
         let mut queue = self.queue();
         if queue.waiting.is_empty() || queue.senders >= queue.max_senders {
             return;
@@ -178,14 +178,14 @@ impl<R: Batched> GroupCommit<R> {
 
     /// The next batch; `None` ends its sender. Both are decided under one lock, so no row is left
     /// without a sender.
-    fn next_batch(&self) -> Option<Vec<Entry<R>>> {
+    fn next_batch(&self) -> Option<Vec<QueuedRow<R>>> {
         let mut queue = self.queue();
         if queue.waiting.is_empty() {
             queue.senders -= 1;
             return None;
         }
         let mut bytes = 0;
-        let fits = |entry: &&Entry<R>| {
+        let fits = |entry: &&QueuedRow<R>| {
             bytes += entry.row.bytes();
             bytes <= MAX_BYTES
         };
@@ -195,9 +195,9 @@ impl<R: Batched> GroupCommit<R> {
         Some(batch)
     }
 
-    async fn send(&self, db: &Database, batch: Vec<Entry<R>>) {
+    async fn send(&self, db: &Database, batch: Vec<QueuedRow<R>>) {
         let (rows, results): (Vec<R>, Vec<_>) =
-            batch.into_iter().map(|Entry { row, result, .. }| (row, result)).unzip();
+            batch.into_iter().map(|QueuedRow { row, result, .. }| (row, result)).unzip();
         db.statistics()
             .batch_rows
             .observe(f64::from(u32::try_from(rows.len()).unwrap_or(u32::MAX)));
@@ -208,19 +208,19 @@ impl<R: Batched> GroupCommit<R> {
                     let _ = result.send(Ok(output));
                 }
             }
-            Err(error) if rows.len() > 1 && error.is_refusal() => {
+            Err(error) if rows.len() > 1 && error.is_row_error() => {
                 tracing::warn!(
                     %error,
                     rows = rows.len(),
                     "the database refused a batch; each of its rows is sent alone"
                 );
                 for (row, result) in rows.into_iter().zip(results) {
-                    self.send_alone(db, Entry { number: 0, row, result });
+                    self.send_alone(db, QueuedRow { number: 0, row, result });
                 }
             }
             Err(error) => {
                 if let [row] = &rows[..] {
-                    self.note_single(row, error.is_refusal());
+                    self.set_isolated(row, error.is_row_error());
                 }
                 for result in results {
                     let _ = result.send(Err(error.clone()));
@@ -230,7 +230,7 @@ impl<R: Batched> GroupCommit<R> {
     }
 
     /// Remembers whether the database refused a statement with only this row.
-    fn note_single(&self, row: &R, is_refused: bool) {
+    fn set_isolated(&self, row: &R, is_refused: bool) {
         let alone = &mut self.queue().alone;
         if !is_refused {
             alone.remove(row.digest());
@@ -244,12 +244,12 @@ impl<R: Batched> GroupCommit<R> {
     }
 
     /// Sends a row in a task of its own, so that it delays no other.
-    fn send_alone(&self, db: &Database, Entry { row, result, .. }: Entry<R>) {
+    fn send_alone(&self, db: &Database, QueuedRow { row, result, .. }: QueuedRow<R>) {
         let group = self.clone();
         let db = db.clone();
         tokio::spawn(async move {
             let output = R::commit(&db, std::slice::from_ref(&row)).await;
-            group.note_single(&row, output.as_ref().is_err_and(StoreError::is_refusal));
+            group.set_isolated(&row, output.as_ref().is_err_and(StoreError::is_row_error));
             let _ =
                 result
                     .send(output.and_then(|rows| {
@@ -283,7 +283,7 @@ mod tests {
         Row { digest: KeyDigest::of("a", Operation::Create, key), bytes: 1, then }
     }
 
-    impl Batched for Row {
+    impl BatchRow for Row {
         type Output = KeyDigest;
 
         fn digest(&self) -> &KeyDigest {
@@ -322,7 +322,7 @@ mod tests {
         let batches = |rows: Vec<Row>| {
             let group = GroupCommit::new(1);
             group.queue().senders = 1;
-            group.queue().waiting.extend(rows.into_iter().map(|row| Entry {
+            group.queue().waiting.extend(rows.into_iter().map(|row| QueuedRow {
                 number: 0,
                 row,
                 result: oneshot::channel().0,
@@ -353,7 +353,7 @@ mod tests {
                 &db,
                 rows.into_iter()
                     .zip(results)
-                    .map(|(row, result)| Entry { number: 0, row, result })
+                    .map(|(row, result)| QueuedRow { number: 0, row, result })
                     .collect(),
             )
             .await;
@@ -364,7 +364,7 @@ mod tests {
         // All senders are busy, so a row for a batch would have to wait.
         group.queue().senders = 1;
         for then in [Then::BeRefused, Then::Succeed] {
-            let (_, outcome) = group.hand_over(&db, row("bad", then));
+            let (_, outcome) = group.enqueue(&db, row("bad", then));
             assert!(group.queue().waiting.is_empty());
             assert_eq!(outcome.await.unwrap().is_ok(), then == Then::Succeed);
         }
@@ -379,7 +379,7 @@ mod tests {
         assert!(group.commit(&db, row("bad", Then::BeRefused)).await.is_err());
         // No further sender can begin, so a row for a batch would have to wait.
         group.queue().max_senders = 0;
-        let _outcome = group.hand_over(&db, row("bad", Then::BeRefused));
+        let _outcome = group.enqueue(&db, row("bad", Then::BeRefused));
         assert!(group.queue().waiting.is_empty());
     }
 

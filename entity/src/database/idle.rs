@@ -12,7 +12,7 @@ use sea_orm::sqlx::Postgres;
 use sea_orm::sqlx::pool::PoolConnection;
 use tokio::time::Instant;
 
-use super::outdated::Outdated;
+use super::outdated::LostSessionTracker;
 
 /// A ping before every use of a connection would be one more round trip per statement.
 pub(super) const PING_IF_IDLE_FOR: Duration = Duration::from_secs(5);
@@ -41,10 +41,10 @@ impl PooledConnection {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct IdleConnections(Mutex<State>);
+pub(super) struct IdleConnections(Mutex<IdleState>);
 
 #[derive(Debug, Default)]
-struct State {
+struct IdleState {
     /// The one that was used last is at the end.
     connections: Vec<PooledConnection>,
     /// Statements that wait for the pool. They see only what goes back to it.
@@ -53,47 +53,50 @@ struct State {
 }
 
 /// Exists while a statement waits for the pool.
-pub(super) struct Waiting<'a>(&'a IdleConnections);
+pub(super) struct PoolWaitGuard<'a>(&'a IdleConnections);
 
-impl Drop for Waiting<'_> {
+impl Drop for PoolWaitGuard<'_> {
     fn drop(&mut self) {
         self.0.state().waiting -= 1;
     }
 }
 
 impl IdleConnections {
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, IdleState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns a connection, or the right to wait for the pool. Both are decided under one lock, so
     /// no connection stays here while somebody waits.
-    pub(super) fn take(&self, outdated: &Outdated) -> Result<PooledConnection, Waiting<'_>> {
+    pub(super) fn take(
+        &self,
+        outdated: &LostSessionTracker,
+    ) -> Result<PooledConnection, PoolWaitGuard<'_>> {
         let mut state = self.state();
         while let Some(connection) = state.connections.pop() {
-            if !outdated.includes(connection.since.elapsed()) {
+            if !outdated.predates_last_loss(connection.since.elapsed()) {
                 return Ok(connection);
             }
             connection.close();
         }
         state.waiting += 1;
-        Err(Waiting(self))
+        Err(PoolWaitGuard(self))
     }
 
     /// Keeps a connection that has just answered. Returns those that belong back into the pool.
-    pub(super) fn keep(&self, mut connection: PooledConnection) -> Vec<PooledConnection> {
+    pub(super) fn put_and_evict(&self, mut connection: PooledConnection) -> Vec<PooledConnection> {
         let mut state = self.state();
         if state.is_closed || state.waiting > 0 || connection.since.elapsed() > MAX_CHECKOUT {
             return vec![connection];
         }
         connection.used_at = Instant::now();
         state.connections.push(connection);
-        state.quiet()
+        state.drain_long_idle()
     }
 
     /// Returns the connections that were not used for a while.
-    pub(super) fn take_quiet(&self) -> Vec<PooledConnection> {
-        self.state().quiet()
+    pub(super) fn take_long_idle(&self) -> Vec<PooledConnection> {
+        self.state().drain_long_idle()
     }
 
     pub(super) fn len(&self) -> usize {
@@ -108,8 +111,8 @@ impl IdleConnections {
     }
 }
 
-impl State {
-    fn quiet(&mut self) -> Vec<PooledConnection> {
+impl IdleState {
+    fn drain_long_idle(&mut self) -> Vec<PooledConnection> {
         let quiet = self
             .connections
             .iter()

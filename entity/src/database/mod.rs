@@ -33,15 +33,15 @@ pub use error::StoreError;
 pub use migration::MigrateError;
 pub use migration::connect::ConnectError;
 #[doc(hidden)]
-pub use scan::Queue;
+pub use scan::ScanQueue;
 
 use batch::{Batch, BatchSql, WriteBatches};
-use outdated::{Outdated, SessionState};
-use session::{Output, Server};
+use outdated::{LostSessionTracker, SessionState};
+use session::{PostgresServer, StatementOutput};
 use sql::Sql;
 use statistics::Statistics;
 pub(crate) use transaction::Transaction;
-use writer::{Writer, WriterGuard};
+use writer::{SqliteWriter, WriterGuard};
 
 /// Longest wait for the connections to PostgreSQL to close.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(4);
@@ -62,7 +62,7 @@ pub struct DatabaseSettings {
 /// On SQLite a single connection writes, so our own writers queue up instead of failing with
 /// "database is locked". `busy_timeout` waits for other processes.
 #[derive(Debug, Clone)]
-pub struct Database(Arc<Inner>);
+pub struct Database(Arc<DatabaseInner>);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Access {
@@ -71,7 +71,7 @@ enum Access {
 }
 
 #[derive(Debug)]
-struct Inner {
+struct DatabaseInner {
     url: String,
     /// On SQLite it only reads.
     pool: DatabaseConnection,
@@ -79,15 +79,15 @@ struct Inner {
     statistics: Statistics,
     sessions: Sessions,
     acquire_timeout: Duration,
-    /// The turns of the reads that may pass over a whole table.
-    scans: scan::Turns,
+    /// The permits for reads that may pass over a whole table.
+    scans: scan::ScanPermits,
 }
 
 /// Sends the statements that the pool does not.
 #[derive(Debug)]
 enum Backend {
-    Postgres(Arc<Server>),
-    Sqlite(Writer),
+    Postgres(Arc<PostgresServer>),
+    Sqlite(SqliteWriter),
 }
 
 impl Database {
@@ -96,33 +96,33 @@ impl Database {
     /// # Errors
     /// [`ConnectError`]; no connection stays open.
     pub async fn connect(settings: &DatabaseSettings) -> Result<Self, ConnectError> {
-        let outdated = Outdated::default();
+        let outdated = LostSessionTracker::default();
         let pool = open::pool(settings, &outdated).await?;
         let backend = if pool.get_database_backend() == DatabaseBackend::Postgres {
-            Backend::Postgres(Server::new(
+            Backend::Postgres(PostgresServer::new(
                 &settings.url,
                 pool.get_postgres_connection_pool().clone(),
                 outdated,
             ))
         } else {
-            Backend::Sqlite(Writer::new(
+            Backend::Sqlite(SqliteWriter::new(
                 &settings.url,
                 pool.get_sqlite_connection_pool(),
                 settings.acquire_timeout,
             ))
         };
-        Ok(Self(Arc::new(Inner {
+        Ok(Self(Arc::new(DatabaseInner {
             url: settings.url.clone(),
             pool,
             backend,
             statistics: Statistics::default(),
             sessions: Sessions::of(&settings.url),
             acquire_timeout: settings.acquire_timeout,
-            scans: scan::Turns::of(settings.pool),
+            scans: scan::ScanPermits::of(settings.pool),
         })))
     }
 
-    /// Brings the schema up to date. Several processes may do this at once.
+    /// Brings the schema up to date. Several processes may do this at the same time.
     ///
     /// # Errors
     /// [`MigrateError`]; the schema is as it was before.
@@ -130,15 +130,15 @@ impl Database {
         migration::up(&self.0.pool, self.0.sessions).await
     }
 
-    /// As [`Database::migrate`], with a limit for the wait behind locks.
+    /// Like [`Database::migrate`], with a limit for the wait behind locks.
     #[doc(hidden)]
     pub async fn migrate_within(&self, wait: LockWait) -> Result<(), Box<dyn std::error::Error>> {
         migration::up_within(&self.0.pool, self.0.sessions, wait).await
     }
 
     #[doc(hidden)]
-    pub async fn due_migrations(&self) -> migration::Due {
-        migration::Due::of(&self.0.pool, self.0.sessions).await
+    pub async fn pending_migrations(&self) -> migration::PendingMigrations {
+        migration::PendingMigrations::of(&self.0.pool, self.0.sessions).await
     }
 
     /// The roles of others that could make themselves a token.
@@ -178,8 +178,8 @@ impl Database {
     }
 
     /// Number of SQL statements sent so far. The begin and end of a transaction do not count, nor
-    /// do statements that no request waits for.
-    /// Tests compare it: the number of statements per request is a promise.
+    /// do statements that no request waits for. Tests compare it: the number of statements per
+    /// request is a guarantee.
     #[must_use]
     pub fn statements(&self) -> u64 {
         self.0.statistics.statements.get()
@@ -207,18 +207,18 @@ impl Database {
         }
     }
 
-    /// Copies SQLite's write-ahead log into the file and empties it, so that neither keeps an earlier
-    /// state of a row. Returns false if other connections still need the log after
+    /// Copies SQLite's write-ahead log into the file and empties it, so that neither keeps an
+    /// earlier state of a row. Returns false if other connections still need the log after
     /// `acquire_timeout`. On PostgreSQL it does nothing.
     #[doc(hidden)]
-    pub async fn truncate_log(&self) -> Result<bool, StoreError> {
+    pub async fn truncate_wal(&self) -> Result<bool, StoreError> {
         match &self.0.backend {
             Backend::Postgres(_) => Ok(true),
-            Backend::Sqlite(writer) => Ok(writer.truncate_log().await?),
+            Backend::Sqlite(writer) => Ok(writer.truncate_wal().await?),
         }
     }
 
-    /// Closes the pools. Statements under way are finished first.
+    /// Closes the pools. Statements in progress are finished first.
     pub async fn close(self) {
         // The process is about to end, so nobody could act on an error.
         let close = self.0.pool.close_by_ref();
@@ -271,7 +271,12 @@ impl Database {
         sql: &Sql,
         values: Vec<Value>,
     ) -> Result<Vec<QueryResult>, StoreError> {
-        self.query(sql.name, Access::Read, &self.count(sql.with(self.backend(), values))).await
+        self.query(
+            sql.name,
+            Access::Read,
+            &self.count_statement(sql.with_values(self.backend(), values)),
+        )
+        .await
     }
 
     pub(crate) async fn read_batch<const N: usize>(
@@ -279,7 +284,12 @@ impl Database {
         sql: &BatchSql<N>,
         rows: Vec<[Value; N]>,
     ) -> Result<Vec<QueryResult>, StoreError> {
-        self.query(sql.name(), Access::Read, &self.count(sql.with(self.backend(), rows))).await
+        self.query(
+            sql.name(),
+            Access::Read,
+            &self.count_statement(sql.with_rows(self.backend(), rows)),
+        )
+        .await
     }
 
     /// Runs a query that sea-orm built for this call.
@@ -288,11 +298,11 @@ impl Database {
         name: &str,
         query: &SelectStatement,
     ) -> Result<Vec<QueryResult>, StoreError> {
-        self.query(name, Access::Read, &self.count(self.backend().build(query))).await
+        self.query(name, Access::Read, &self.count_statement(self.backend().build(query))).await
     }
 
-    /// As [`Database::select`], with each row read into a `T`.
-    pub(crate) async fn all<T: FromQueryResult>(
+    /// Like [`Database::select`], with each row read into a `T`.
+    pub(crate) async fn select_as<T: FromQueryResult>(
         &self,
         name: &str,
         query: &SelectStatement,
@@ -312,25 +322,34 @@ impl Database {
         sql: &Sql,
         values: Vec<Value>,
     ) -> Result<Vec<QueryResult>, StoreError> {
-        self.query(sql.name, Access::Write, &self.count(sql.with(self.backend(), values))).await
+        self.query(
+            sql.name,
+            Access::Write,
+            &self.count_statement(sql.with_values(self.backend(), values)),
+        )
+        .await
     }
 
     /// Returns the number of rows that changed.
     pub(crate) async fn execute(&self, sql: &Sql, values: Vec<Value>) -> Result<u64, StoreError> {
-        self.change(sql.name, &self.count(sql.with(self.backend(), values))).await
+        self.execute_statement(
+            sql.name,
+            &self.count_statement(sql.with_values(self.backend(), values)),
+        )
+        .await
     }
 
     /// Runs a statement that sea-orm built and that no request waits for. It is not counted.
-    pub(crate) async fn execute_aside(
+    pub(crate) async fn execute_uncounted(
         &self,
         name: &str,
         statement: &impl StatementBuilder,
     ) -> Result<u64, StoreError> {
-        self.change(name, &self.backend().build(statement)).await
+        self.execute_statement(name, &self.backend().build(statement)).await
     }
 
-    /// As [`Database::execute_aside`], with each row of its `RETURNING` read into a `T`.
-    pub(crate) async fn returning<T: FromQueryResult>(
+    /// Like [`Database::execute_uncounted`], with each row of its `RETURNING` read into a `T`.
+    pub(crate) async fn execute_returning<T: FromQueryResult>(
         &self,
         name: &str,
         statement: &impl StatementBuilder,
@@ -340,33 +359,33 @@ impl Database {
     }
 
     /// Writes a batch that no request waits for. It is not counted.
-    pub(crate) async fn write_batch_aside<const N: usize>(
+    pub(crate) async fn write_batch_uncounted<const N: usize>(
         &self,
         sql: &BatchSql<N>,
         rows: Vec<[Value; N]>,
     ) -> Result<(), StoreError> {
-        self.send_together(vec![sql.batch(self.backend(), rows)]).await.map(|_| ())
+        self.send_batches(vec![sql.batch(self.backend(), rows)]).await.map(|_| ())
     }
 
-    /// Begins a transaction. On SQLite it takes the write lock at once: a transaction that reads
-    /// first and writes later fails if another writer came in between.
+    /// Begins a transaction. On SQLite it takes the write lock immediately: a transaction that
+    /// reads first and writes later fails if another writer came in between.
     pub(crate) async fn begin(&self) -> Result<Transaction<'_>, StoreError> {
         let inner = match &self.0.backend {
             Backend::Postgres(server) => {
                 let mut session = server.session().await?;
-                session.begin(&open::settings_of_transaction(self.0.sessions)).await?;
-                transaction::Inner::Postgres(session.into())
+                session.begin(&open::transaction_setup_sql(self.0.sessions)).await?;
+                transaction::TransactionConnection::Postgres(session.into())
             }
             Backend::Sqlite(writer) => {
                 let mut guard = writer.lock().await?;
                 guard.begin().await?;
-                transaction::Inner::Sqlite(guard.into())
+                transaction::TransactionConnection::Sqlite(guard.into())
             }
         };
         Ok(Transaction { database: self, inner })
     }
 
-    fn count(&self, statement: Statement) -> Statement {
+    fn count_statement(&self, statement: Statement) -> Statement {
         self.0.statistics.statements.inc();
         statement
     }
@@ -377,7 +396,7 @@ impl Database {
         access: Access,
         statement: &Statement,
     ) -> Result<Vec<QueryResult>, StoreError> {
-        self.send(name, access, || async {
+        self.send_with_retry(name, access, || async {
             match (&self.0.backend, access) {
                 (Backend::Postgres(server), _) => {
                     Ok(self.run_on_postgres(server, statement).await?.rows)
@@ -393,8 +412,12 @@ impl Database {
         .await
     }
 
-    async fn change(&self, name: &str, statement: &Statement) -> Result<u64, StoreError> {
-        self.send(name, Access::Write, || async {
+    async fn execute_statement(
+        &self,
+        name: &str,
+        statement: &Statement,
+    ) -> Result<u64, StoreError> {
+        self.send_with_retry(name, Access::Write, || async {
             match &self.0.backend {
                 Backend::Postgres(server) => {
                     Ok(self.run_on_postgres(server, statement).await?.changed)
@@ -405,10 +428,7 @@ impl Database {
         .await
     }
 
-    async fn send_together(
-        &self,
-        batches: Vec<Batch>,
-    ) -> Result<Vec<Vec<QueryResult>>, StoreError> {
+    async fn send_batches(&self, batches: Vec<Batch>) -> Result<Vec<Vec<QueryResult>>, StoreError> {
         let Backend::Sqlite(writer) = &self.0.backend else {
             let mut rows = Vec::new();
             for batch in batches {
@@ -417,21 +437,21 @@ impl Database {
             return Ok(rows);
         };
         let began = Instant::now();
-        let done = async { write_together(&mut writer.lock().await?, batches).await }.await;
+        let done = async { write_sqlite_batches(&mut writer.lock().await?, batches).await }.await;
         self.0.statistics.statement_seconds.observe(began.elapsed().as_secs_f64());
         Ok(done?)
     }
 
     async fn run_on_postgres(
         &self,
-        server: &Arc<Server>,
+        server: &Arc<PostgresServer>,
         statement: &Statement,
-    ) -> Result<Output, DbErr> {
+    ) -> Result<StatementOutput, DbErr> {
         let mut session = server.session().await?;
         if self.0.sessions == Sessions::Own {
             return session.run(statement).await;
         }
-        session.begin(&open::settings_of_transaction(self.0.sessions)).await?;
+        session.begin(&open::transaction_setup_sql(self.0.sessions)).await?;
         let answer = session.run(statement).await?;
         session.end("COMMIT").await?;
         Ok(answer)
@@ -440,7 +460,7 @@ impl Database {
     /// Sends a statement again if it certainly had no effect: a read whose connection was lost, or
     /// a write that a read-only session refused. After a failover the address may lead to the new
     /// primary, while old sessions still lead to the old one. Callers need not notice.
-    async fn send<T, F>(
+    async fn send_with_retry<T, F>(
         &self,
         name: &str,
         access: Access,
@@ -456,7 +476,7 @@ impl Database {
         let began = Instant::now();
         let done = send().await;
         self.0.statistics.statement_seconds.observe(began.elapsed().as_secs_f64());
-        match done.as_ref().map_err(SessionState::after) {
+        match done.as_ref().map_err(SessionState::from_error) {
             Err(SessionState::ReadOnly) => Ok(send().await?),
             Err(SessionState::Lost) if access == Access::Read => Ok(send().await?),
             _ => Ok(done?),
@@ -474,7 +494,7 @@ impl WriteBatches for Database {
         batches: Vec<Batch>,
     ) -> Result<Vec<Vec<QueryResult>>, StoreError> {
         self.0.statistics.statements.inc_by(batches.len() as u64);
-        self.send_together(batches).await
+        self.send_batches(batches).await
     }
 }
 
@@ -491,7 +511,7 @@ async fn with_crash_points<T>(
 }
 
 /// Runs batches on SQLite in one command.
-async fn write_together(
+async fn write_sqlite_batches(
     guard: &mut WriterGuard,
     batches: Vec<Batch>,
 ) -> Result<Vec<Vec<QueryResult>>, DbErr> {

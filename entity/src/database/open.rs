@@ -6,7 +6,7 @@ use sea_orm::sqlx::{AssertSqlSafe, Connection as _, Executor as _};
 use tokio::time::timeout;
 
 use super::idle::PING_IF_IDLE_FOR;
-use super::outdated::Outdated;
+use super::outdated::LostSessionTracker;
 use super::session::PING_TIMEOUT;
 use super::{ConnectError, DatabaseSettings};
 
@@ -23,7 +23,7 @@ use super::{ConnectError, DatabaseSettings};
 /// that PostgreSQL would compile it to machine code first, which takes up to a second. So the
 /// compiler (`jit`) is off. So are parallel workers: such a plan does not know that a batch is
 /// small, and starting them takes ten times as long as reading it.
-const SETTINGS: [(&str, &str); 8] = [
+const SESSION_SETTINGS: [(&str, &str); 8] = [
     ("idle_in_transaction_session_timeout", "'10s'"),
     ("lock_timeout", "'5s'"),
     ("enable_seqscan", "off"),
@@ -43,23 +43,25 @@ const KEEPALIVE: [(&str, &str); 4] = [
     ("tcp_user_timeout", "'25s'"),
 ];
 
-fn set(how: &str, settings: &[(&str, &str)]) -> String {
+fn set_statements(how: &str, settings: &[(&str, &str)]) -> String {
     settings.iter().map(|(name, value)| format!("{how} {name} = {value};")).collect()
 }
 
 /// What a transaction begins with. In a shared session it must not touch the settings of other
 /// clients, and it first drops all prepared statements:
 /// sqlx uses the same names in every connection, so they would clash.
-pub(super) fn settings_of_transaction(sessions: Sessions) -> String {
+pub(super) fn transaction_setup_sql(sessions: Sessions) -> String {
     match sessions {
         Sessions::Own => String::new(),
-        Sessions::Shared => format!("DEALLOCATE ALL;{}", set("SET LOCAL", &SETTINGS)),
+        Sessions::Shared => {
+            format!("DEALLOCATE ALL;{}", set_statements("SET LOCAL", &SESSION_SETTINGS))
+        }
     }
 }
 
 pub(super) async fn pool(
     settings: &DatabaseSettings,
-    outdated: &Outdated,
+    outdated: &LostSessionTracker,
 ) -> Result<DatabaseConnection, ConnectError> {
     let mut options = migration::connect::options(&settings.url)?;
     options.max_connections(settings.pool);
@@ -71,7 +73,8 @@ pub(super) async fn pool(
     if Sessions::of(&settings.url) == Sessions::Own {
         options.map_sqlx_postgres_pool_opts(|pool| {
             pool.after_connect(|session, _| {
-                let settings = set("SET", &SETTINGS) + &set("SET", &KEEPALIVE);
+                let settings =
+                    set_statements("SET", &SESSION_SETTINGS) + &set_statements("SET", &KEEPALIVE);
                 Box::pin(async move { session.execute(AssertSqlSafe(settings)).await.map(|_| ()) })
             })
         });
@@ -80,7 +83,7 @@ pub(super) async fn pool(
     options.map_sqlx_postgres_before_acquire(move |connection, session| {
         let outdated = outdated.clone();
         Box::pin(async move {
-            if outdated.includes(session.age) {
+            if outdated.predates_last_loss(session.age) {
                 return Ok(false);
             }
             if session.idle_for < PING_IF_IDLE_FOR {
@@ -88,7 +91,7 @@ pub(super) async fn pool(
             }
             let pong = timeout(PING_TIMEOUT, connection.ping()).await;
             if pong.is_err() {
-                outdated.note_loss();
+                outdated.record_loss();
             }
             Ok(matches!(pong, Ok(Ok(()))))
         })

@@ -9,7 +9,7 @@ use sea_orm::{DbErr, RuntimeErr, sqlx};
 /// was demoted to a standby still answers the reads of its old sessions but refuses every write,
 /// even after its address leads to the new primary. Clones share this memory.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Outdated(Arc<Mutex<Option<Instant>>>);
+pub(super) struct LostSessionTracker(Arc<Mutex<Option<Instant>>>);
 
 /// The state of a session after an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,13 +21,13 @@ pub(super) enum SessionState {
     ReadOnly,
 }
 
-impl Outdated {
+impl LostSessionTracker {
     /// A session was lost just now.
-    pub(super) fn note_loss(&self) {
+    pub(super) fn record_loss(&self) {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
     }
 
-    pub(super) fn includes(&self, age: Duration) -> bool {
+    pub(super) fn predates_last_loss(&self, age: Duration) -> bool {
         let since = *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         since.is_some_and(|since| age >= since.elapsed())
     }
@@ -35,13 +35,13 @@ impl Outdated {
 
 impl SessionState {
     /// Only statements say something about their session. Errors of opening a connection do not.
-    pub(super) fn after(error: &DbErr) -> Self {
+    pub(super) fn from_error(error: &DbErr) -> Self {
         let (DbErr::Exec(RuntimeErr::SqlxError(error))
         | DbErr::Query(RuntimeErr::SqlxError(error))) = error
         else {
             return Self::Usable;
         };
-        // A proxy that restarts closes all its connections at once.
+        // A proxy that restarts closes all its connections at the same time.
         if matches!(**error, sqlx::Error::Io(_) | sqlx::Error::Tls(_) | sqlx::Error::Protocol(_)) {
             return Self::Lost;
         }
@@ -65,10 +65,10 @@ mod tests {
 
     #[test]
     fn sessions_older_than_a_lost_one_are_outdated() {
-        let outdated = Outdated::default();
-        assert!(!outdated.includes(Duration::from_secs(3600)));
-        outdated.note_loss();
-        assert!(outdated.includes(Duration::from_secs(3600)));
-        assert!(!outdated.includes(Duration::ZERO));
+        let outdated = LostSessionTracker::default();
+        assert!(!outdated.predates_last_loss(Duration::from_secs(3600)));
+        outdated.record_loss();
+        assert!(outdated.predates_last_loss(Duration::from_secs(3600)));
+        assert!(!outdated.predates_last_loss(Duration::ZERO));
     }
 }

@@ -20,11 +20,12 @@ use super::session::connect_options;
 /// locks.
 const PROBE_DELAY: Duration = Duration::from_secs(2);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
-/// Many statements may wait at once, so the result of a probe serves all of them for this long.
+/// Many statements may wait at the same time, so the result of a probe serves all of them for this
+/// long.
 const RESULT_LIFETIME: Duration = Duration::from_secs(1);
 /// If a probe takes longer, the server or this machine may have too much to do. Then a silent
 /// connection proves nothing.
-const PROMPT: Duration = Duration::from_millis(500);
+const MAX_RELIABLE_PROBE_TIME: Duration = Duration::from_millis(500);
 /// After so many unclear probes in a row, the connection is given up.
 const MAX_UNCLEAR_PROBES: u32 = 3;
 
@@ -34,7 +35,7 @@ const LONG_STATEMENTS: &str = "SELECT left(query, 100) FROM pg_stat_activity \
      AND clock_timestamp() - query_start > interval '1 second'";
 
 #[derive(Debug)]
-pub(super) struct Probe {
+pub(super) struct ConnectionProbe {
     url: String,
     last: Mutex<Option<LongStatements>>,
 }
@@ -47,7 +48,7 @@ struct LongStatements {
     is_prompt: bool,
 }
 
-impl Probe {
+impl ConnectionProbe {
     pub(super) fn new(url: &str) -> Self {
         Self { url: url.into(), last: Mutex::default() }
     }
@@ -84,7 +85,7 @@ impl Probe {
                     .await
                     .ok()
                     .and_then(Result::ok);
-                let is_prompt = texts.is_some() && began.elapsed() < PROMPT;
+                let is_prompt = texts.is_some() && began.elapsed() < MAX_RELIABLE_PROBE_TIME;
                 LongStatements { at: Instant::now(), texts: texts.unwrap_or_default(), is_prompt }
             }
         };

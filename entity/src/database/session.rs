@@ -1,8 +1,9 @@
 //! A connection to PostgreSQL for one statement or one transaction. No statement waits forever: see
-//! [`Probe`].
+//! [`ConnectionProbe`].
 //!
-//! A connection whose response nobody awaits is closed at once: it never returns to the pool, and
-//! nothing waits for its end. So unlike those of sqlx, these futures may be dropped at any time.
+//! A connection whose response nobody awaits is closed immediately: it never returns to the pool,
+//! and nothing waits for its end. So unlike those of sqlx, these futures may be dropped at any
+//! time.
 
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -23,8 +24,8 @@ use tokio::time::{Instant, timeout};
 
 use super::batch;
 use super::idle::{IdleConnections, PooledConnection};
-use super::outdated::{Outdated, SessionState};
-use super::probe::Probe;
+use super::outdated::{LostSessionTracker, SessionState};
+use super::probe::ConnectionProbe;
 
 /// A connection that does not answer a ping within this time is closed.
 pub(super) const PING_TIMEOUT: Duration = Duration::from_secs(2);
@@ -33,19 +34,19 @@ const WRONG_PASSWORD: &str = "28P01";
 
 /// The server, as all sessions of a pool see it.
 #[derive(Debug)]
-pub(super) struct Server {
+pub(super) struct PostgresServer {
     url: String,
     pool: PgPool,
     /// Locked while the options of the pool are replaced, so that no task restores an old password.
     options_lock: Mutex<()>,
     idle: IdleConnections,
-    outdated: Outdated,
-    probe: Probe,
+    outdated: LostSessionTracker,
+    probe: ConnectionProbe,
 }
 
 /// What a statement returned.
 #[derive(Debug, Default)]
-pub(super) struct Output {
+pub(super) struct StatementOutput {
     pub(super) rows: Vec<QueryResult>,
     pub(super) changed: u64,
 }
@@ -53,16 +54,16 @@ pub(super) struct Output {
 /// A connection for one statement or one transaction.
 #[derive(Debug)]
 pub(super) struct Session {
-    server: Arc<Server>,
+    server: Arc<PostgresServer>,
     /// `None` after it was lost.
     connection: Option<PooledConnection>,
     in_transaction: bool,
 }
 
 /// A connection that owes us a response. Dropping it closes it, without a word to the other side.
-struct Busy(Option<PooledConnection>);
+struct BusyConnection(Option<PooledConnection>);
 
-impl Drop for Busy {
+impl Drop for BusyConnection {
     fn drop(&mut self) {
         if let Some(connection) = self.0.take() {
             connection.close();
@@ -70,20 +71,20 @@ impl Drop for Busy {
     }
 }
 
-impl Server {
-    pub(super) fn new(url: &str, pool: PgPool, outdated: Outdated) -> Arc<Self> {
+impl PostgresServer {
+    pub(super) fn new(url: &str, pool: PgPool, outdated: LostSessionTracker) -> Arc<Self> {
         Arc::new(Self {
             url: url.into(),
             pool,
             options_lock: Mutex::default(),
             idle: IdleConnections::default(),
             outdated,
-            probe: Probe::new(url),
+            probe: ConnectionProbe::new(url),
         })
     }
 
     pub(super) async fn session(self: &Arc<Self>) -> Result<Session, DbErr> {
-        self.give_back(self.idle.take_quiet());
+        self.return_all_to_pool(self.idle.take_long_idle());
         let connection = match self.idle.take(&self.outdated) {
             Ok(connection) => connection,
             Err(_waiting) => {
@@ -110,10 +111,10 @@ impl Server {
 
     /// From now on every connection goes back to the pool, which is about to close.
     pub(super) fn close(self: &Arc<Self>) {
-        self.give_back(self.idle.close());
+        self.return_all_to_pool(self.idle.close());
     }
 
-    fn give_back(self: &Arc<Self>, connections: Vec<PooledConnection>) {
+    fn return_all_to_pool(self: &Arc<Self>, connections: Vec<PooledConnection>) {
         for connection in connections {
             self.return_to_pool(connection, false);
         }
@@ -122,7 +123,7 @@ impl Server {
     /// The pool first pings the connection, and the response may never come.
     fn return_to_pool(self: &Arc<Self>, connection: PooledConnection, in_transaction: bool) {
         let server = Arc::clone(self);
-        let mut busy = Busy(Some(connection));
+        let mut busy = BusyConnection(Some(connection));
         tokio::spawn(async move {
             let returned = timeout(PING_TIMEOUT, async {
                 if let Some(connection) = busy.0.as_mut().filter(|_| in_transaction)
@@ -137,7 +138,7 @@ impl Server {
                 }
             });
             if returned.await.is_err() {
-                server.outdated.note_loss();
+                server.outdated.record_loss();
             }
         });
     }
@@ -145,7 +146,7 @@ impl Server {
     /// Takes a connection from the pool. If the server refuses the password, it may have been
     /// rotated in the password file.
     async fn acquire(&self) -> Result<PoolConnection<Postgres>, sqlx::Error> {
-        self.forget_certificates();
+        self.clear_cached_certificates();
         match self.pool.acquire().await {
             Err(sqlx::Error::Database(error))
                 if error.code().as_deref() == Some(WRONG_PASSWORD) =>
@@ -158,7 +159,7 @@ impl Server {
     }
 
     /// Makes the next new connection read the certificate files, so a renewal needs no restart.
-    fn forget_certificates(&self) {
+    fn clear_cached_certificates(&self) {
         let _lock = self.options_lock.lock().unwrap_or_else(PoisonError::into_inner);
         self.pool.set_connect_options(without_cached_certificates(&self.pool.connect_options()));
     }
@@ -179,7 +180,7 @@ pub(super) fn connect_options(url: &str) -> Result<PgConnectOptions, sqlx::Error
 
 impl Session {
     /// Runs a statement.
-    pub(super) async fn run(&mut self, statement: &Statement) -> Result<Output, DbErr> {
+    pub(super) async fn run(&mut self, statement: &Statement) -> Result<StatementOutput, DbErr> {
         let arguments = match statement.values.as_ref().map_or(&[][..], |values| &values.0) {
             arrays @ [Value::Array(..), ..] => {
                 batch::encode_arrays(arrays).map_err(|error| DbErr::Custom(error.to_string()))?
@@ -213,22 +214,25 @@ impl Session {
         &mut self,
         text: &str,
         query: impl Execute<'q, Postgres> + 'q,
-    ) -> Result<Output, DbErr> {
-        let mut busy = Busy(self.connection.take());
+    ) -> Result<StatementOutput, DbErr> {
+        let mut busy = BusyConnection(self.connection.take());
         let Some(PooledConnection { inner: connection, .. }) = &mut busy.0 else {
-            return Err(failed(silent()));
+            return Err(query_error(no_response_error()));
         };
         let output = tokio::select! {
             biased;
             output = fetch(connection, query) => output,
             () = self.server.probe.until_lost(text) => {
                 tracing::warn!("a connection to the database is silent, so it is closed");
-                Err(silent())
+                Err(no_response_error())
             }
         };
-        let output = output.map_err(failed);
-        if output.as_ref().is_err_and(|error| SessionState::after(error) != SessionState::Usable) {
-            self.server.outdated.note_loss();
+        let output = output.map_err(query_error);
+        if output
+            .as_ref()
+            .is_err_and(|error| SessionState::from_error(error) != SessionState::Usable)
+        {
+            self.server.outdated.record_loss();
         } else {
             self.connection = busy.0.take();
         }
@@ -239,8 +243,8 @@ impl Session {
 async fn fetch<'q>(
     connection: &mut PgConnection,
     query: impl Execute<'q, Postgres> + 'q,
-) -> Result<Output, sqlx::Error> {
-    let mut answer = Output::default();
+) -> Result<StatementOutput, sqlx::Error> {
+    let mut answer = StatementOutput::default();
     let mut parts = connection.fetch_many(query);
     while let Some(part) = parts.try_next().await? {
         match part {
@@ -252,7 +256,7 @@ async fn fetch<'q>(
 }
 
 /// The statement may have taken effect.
-fn silent() -> sqlx::Error {
+fn no_response_error() -> sqlx::Error {
     io::Error::new(
         io::ErrorKind::TimedOut,
         "the connection to the database no longer carries anything",
@@ -260,7 +264,7 @@ fn silent() -> sqlx::Error {
     .into()
 }
 
-fn failed(error: sqlx::Error) -> DbErr {
+fn query_error(error: sqlx::Error) -> DbErr {
     DbErr::Query(RuntimeErr::SqlxError(error.into()))
 }
 
@@ -268,7 +272,9 @@ impl Drop for Session {
     fn drop(&mut self) {
         match self.connection.take() {
             Some(connection) if self.in_transaction => self.server.return_to_pool(connection, true),
-            Some(connection) => self.server.give_back(self.server.idle.keep(connection)),
+            Some(connection) => {
+                self.server.return_all_to_pool(self.server.idle.put_and_evict(connection))
+            }
             None => {}
         }
     }
@@ -292,7 +298,7 @@ mod tests {
 
     /// The server of the tests behind a proxy that delays each piece of data by the current value
     /// of `delay`.
-    async fn distant_server(delay: watch::Receiver<Duration>) -> Arc<Server> {
+    async fn distant_server(delay: watch::Receiver<Duration>) -> Arc<PostgresServer> {
         async fn forward(
             mut from: OwnedReadHalf,
             mut to: OwnedWriteHalf,
@@ -324,10 +330,10 @@ mod tests {
                 tokio::spawn(forward(from_server, to_client, delay.clone()));
             }
         });
-        Server::new(
+        PostgresServer::new(
             &url,
             PgPoolOptions::new().max_connections(30).connect(&url).await.unwrap(),
-            Outdated::default(),
+            LostSessionTracker::default(),
         )
     }
 
@@ -380,7 +386,11 @@ mod tests {
             counted.fetch_add(1, Ordering::SeqCst);
             Box::pin(async { Ok(true) })
         });
-        let server = Server::new(&url, options.connect(&url).await.unwrap(), Outdated::default());
+        let server = PostgresServer::new(
+            &url,
+            options.connect(&url).await.unwrap(),
+            LostSessionTracker::default(),
+        );
         let mut seen = Vec::new();
         for pause in [Duration::ZERO, Duration::ZERO, PING_IF_IDLE_FOR] {
             sleep(pause).await;
@@ -396,18 +406,18 @@ mod tests {
     #[ignore = "needs PostgreSQL"]
     async fn a_connection_that_was_checked_before_a_loss_is_not_kept() {
         let url = std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server");
-        let outdated = Outdated::default();
+        let outdated = LostSessionTracker::default();
         let meanwhile = outdated.clone();
         let options = PgPoolOptions::new().before_acquire(move |_, _| {
             let meanwhile = meanwhile.clone();
             Box::pin(async move {
                 sleep(Duration::from_millis(50)).await;
-                meanwhile.note_loss();
+                meanwhile.record_loss();
                 Ok(true)
             })
         });
         let pool = options.connect(&url).await.unwrap();
-        let server = Server::new(&url, pool, outdated);
+        let server = PostgresServer::new(&url, pool, outdated);
         let process = async || {
             let own =
                 Statement::from_string(DatabaseBackend::Postgres, "SELECT pg_backend_pid() AS pid");

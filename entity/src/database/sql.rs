@@ -31,24 +31,24 @@ pub(crate) fn now(backend: DatabaseBackend) -> &'static str {
     if backend == DatabaseBackend::Postgres { POSTGRES_NOW } else { SQLITE_NOW }
 }
 
-/// The id of a new row is this and one of [`ties`]: rows of different moments never get the same
-/// one. We do not let the database count, because PostgreSQL begins at 1 again in a copy that
+/// The id of a new row is this and one of [`tie_breaker`]: rows of different moments never get the
+/// same one. We do not let the database count, because PostgreSQL begins at 1 again in a copy that
 /// logical replication has made.
 pub(crate) const ROW_ID: &str = "{now} * 1000000";
 
 /// Tells apart the rows that are written in the same millisecond.
-pub(crate) fn ties() -> impl Iterator<Item = i64> {
+pub(crate) fn tie_breaker() -> impl Iterator<Item = i64> {
     let first = Uuid::new_v4().as_u128() % 1_000_000;
     (first..).map(|tie| i64::try_from(tie % 1_000_000).unwrap_or_default())
 }
 
 impl Sql {
     pub(crate) fn new(name: &'static str, template: &str) -> Self {
-        Self::for_each(name, template, template)
+        Self::per_backend(name, template, template)
     }
 
     /// A statement whose templates differ.
-    pub(crate) fn for_each(name: &'static str, postgres: &str, sqlite: &str) -> Self {
+    pub(crate) fn per_backend(name: &'static str, postgres: &str, sqlite: &str) -> Self {
         let fill =
             |template: &str, [now, skip_locked, for_update, by_bytes, with_id]: [&str; 5]| {
                 let text = template.replace("{now}", now).replace("{skip_locked}", skip_locked);
@@ -76,7 +76,7 @@ impl Sql {
         if backend == DatabaseBackend::Postgres { &self.postgres } else { &self.sqlite }
     }
 
-    pub(super) fn with(&self, backend: DatabaseBackend, values: Vec<Value>) -> Statement {
+    pub(super) fn with_values(&self, backend: DatabaseBackend, values: Vec<Value>) -> Statement {
         Statement::from_sql_and_values(backend, self.text(backend), values)
     }
 }
@@ -90,7 +90,7 @@ macro_rules! statement {
     ($visibility:vis $name:ident as $kind:ty, $build:expr) => {
         $visibility static $name: std::sync::LazyLock<$kind> = std::sync::LazyLock::new(|| $build);
         #[cfg(test)]
-        inventory::submit!($crate::database::snapshot::Entry {
+        inventory::submit!($crate::database::snapshot::RegisteredStatement {
             name: concat!(module_path!(), "::", stringify!($name)),
             text: |backend| $name.text(backend).into(),
         });

@@ -4,19 +4,19 @@ use sea_orm::{DatabaseBackend, QueryResult, Statement, StatementBuilder, Value};
 use tokio::sync::Mutex;
 
 use super::batch::{Batch, WriteBatches};
-use super::session::{Output, Session};
+use super::session::{Session, StatementOutput};
 use super::sql::Sql;
 use super::writer::WriterGuard;
-use super::{Database, StoreError, with_crash_points, write_together};
+use super::{Database, StoreError, with_crash_points, write_sqlite_batches};
 
 /// A short transaction. If it is dropped without [`Transaction::commit`], the database rolls it
 /// back.
 pub(crate) struct Transaction<'a> {
     pub(super) database: &'a Database,
-    pub(super) inner: Inner,
+    pub(super) inner: TransactionConnection,
 }
 
-pub(super) enum Inner {
+pub(super) enum TransactionConnection {
     Sqlite(Mutex<WriterGuard>),
     Postgres(Mutex<Session>),
 }
@@ -24,7 +24,7 @@ pub(super) enum Inner {
 impl Transaction<'_> {
     /// Returns the number of rows that changed.
     pub(crate) async fn execute(&self, sql: &Sql, values: Vec<Value>) -> Result<u64, StoreError> {
-        Ok(self.run(sql.name, &sql.with(self.database.backend(), values)).await?.changed)
+        Ok(self.run(sql.name, &sql.with_values(self.database.backend(), values)).await?.changed)
     }
 
     /// Returns the rows that the statement reads or writes.
@@ -33,7 +33,7 @@ impl Transaction<'_> {
         sql: &Sql,
         values: Vec<Value>,
     ) -> Result<Vec<QueryResult>, StoreError> {
-        Ok(self.run(sql.name, &sql.with(self.database.backend(), values)).await?.rows)
+        Ok(self.run(sql.name, &sql.with_values(self.database.backend(), values)).await?.rows)
     }
 
     /// Runs a statement that sea-orm built, and returns the number of rows that changed.
@@ -48,8 +48,10 @@ impl Transaction<'_> {
     pub(crate) async fn commit(self) -> Result<(), StoreError> {
         let end = async {
             match self.inner {
-                Inner::Sqlite(guard) => guard.into_inner().end("COMMIT").await,
-                Inner::Postgres(session) => session.into_inner().end("COMMIT").await,
+                TransactionConnection::Sqlite(guard) => guard.into_inner().end("COMMIT").await,
+                TransactionConnection::Postgres(session) => {
+                    session.into_inner().end("COMMIT").await
+                }
             }
         };
         Ok(with_crash_points(&["commit"], end).await?)
@@ -58,19 +60,23 @@ impl Transaction<'_> {
     pub(crate) async fn rollback(self) -> Result<(), StoreError> {
         let end = async {
             match self.inner {
-                Inner::Sqlite(guard) => guard.into_inner().end("ROLLBACK").await,
-                Inner::Postgres(session) => session.into_inner().end("ROLLBACK").await,
+                TransactionConnection::Sqlite(guard) => guard.into_inner().end("ROLLBACK").await,
+                TransactionConnection::Postgres(session) => {
+                    session.into_inner().end("ROLLBACK").await
+                }
             }
         };
         Ok(with_crash_points(&["rollback"], end).await?)
     }
 
-    async fn run(&self, name: &str, statement: &Statement) -> Result<Output, StoreError> {
+    async fn run(&self, name: &str, statement: &Statement) -> Result<StatementOutput, StoreError> {
         self.database.statistics().statements.inc();
         let answer = async {
             match &self.inner {
-                Inner::Postgres(session) => session.lock().await.run(statement).await,
-                Inner::Sqlite(guard) => guard.lock().await.run(statement).await,
+                TransactionConnection::Postgres(session) => {
+                    session.lock().await.run(statement).await
+                }
+                TransactionConnection::Sqlite(guard) => guard.lock().await.run(statement).await,
             }
         };
         Ok(with_crash_points(&[name], answer).await?)
@@ -88,14 +94,14 @@ impl WriteBatches for Transaction<'_> {
     ) -> Result<Vec<Vec<QueryResult>>, StoreError> {
         let mut rows = Vec::new();
         match &self.inner {
-            Inner::Postgres(_) => {
+            TransactionConnection::Postgres(_) => {
                 for batch in batches {
                     rows.push(self.run(batch.name, &batch.statement).await?.rows);
                 }
             }
-            Inner::Sqlite(guard) => {
+            TransactionConnection::Sqlite(guard) => {
                 self.database.statistics().statements.inc_by(batches.len() as u64);
-                rows = write_together(&mut *guard.lock().await, batches).await?;
+                rows = write_sqlite_batches(&mut *guard.lock().await, batches).await?;
             }
         }
         Ok(rows)

@@ -21,25 +21,25 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::batch::SEPARATOR;
-use super::session::Output;
+use super::session::StatementOutput;
 
 /// A checkpoint that truncates holds the write lock while it waits for readers, and a backup reads
 /// for minutes. So each try is this short, and twice as long a pause follows.
 const CHECKPOINT_WAIT: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
-pub(super) struct Writer {
+pub(super) struct SqliteWriter {
     file: PathBuf,
     /// Knows how to open a connection.
     pool: SqlitePool,
     acquire_timeout: Duration,
     /// `None` after an error, which may have left a transaction open. A connection that is closed
     /// rolls back.
-    connection: Arc<Mutex<Option<Open>>>,
+    connection: Arc<Mutex<Option<OpenConnection>>>,
 }
 
 #[derive(Debug)]
-struct Open {
+struct OpenConnection {
     connection: SqliteConnection,
     /// The file of this name before the connection was opened. Somebody may put another one in its
     /// place.
@@ -49,11 +49,11 @@ struct Open {
 /// The right to write. While one exists, nobody else of this process writes.
 #[derive(Debug)]
 pub(super) struct WriterGuard {
-    connection: OwnedMutexGuard<Option<Open>>,
+    connection: OwnedMutexGuard<Option<OpenConnection>>,
     in_transaction: bool,
 }
 
-impl Writer {
+impl SqliteWriter {
     /// Works until the pool is closed.
     pub(super) fn new(url: &str, pool: &SqlitePool, acquire_timeout: Duration) -> Self {
         Self {
@@ -68,7 +68,7 @@ impl Writer {
         let guard = timeout(self.acquire_timeout, self.wait_for_lock())
             .await
             .unwrap_or(Err(sqlx::Error::PoolTimedOut));
-        guard.map_err(|error| failed(DbErr::Conn, error))
+        guard.map_err(|error| to_db_error(DbErr::Conn, error))
     }
 
     async fn wait_for_lock(&self) -> Result<WriterGuard, sqlx::Error> {
@@ -85,14 +85,16 @@ impl Writer {
         }
         if connection.as_ref().is_none_or(|open| file.is_none() || open.file != file) {
             *connection = None;
-            *connection =
-                Some(Open { connection: self.pool.connect_options().connect().await?, file });
+            *connection = Some(OpenConnection {
+                connection: self.pool.connect_options().connect().await?,
+                file,
+            });
         }
         Ok(WriterGuard { connection, in_transaction: false })
     }
 
-    /// As [`super::Database::truncate_log`].
-    pub(super) async fn truncate_log(&self) -> Result<bool, DbErr> {
+    /// Like [`super::Database::truncate_wal`].
+    pub(super) async fn truncate_wal(&self) -> Result<bool, DbErr> {
         let truncate = async {
             let options = (*self.pool.connect_options()).clone().busy_timeout(CHECKPOINT_WAIT);
             let mut connection = options.connect().await?;
@@ -109,10 +111,10 @@ impl Writer {
                 sleep(CHECKPOINT_WAIT * 2).await;
             }
         };
-        truncate.await.map_err(|error| failed(DbErr::Query, error))
+        truncate.await.map_err(|error| to_db_error(DbErr::Query, error))
     }
 
-    /// As [`super::Database::connections`].
+    /// Like [`super::Database::connections`].
     pub(super) fn connections(&self) -> (u32, usize) {
         self.connection
             .try_lock()
@@ -142,7 +144,7 @@ impl WriterGuard {
     }
 
     /// Runs a statement.
-    pub(super) async fn run(&mut self, statement: &Statement) -> Result<Output, DbErr> {
+    pub(super) async fn run(&mut self, statement: &Statement) -> Result<StatementOutput, DbErr> {
         let values = statement.values.clone().unwrap_or_else(|| Values(Vec::new()));
         Ok(self.send(statement.sql.clone(), values).await?.into_iter().next().unwrap_or_default())
     }
@@ -152,7 +154,7 @@ impl WriterGuard {
     pub(super) async fn run_together(
         &mut self,
         statements: Vec<Statement>,
-    ) -> Result<Vec<Output>, DbErr> {
+    ) -> Result<Vec<StatementOutput>, DbErr> {
         let (texts, values): (Vec<_>, Vec<_>) =
             statements.into_iter().map(|Statement { sql, values, .. }| (sql, values)).unzip();
         let text = texts.join(&SEPARATOR.to_string());
@@ -165,34 +167,36 @@ impl WriterGuard {
         Ok(answers)
     }
 
-    async fn send(&mut self, text: String, values: Values) -> Result<Vec<Output>, DbErr> {
+    async fn send(&mut self, text: String, values: Values) -> Result<Vec<StatementOutput>, DbErr> {
         let count = text.matches(SEPARATOR).count() + 1;
         // If this future is dropped, so is the connection.
         let Some(mut open) = self.connection.take() else {
             return Err(DbErr::Custom("the transaction has failed".into()));
         };
         let mut answers = Vec::new();
-        let mut answer = Output::default();
+        let mut answer = StatementOutput::default();
         let mut parts =
             open.connection.fetch_many(sqlx::query_with(AssertSqlSafe(text), SqlxValues(values)));
         loop {
             match parts.try_next().await {
                 Ok(Some(Either::Right(row))) => answer.rows.push(row.into()),
-                Ok(Some(Either::Left(done))) => answers
-                    .push(Output { changed: done.rows_affected(), ..std::mem::take(&mut answer) }),
+                Ok(Some(Either::Left(done))) => answers.push(StatementOutput {
+                    changed: done.rows_affected(),
+                    ..std::mem::take(&mut answer)
+                }),
                 Ok(None) => break,
                 Err(error) => {
                     drop(parts);
                     // Only then can the next connection write.
                     let _ = open.connection.close().await;
-                    return Err(failed(DbErr::Query, error));
+                    return Err(to_db_error(DbErr::Query, error));
                 }
             }
         }
         drop(parts);
         // The thread of the connection may have died. Then it is unknown what was committed.
         if answers.len() < count {
-            return Err(failed(DbErr::Query, sqlx::Error::WorkerCrashed));
+            return Err(to_db_error(DbErr::Query, sqlx::Error::WorkerCrashed));
         }
         *self.connection = Some(open);
         Ok(answers)
@@ -207,7 +211,7 @@ impl Drop for WriterGuard {
     }
 }
 
-fn failed(kind: fn(RuntimeErr) -> DbErr, error: sqlx::Error) -> DbErr {
+fn to_db_error(kind: fn(RuntimeErr) -> DbErr, error: sqlx::Error) -> DbErr {
     kind(RuntimeErr::SqlxError(error.into()))
 }
 
@@ -217,7 +221,7 @@ mod tests {
 
     use sea_orm::sea_query::Values;
 
-    use super::Writer;
+    use super::SqliteWriter;
     use crate::database::sql::Sql;
     use crate::database::{Database, DatabaseSettings};
 
@@ -261,9 +265,12 @@ mod tests {
     async fn a_failed_batch_leaves_no_transaction_open() {
         let folder = tempfile::tempdir().unwrap();
         let db = database(&folder, Duration::from_secs(10)).await;
-        let writer =
-            Writer::new(&db.0.url, db.0.pool.get_sqlite_connection_pool(), Duration::from_secs(10));
-        let twice = vec![insert().with(db.backend(), vec![]); 2];
+        let writer = SqliteWriter::new(
+            &db.0.url,
+            db.0.pool.get_sqlite_connection_pool(),
+            Duration::from_secs(10),
+        );
+        let twice = vec![insert().with_values(db.backend(), vec![]); 2];
         assert!(writer.lock().await.unwrap().run_together(twice.clone()).await.is_err());
         assert_eq!(writer.lock().await.unwrap().run(&twice[0]).await.unwrap().changed, 1);
     }
@@ -273,8 +280,11 @@ mod tests {
     async fn a_missing_answer_is_an_error() {
         let folder = tempfile::tempdir().unwrap();
         let db = database(&folder, Duration::from_secs(10)).await;
-        let writer =
-            Writer::new(&db.0.url, db.0.pool.get_sqlite_connection_pool(), Duration::from_secs(10));
+        let writer = SqliteWriter::new(
+            &db.0.url,
+            db.0.pool.get_sqlite_connection_pool(),
+            Duration::from_secs(10),
+        );
         for (text, is_whole) in
             [("SELECT 1; SELECT 2", true), ("SELECT 1; -- nothing follows", false)]
         {

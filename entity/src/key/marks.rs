@@ -5,13 +5,13 @@
 use sea_orm::{DeriveActiveEnum, EnumIter, QueryResult};
 
 use super::KeyState;
-use super::record::Row;
+use super::record::KeyRow;
 use crate::database::StoreError;
 
-/// A problem in the booking system that stops recovery. The key is listed for an operator.
+/// A problem in the booking system that needs an operator. The key is listed, and recovery goes on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter, DeriveActiveEnum)]
 #[sea_orm(rs_type = "String", db_type = "Text", rename_all = "snake_case")]
-pub enum Obstacle {
+pub enum RecoveryObstacle {
     /// Several bookings have our reference, or somebody else's booking has it.
     SeveralBookings,
     /// Lookups no longer show a booking that was pending.
@@ -41,7 +41,7 @@ pub enum BeforeChange {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Marks {
+pub struct KeyMarks {
     // Marks left by a call with an unknown outcome.
     pub doubted_reference: Option<String>,
     pub unchecked_refusal: Option<String>,
@@ -59,12 +59,12 @@ pub struct Marks {
 
     // Marks that list the key for an operator.
     pub is_parked: bool,
-    pub obstacle: Option<Obstacle>,
+    pub obstacle: Option<RecoveryObstacle>,
 }
 
-impl Marks {
+impl KeyMarks {
     pub(crate) fn read(row: &QueryResult) -> Result<Self, StoreError> {
-        let Row { key, now_ms } = Row::read(row)?;
+        let KeyRow { key, now_ms } = KeyRow::read(row)?;
         Ok(Self {
             is_unsent: key.state == KeyState::InProgress && key.unsent_attempt == Some(key.attempt),
             is_accepted: key.accepted_at_ms.is_some(),

@@ -8,8 +8,8 @@ mod scope;
 mod state;
 
 #[doc(hidden)]
-pub use marks::{BeforeChange, Marks, Obstacle};
-pub(crate) use record::{COLUMNS, Row};
+pub use marks::{BeforeChange, KeyMarks, RecoveryObstacle};
+pub(crate) use record::{COLUMNS, KeyRow};
 pub use record::{Fingerprint, Record, State, StoredResponse};
 pub use scope::{KeyDigest, Operation};
 pub use state::{Event, IllegalTransition, KeyState, next};

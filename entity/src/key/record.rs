@@ -24,12 +24,13 @@ pub struct Record {
     pub reservation_id: String,
     /// Identifies this operation in the booking system. For a creation it is the reservation's id.
     pub reference: String,
-    /// Number of attempts, including the one under way.
+    /// Number of attempts, including the one in progress.
     pub attempt: i64,
     /// Token of the last lease.
     pub lease_token: Option<String>,
-    /// The latest time at which a call with an unknown outcome can have begun. The in-flight window
-    /// counts from here.
+    /// The latest time at which a call with an unknown outcome can have begun. It lacks the calls
+    /// of a running or crashed worker, so count the in-flight window from
+    /// [`Record::last_possible_send_ms`].
     pub maybe_sent_until_ms: Option<i64>,
     /// When the lease of the current recheck ends. It stays set if that worker has crashed.
     pub recheck_until_ms: Option<i64>,
@@ -91,13 +92,13 @@ pub struct StoredResponse {
 
 /// The row, and the database's clock when it was read.
 #[derive(FromQueryResult)]
-pub(crate) struct Row {
+pub(crate) struct KeyRow {
     #[sea_orm(nested)]
     pub(crate) key: Model,
     pub(crate) now_ms: i64,
 }
 
-impl Row {
+impl KeyRow {
     pub(crate) fn read(row: &QueryResult) -> Result<Self, DbErr> {
         Self::from_query_result(row, "")
     }
@@ -111,7 +112,7 @@ pub(crate) static COLUMNS: LazyLock<String> = LazyLock::new(|| {
 
 impl Record {
     pub(crate) fn read(row: &QueryResult) -> Result<Self, StoreError> {
-        let Row { key, now_ms } = Row::read(row)?;
+        let KeyRow { key, now_ms } = KeyRow::read(row)?;
         let unreadable = |column: &str| StoreError::Unreadable(format!("idempotency_key.{column}"));
         let state = match key.state {
             KeyState::InProgress => State::InProgress {
@@ -225,7 +226,7 @@ impl Record {
         self.maybe_sent_until_ms.max(lease_until_ms).max(self.recheck_until_ms)
     }
 
-    /// Time left of the lease: 0 if it has lapsed, `None` in a state without a lease.
+    /// Time left of the lease: 0 if it has expired, `None` in a state without a lease.
     #[must_use]
     pub fn lease_left_ms(&self) -> Option<i64> {
         match self.state {

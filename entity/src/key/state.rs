@@ -2,7 +2,7 @@
 //!
 //! This file touches no database. The SQL of each transition takes its filter from
 //! [`Event::state_filter`], a test compares the diagrams in the documentation with [`next`], and
-//! the model check runs it.
+//! the model checker runs it.
 
 use std::fmt;
 
@@ -45,7 +45,7 @@ pub enum KeyState {
 pub enum Event {
     /// A request takes a fresh key, or a released one if it is the same request.
     Claim,
-    /// A new worker takes a key whose lease has lapsed.
+    /// A new worker takes a key whose lease has expired.
     TakeOver,
     /// The worker is alive and extends its lease.
     Renew,
@@ -132,7 +132,7 @@ impl fmt::Display for Event {
 }
 
 /// The state of a key after an event.
-enum To {
+enum NextState {
     /// `None`: the key is no longer stored.
     State(Option<KeyState>),
     /// The state stays as it is.
@@ -140,21 +140,21 @@ enum To {
 }
 
 /// The states in which an event is possible, and where it leads.
-const fn rule(event: Event) -> (&'static [Option<KeyState>], To) {
+const fn transition_rule(event: Event) -> (&'static [Option<KeyState>], NextState) {
     use KeyState::{Completed, InProgress, OutcomeUnknown, Released};
     const UNSETTLED: &[Option<KeyState>] = &[Some(InProgress), Some(OutcomeUnknown)];
     match event {
-        Event::Claim => (&[None, Some(Released)], To::State(Some(InProgress))),
-        Event::TakeOver | Event::EndLease => (&[Some(InProgress)], To::Same),
-        Event::Renew => (UNSETTLED, To::Same),
-        Event::Finalize => (UNSETTLED, To::State(Some(Completed))),
-        Event::Unclaim => (&[Some(InProgress)], To::State(None)),
-        Event::Release => (UNSETTLED, To::State(Some(Released))),
-        Event::MarkUnknown => (UNSETTLED, To::State(Some(OutcomeUnknown))),
-        Event::Recheck => (&[Some(OutcomeUnknown)], To::Same),
-        Event::FindLate => (&[Some(Released)], To::State(Some(Completed))),
-        Event::ConfirmAbsence => (&[Some(Released)], To::Same),
-        Event::Expire => (&[Some(Completed), Some(Released)], To::State(None)),
+        Event::Claim => (&[None, Some(Released)], NextState::State(Some(InProgress))),
+        Event::TakeOver | Event::EndLease => (&[Some(InProgress)], NextState::Same),
+        Event::Renew => (UNSETTLED, NextState::Same),
+        Event::Finalize => (UNSETTLED, NextState::State(Some(Completed))),
+        Event::Unclaim => (&[Some(InProgress)], NextState::State(None)),
+        Event::Release => (UNSETTLED, NextState::State(Some(Released))),
+        Event::MarkUnknown => (UNSETTLED, NextState::State(Some(OutcomeUnknown))),
+        Event::Recheck => (&[Some(OutcomeUnknown)], NextState::Same),
+        Event::FindLate => (&[Some(Released)], NextState::State(Some(Completed))),
+        Event::ConfirmAbsence => (&[Some(Released)], NextState::Same),
+        Event::Expire => (&[Some(Completed), Some(Released)], NextState::State(None)),
     }
 }
 
@@ -163,12 +163,12 @@ const fn rule(event: Event) -> (&'static [Option<KeyState>], To) {
 /// # Errors
 /// [`IllegalTransition`]: the event is not possible in this state.
 pub fn next(from: Option<KeyState>, event: Event) -> Result<Option<KeyState>, IllegalTransition> {
-    let (starts, to) = rule(event);
+    let (starts, to) = transition_rule(event);
     if !starts.contains(&from) {
         return Err(IllegalTransition { from, event });
     }
     Ok(match to {
-        To::State(to) => to,
-        To::Same => from,
+        NextState::State(to) => to,
+        NextState::Same => from,
     })
 }

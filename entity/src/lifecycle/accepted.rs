@@ -5,8 +5,8 @@
 
 use super::fragments::UNSENT;
 use super::{Keys, Lease, Transition};
-use crate::database::batch::{BatchSql, Kind, WriteBatches as _};
-use crate::database::group_commit::Batched;
+use crate::database::batch::{BatchSql, ColumnType, WriteBatches as _};
+use crate::database::group_commit::BatchRow;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::key::{KeyDigest, Operation};
@@ -14,7 +14,7 @@ use crate::key::{KeyDigest, Operation};
 // Stores the 202 only while the key has the claim's lease token, so no other worker can have given
 // the key up without seeing it. A released key keeps its token, so the state is checked too.
 statement!(ACCEPT as BatchSql<2>, {
-    let columns = [("leased_digest", Kind::Bytes), ("leased_token", Kind::Text)];
+    let columns = [("leased_digest", ColumnType::Bytes), ("leased_token", ColumnType::Text)];
     let template = " UPDATE idempotency_key SET accepted_at_ms = coalesce(accepted_at_ms, {now}) \
          FROM batch WHERE digest = leased_digest AND lease_token = leased_token \
          AND state <> 'released' RETURNING digest, lease_token";
@@ -45,9 +45,9 @@ statement!(
 );
 
 /// One 202 to store. Concurrent ones are batched into one statement.
-pub(super) struct Accept(Lease);
+pub(super) struct AcceptWrite(Lease);
 
-impl Batched for Accept {
+impl BatchRow for AcceptWrite {
     type Output = Transition;
 
     fn digest(&self) -> &KeyDigest {
@@ -74,24 +74,24 @@ impl Keys {
     /// # Errors
     /// [`StoreError`]: it may or may not be stored, so the caller gets neither a 202 nor a refusal.
     pub async fn accept(&self, lease: &Lease) -> Result<Transition, StoreError> {
-        self.accepts.commit(&self.db, Accept(lease.clone())).await
+        self.accepts.commit(&self.db, AcceptWrite(lease.clone())).await
     }
 
     /// Stores the time of the first failure, from which `RETRY_ACCEPTED_FOR` counts. Later failures
     /// leave it unchanged.
-    pub async fn store_failure(&self, lease: &Lease) -> Result<(), StoreError> {
+    pub async fn store_first_failure(&self, lease: &Lease) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into()];
         self.db.execute(&NOTE_FAILURE, values).await.map(drop)
     }
 
     /// Clears the time of the first failure, so `RETRY_ACCEPTED_FOR` starts anew at the next one.
-    pub async fn forget_failure(&self, lease: &Lease) -> Result<(), StoreError> {
+    pub async fn clear_first_failure(&self, lease: &Lease) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into()];
         self.db.execute(&FORGET_FAILURE, values).await.map(drop)
     }
 
     /// The longest time since the first failure of a request with a 202 that may still be given up.
-    pub async fn oldest_promise_at_risk_ms(&self) -> Result<Option<i64>, StoreError> {
+    pub async fn oldest_accepted_at_risk_ms(&self) -> Result<Option<i64>, StoreError> {
         let Some(row) = self.db.read(&OLDEST_AT_RISK, Vec::new()).await?.pop() else {
             return Ok(None);
         };

@@ -2,11 +2,11 @@
 //! database.
 
 use super::Keys;
-use super::finalize::{Target, create};
+use super::finalize::{KeyToFinalize, insert_reservation};
 use crate::database::StoreError;
 use crate::key::{KeyState, Record, StoredResponse};
 use crate::tables::booking_reference;
-use crate::tables::operator_action::{OperatorAction, Subject};
+use crate::tables::operator_action::{AuditSubject, OperatorAction};
 use crate::tables::reservation::Reservation;
 
 /// The released or parked key of an adopted booking, and the response that completes it.
@@ -18,7 +18,7 @@ pub struct ReleasedKey<'a> {
 }
 
 impl Keys {
-    /// Stores the reservation and the audit row in one commit. Returns false if the reservation
+    /// Stores the reservation and the audit entry in one commit. Returns false if the reservation
     /// exists. `booked_as` is the reference under which the booking system knows it, if that is not
     /// the reservation's id.
     ///
@@ -46,11 +46,11 @@ impl Keys {
     ) -> Result<bool, StoreError> {
         let tx = self.db.begin().await?;
         // If two operators adopt the booking concurrently, only one insert succeeds.
-        let mut is_stored = create(&tx, new).await?;
+        let mut is_stored = insert_reservation(&tx, new).await?;
         if is_stored && let Some(ReleasedKey { seen, response, retention_ms }) = key {
             let target = match seen.key_state() {
-                KeyState::OutcomeUnknown => Target::Operator(seen, action),
-                _ => Target::FinalCheck(seen),
+                KeyState::OutcomeUnknown => KeyToFinalize::Operator(seen, action),
+                _ => KeyToFinalize::FinalCheck(seen),
             };
             is_stored = target.store(&tx, response, retention_ms).await?;
         }
@@ -62,7 +62,7 @@ impl Keys {
             booking_reference::store_adopted(&tx, &new.id, reference).await?;
         }
         action
-            .write(&tx, Subject { reference: &new.id, account: &new.account, attempt: 0 })
+            .write(&tx, AuditSubject { reference: &new.id, account: &new.account, attempt: 0 })
             .await?;
         tx.commit().await?;
         Ok(true)

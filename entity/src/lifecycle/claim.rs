@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use sea_orm::{DbErr, Value};
 
-use super::closed_order::is_open;
-use super::fragments::{SAME_ATTEMPT, new_attempt};
-use super::meaning::Meaning;
+use super::closed_order::stays_open_sql;
+use super::fragments::{SAME_ATTEMPT, next_attempt_sql};
+use super::meaning::KeyDisposition;
 use super::new_key::{CommitDecision, NewKey, Precondition};
-use super::order::has_no_reservation;
-use super::shared_write::{Insert, SharedWrite};
-use super::{Keys, Lease, LeasedKey, Origin};
+use super::order::has_no_reservation_sql;
+use super::shared_write::{BatchedWrite, ClaimRow};
+use super::{Keys, Lease, LeaseOrigin, LeasedKey};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{COLUMNS, Event, Record, State, StoredResponse};
@@ -50,7 +50,7 @@ pub enum ClaimResult {
 }
 
 /// A key may change or vanish between two statements. After this many tries the claim fails.
-const TRIES: usize = 32;
+const MAX_TRIES: usize = 32;
 
 impl Keys {
     /// Claims the key if it is new or released, or if its lease is stale. Otherwise it returns the
@@ -71,7 +71,7 @@ impl Keys {
         decision: &CommitDecision,
     ) -> Result<ClaimResult, StoreError> {
         let insert = mode == ClaimMode::Insert;
-        for _ in 0..TRIES {
+        for _ in 0..MAX_TRIES {
             if decision.is_refused() {
                 return Err(StoreError::timed_out());
             }
@@ -91,26 +91,31 @@ impl Keys {
             {
                 // The key has our token. We inserted it just now, or in an earlier try whose
                 // acknowledgement was lost.
-                let origin = if record.attempt == 1 { Origin::First } else { Origin::TakeOver };
-                return Ok(ClaimResult::Leased(new.leased(origin, record)));
+                let origin =
+                    if record.attempt == 1 { LeaseOrigin::First } else { LeaseOrigin::TakeOver };
+                return Ok(ClaimResult::Leased(new.to_leased_key(origin, record)));
             }
             let (event, origin, seen) =
-                match Meaning::of(record, &new.fingerprints, order.is_some()) {
-                    Meaning::Answers(result) => return Ok(result),
-                    Meaning::Expired(record) => {
+                match KeyDisposition::of(record, &new.fingerprints, order.is_some()) {
+                    KeyDisposition::NotClaimable(result) => return Ok(result),
+                    KeyDisposition::Expired(record) => {
                         self.expire_one(&record.digest).await?;
                         continue;
                     }
-                    Meaning::GivesWay(_) if !insert => return Ok(ClaimResult::NotFound),
-                    Meaning::GivesWay(record) => {
-                        self.give_way(&record).await?;
+                    KeyDisposition::Replaceable(_) if !insert => return Ok(ClaimResult::NotFound),
+                    KeyDisposition::Replaceable(record) => {
+                        self.delete_replaceable(&record).await?;
                         continue;
                     }
-                    Meaning::Lapsed(record) => (Event::TakeOver, Origin::TakeOver, record),
-                    Meaning::Released(record) => (Event::Claim, Origin::AfterRelease, record),
+                    KeyDisposition::StaleLease(record) => {
+                        (Event::TakeOver, LeaseOrigin::TakeOver, record)
+                    }
+                    KeyDisposition::Released(record) => {
+                        (Event::Claim, LeaseOrigin::AfterRelease, record)
+                    }
                 };
-            if let Some(record) = self.take_seen(new, order, event, &seen, decision).await? {
-                return Ok(ClaimResult::Leased(new.leased(origin, record)));
+            if let Some(record) = self.claim_existing(new, order, event, &seen, decision).await? {
+                return Ok(ClaimResult::Leased(new.to_leased_key(origin, record)));
             }
             if order.is_some() {
                 return Ok(ClaimResult::PreconditionFailed);
@@ -131,8 +136,8 @@ impl Keys {
     ) -> Result<Option<Record>, StoreError> {
         let Some(precondition) = &new.precondition else {
             let order = order.map(str::to_owned);
-            let insert = Insert { new: Arc::clone(new), order, decision: decision.clone() };
-            return Ok(self.write_shared(SharedWrite::Claim(insert)).await?.record());
+            let insert = ClaimRow { new: Arc::clone(new), order, decision: decision.clone() };
+            return Ok(self.write_batched(BatchedWrite::Claim(insert)).await?.record());
         };
         let mut values = vec![
             new.digest.into(),
@@ -164,12 +169,12 @@ impl Keys {
                 &INSERT_CANCELLATION
             }
         };
-        self.take_key(sql, values, decision).await
+        self.commit_claim(sql, values, decision).await
     }
 
     /// Claims a released key, or takes over a stale lease. Returns `None` if another worker was
     /// faster, if the order has a reservation, or if the key is released and its order closed.
-    async fn take_seen(
+    async fn claim_existing(
         &self,
         new: &NewKey,
         order: Option<&str>,
@@ -187,13 +192,13 @@ impl Keys {
             new.lease_ms.into(),
             order.into(),
         ];
-        self.take_key(sql, values, decision).await
+        self.commit_claim(sql, values, decision).await
     }
 
     /// Runs a claim in a transaction, and commits only if the client has not got an error yet. The
     /// statement may wait for a lock until long after that error. If it committed then, the release
     /// job would carry out a request that we had reported as not done.
-    async fn take_key(
+    async fn commit_claim(
         &self,
         sql: &Sql,
         values: Vec<Value>,
@@ -211,7 +216,7 @@ impl Keys {
 }
 
 impl NewKey {
-    fn leased(&self, origin: Origin, record: Record) -> LeasedKey {
+    fn to_leased_key(&self, origin: LeaseOrigin, record: Record) -> LeasedKey {
         LeasedKey {
             lease: Lease { digest: self.digest, token: self.lease_token.clone() },
             origin,
@@ -223,7 +228,7 @@ impl NewKey {
 
 /// Inserts the key only if the reservation allows it. The reservation's row is locked meanwhile, so
 /// this statement sees a change that another one has just finalized.
-fn insert_if(version: &str) -> String {
+fn conditional_insert_sql(version: &str) -> String {
     format!(
         "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, \
          fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, \
@@ -237,29 +242,29 @@ fn insert_if(version: &str) -> String {
     )
 }
 
-statement!(INSERT_CHANGE = Event::Claim.as_str(), "{}", insert_if("version = $12"));
+statement!(INSERT_CHANGE = Event::Claim.as_str(), "{}", conditional_insert_sql("version = $12"));
 statement!(
     INSERT_CANCELLATION = Event::Claim.as_str(),
     "{}",
-    insert_if("($12 IS NULL OR version = $12)")
+    conditional_insert_sql("($12 IS NULL OR version = $12)")
 );
 
 /// Builds the statement that leases an existing key, if its attempt is unchanged and its state and
 /// deadline allow `event`. `$5` is the order number. It is null for other keys, and then matches no
 /// reservation.
-fn take_if(event: Event, deadline: &str) -> String {
+fn claim_existing_sql(event: Event, deadline: &str) -> String {
     // Claiming a released key starts a new request, so clear the earlier 202 and the parking.
-    let promise = match event {
+    let cleared_marks = match event {
         Event::Claim => ", accepted_at_ms = NULL, unsent_failed_at_ms = NULL, parked_at_ms = NULL",
         _ => "",
     };
     format!(
         "UPDATE idempotency_key SET state = 'in_progress', {}, lease_token = $3, \
-         lease_until_ms = {{now}} + $4, expires_at_ms = NULL, next_look_at_ms = NULL{promise} \
+         lease_until_ms = {{now}} + $4, expires_at_ms = NULL, next_look_at_ms = NULL{cleared_marks} \
          WHERE {SAME_ATTEMPT} AND {} AND {deadline} AND {} RETURNING {}",
-        new_attempt(),
+        next_attempt_sql(),
         event.state_filter(),
-        has_no_reservation("idempotency_key.account", "$5"),
+        has_no_reservation_sql("idempotency_key.account", "$5"),
         *COLUMNS
     )
 }
@@ -267,12 +272,12 @@ fn take_if(event: Event, deadline: &str) -> String {
 statement!(
     TAKE_LAPSED = Event::TakeOver.as_str(),
     "{}",
-    take_if(Event::TakeOver, "lease_until_ms <= {now}")
+    claim_existing_sql(Event::TakeOver, "lease_until_ms <= {now}")
 );
 statement!(TAKE_RELEASED as Sql, {
-    let [postgres, sqlite] = is_open("$5", "idempotency_key.digest").map(|is_open| {
+    let [postgres, sqlite] = stays_open_sql("$5", "idempotency_key.digest").map(|is_open| {
         let is_kept = "(expires_at_ms IS NULL OR expires_at_ms > {now})";
-        take_if(Event::Claim, &format!("{is_kept} AND {is_open}"))
+        claim_existing_sql(Event::Claim, &format!("{is_kept} AND {is_open}"))
     });
-    Sql::for_each(Event::Claim.as_str(), &postgres, &sqlite)
+    Sql::per_backend(Event::Claim.as_str(), &postgres, &sqlite)
 });

@@ -44,14 +44,14 @@ impl OrderCheck {
 }
 
 /// The condition that the order of this digest was open when the statement began.
-pub(super) fn has_no_row(digest: &str) -> String {
+pub(super) fn is_not_closed_sql(digest: &str) -> String {
     format!("(SELECT 1 FROM closed_order WHERE closed_order.digest = {digest}) IS NULL")
 }
 
 /// Returns, for PostgreSQL and for SQLite, the condition that `order` is null or stays open until
 /// the commit. The migration of `closed_order` explains the function `order_is_open`.
-pub(super) fn is_open(order: &str, digest: &str) -> [String; 2] {
-    [format!("order_is_open({digest})"), has_no_row(digest)]
+pub(super) fn stays_open_sql(order: &str, digest: &str) -> [String; 2] {
+    [format!("order_is_open({digest})"), is_not_closed_sql(digest)]
         .map(|is_open| format!("CASE WHEN {order} IS NULL THEN true ELSE {is_open} END"))
 }
 
@@ -66,7 +66,7 @@ statement!(CLOSE as Sql, {
              RETURNING account, client_reference, closings"
         )
     });
-    Sql::for_each("close order", &postgres, &sqlite)
+    Sql::per_backend("close order", &postgres, &sqlite)
 });
 
 // Finds the keys of an order by scanning all unsettled keys. An index on the order number would
@@ -85,7 +85,7 @@ statement!(UNSETTLED as Sql, {
         };
         states.map(select).join(" UNION ALL ")
     });
-    Sql::for_each("find keys of order", &postgres, &sqlite)
+    Sql::per_backend("find keys of order", &postgres, &sqlite)
 });
 
 statement!(
@@ -136,12 +136,15 @@ impl Keys {
     /// `None` if the order is open.
     pub async fn closed_order(&self, order: &OrderId) -> Result<Option<Model>, StoreError> {
         let query = Entity::find_by_id(order.digest().as_bytes().to_vec()).into_query();
-        Ok(self.db.all("find closed order", &query).await?.pop())
+        Ok(self.db.select_as("find closed order", &query).await?.pop())
     }
 
     /// The unsettled creations with the number of this order, by `ensure` or under a key of their
     /// caller.
-    pub async fn unsettled_of_order(&self, order: &OrderId) -> Result<Vec<Record>, StoreError> {
+    pub async fn unsettled_keys_of_order(
+        &self,
+        order: &OrderId,
+    ) -> Result<Vec<Record>, StoreError> {
         // The canonical form of a request begins with its order number.
         let number = serde_json::Value::from(order.number.as_str());
         let beginning = format!("{{\"client_reference\":{number}").into_bytes();

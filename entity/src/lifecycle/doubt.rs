@@ -4,8 +4,8 @@
 //! Either the system rejects used references, or the call may still take effect. Losing this mark
 //! is harmless: the next worker calls under the same reference again.
 //!
-//! A refusal is *unchecked* until a lookup from after the refusal confirms it, and its hold is
-//! cancelled.
+//! A refusal is *unchecked* until a lookup from after the refusal confirms it. The same mark says
+//! that the hold of a refused booking may have been cancelled.
 
 use super::{Keys, Lease, Transition};
 use crate::database::StoreError;
@@ -33,7 +33,11 @@ impl Keys {
     }
 
     /// Marks `reference` as doubted, so that no later attempt books under it, even after a release.
-    pub async fn doubt(&self, lease: &Lease, reference: &str) -> Result<(), StoreError> {
+    pub async fn mark_reference_doubted(
+        &self,
+        lease: &Lease,
+        reference: &str,
+    ) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into(), reference.into()];
         self.db.execute(&DOUBT, values).await.map(drop)
     }

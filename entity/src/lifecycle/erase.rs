@@ -9,12 +9,12 @@ use std::collections::BTreeSet;
 use sea_orm::{DbErr, QueryResult, Value};
 
 use super::Keys;
-use crate::database::scan::Scan;
+use crate::database::scan::TableScan;
 use crate::database::sql::{Sql, statement};
 use crate::database::{StoreError, Transaction};
 use crate::key::{KeyDigest, StoredResponse};
 use crate::tables::failed_cancellation;
-use crate::tables::operator_action::{OperatorAction, Subject};
+use crate::tables::operator_action::{AuditSubject, OperatorAction};
 use crate::tables::reservation::Details;
 use crate::tables::reservation_versions::KEEP_VERSION;
 
@@ -29,7 +29,7 @@ pub enum Person {
 
 /// How many rows an erasure has found.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Erased {
+pub struct ErasureCounts {
     pub reservations: u64,
     pub keys: u64,
     /// Keys whose outcome is still open. Their request may have to be sent again, so nothing is
@@ -41,20 +41,20 @@ pub struct Erased {
 pub const ERASED_NAME: &str = "(erased)";
 
 /// The longest time that we assume between a key's `created_at_ms` and the commit of its claim.
-const COMMITS_WITHIN_MS: i64 = 30_000;
+const MAX_COMMIT_DELAY_MS: i64 = 30_000;
 
 /// Builds the query for a person's reservations. Here and in [`keys`], `$3` is a reservation id and
 /// `$4` a name, and one of them is null.
-fn reservations(among: &str) -> String {
+fn person_reservations_sql(among: &str) -> String {
     format!("SELECT id, account FROM reservation WHERE {among} AND (id = $3 OR reserved_by = $4)")
 }
 
 /// Builds the query for a person's keys. A search for bytes is enough, because canonical JSON has
 /// only one spelling for each name.
-fn keys(name: &'static str, [postgres, sqlite]: [&str; 2], lock: &str) -> Sql {
+fn person_keys_sql(name: &'static str, [postgres, sqlite]: [&str; 2], lock: &str) -> Sql {
     let select = "SELECT reference, digest, state, request, change_to, reservation_id, account, \
          next_look_at_ms FROM idempotency_key WHERE";
-    Sql::for_each(
+    Sql::per_backend(
         name,
         &format!(
             "{select} {postgres} AND (reservation_id = $3 OR position($4::bytea in request) > 0 \
@@ -70,14 +70,22 @@ fn keys(name: &'static str, [postgres, sqlite]: [&str; 2], lock: &str) -> Sql {
 statement!(
     SCAN_RESERVATIONS = "find person",
     "{}",
-    reservations("id{by_bytes} >= $1 AND id{by_bytes} < $2")
+    person_reservations_sql("id{by_bytes} >= $1 AND id{by_bytes} < $2")
 );
 statement!(SCAN_KEYS as Sql, {
-    keys("find keys of person", ["reference{by_bytes} >= $1 AND reference{by_bytes} < $2"; 2], "")
+    person_keys_sql(
+        "find keys of person",
+        ["reference{by_bytes} >= $1 AND reference{by_bytes} < $2"; 2],
+        "",
+    )
 });
 statement!(LOCK_RESERVATIONS as Sql, {
-    let seen = reservations("id IN (SELECT value FROM json_each($1))");
-    Sql::for_each("lock person", &format!("{} FOR UPDATE", reservations("true")), &seen)
+    let seen = person_reservations_sql("id IN (SELECT value FROM json_each($1))");
+    Sql::per_backend(
+        "lock person",
+        &format!("{} FOR UPDATE", person_reservations_sql("true")),
+        &seen,
+    )
 });
 // Locks the person's keys. SQLite reads only the keys that the scan found (`$1`) and those claimed
 // since `$2`. It finds the latter without a scan, because new rows get the highest `rowid`.
@@ -86,7 +94,7 @@ statement!(LOCK_KEYS as Sql, {
          WHERE reference IN (SELECT value FROM json_each($1)) UNION ALL SELECT rowid \
          FROM idempotency_key WHERE rowid > coalesce((SELECT rowid FROM idempotency_key \
          WHERE created_at_ms < $2 ORDER BY rowid DESC LIMIT 1), 0))";
-    keys("lock keys of person", ["true", seen_or_new], "FOR UPDATE")
+    person_keys_sql("lock keys of person", ["true", seen_or_new], "FOR UPDATE")
 });
 // Increments the version, so that a change that still has the old name cannot be stored. It skips a
 // reservation that is erased already, because `ensure` would mistake the extra version for a
@@ -109,7 +117,7 @@ statement!(
      AND next_look_at_ms IS NULL"
 );
 
-pub(super) struct Found {
+pub(super) struct KeyToErase {
     digest: KeyDigest,
     reference: String,
     pub(super) reservation_id: String,
@@ -120,7 +128,7 @@ pub(super) struct Found {
     change_to: Option<Vec<u8>>,
 }
 
-impl Found {
+impl KeyToErase {
     pub(super) fn read(row: &QueryResult) -> Result<Self, DbErr> {
         let (digest, state): (Vec<u8>, String) =
             (row.try_get("", "digest")?, row.try_get("", "state")?);
@@ -150,8 +158,8 @@ impl Found {
         }
         let values = vec![
             self.digest.into(),
-            without_person(&self.request).into(),
-            self.change_to.as_deref().map(without_person).into(),
+            without_personal_data(&self.request).into(),
+            self.change_to.as_deref().map(without_personal_data).into(),
             i64::from(response.status).into(),
             response.content_type.clone().into(),
             response.body.clone().into(),
@@ -161,7 +169,7 @@ impl Found {
 
     /// Whether the request really is for `name`. The SQL search also matches a `reserved_by` inside
     /// another person's `metadata`. An unreadable request counts as a match.
-    fn is_for(&self, name: &str) -> bool {
+    fn is_reserved_by(&self, name: &str) -> bool {
         let details =
             serde_json::from_slice::<Details>(self.change_to.as_ref().unwrap_or(&self.request));
         details.ok().is_none_or(|details| details.reserved_by == name)
@@ -170,7 +178,7 @@ impl Found {
 
 /// Removes the name, the note and the extras from a stored request. An unreadable request becomes
 /// `{}`.
-fn without_person(json: &[u8]) -> Vec<u8> {
+fn without_personal_data(json: &[u8]) -> Vec<u8> {
     let details = serde_json::from_slice(json).map(|details| {
         let Details {
             reserved_by: _,
@@ -216,29 +224,29 @@ impl Person {
         if let Self::OfReservation(id) = self { Some(id.clone()) } else { None }.into()
     }
 
-    fn in_reservations(&self) -> Vec<Value> {
+    fn reservation_parameters(&self) -> Vec<Value> {
         vec![self.id(), self.name().map(str::to_owned).into()]
     }
 
-    fn in_keys(&self) -> Vec<Value> {
-        let member = |name| format!("\"reserved_by\":{}", serde_json::Value::from(name));
-        vec![self.id(), self.name().map(|name| member(name).into_bytes()).into()]
+    fn key_parameters(&self) -> Vec<Value> {
+        let field = |name| format!("\"reserved_by\":{}", serde_json::Value::from(name));
+        vec![self.id(), self.name().map(|name| field(name).into_bytes()).into()]
     }
 }
 
 /// The rows of one person.
 #[derive(Default)]
-struct Rows {
+struct PersonRows {
     /// Pairs of reservation id and account.
     reservations: Vec<(String, String)>,
-    keys: Vec<Found>,
+    keys: Vec<KeyToErase>,
 }
 
-impl Rows {
+impl PersonRows {
     fn add_keys(&mut self, person: &Person, rows: &[QueryResult]) -> Result<(), DbErr> {
         for row in rows {
-            let key = Found::read(row)?;
-            if person.name().is_none_or(|name| key.is_for(name)) {
+            let key = KeyToErase::read(row)?;
+            if person.name().is_none_or(|name| key.is_reserved_by(name)) {
                 self.keys.push(key);
             }
         }
@@ -252,8 +260,8 @@ impl Rows {
         Ok(())
     }
 
-    fn count(&self) -> Erased {
-        Erased {
+    fn count(&self) -> ErasureCounts {
+        ErasureCounts {
             reservations: self.reservations.len() as u64,
             keys: self.keys.len() as u64,
             unsettled: self.keys.iter().filter(|key| !key.is_settled).count() as u64,
@@ -269,35 +277,40 @@ impl Rows {
         began_ms: i64,
     ) -> Result<Self, StoreError> {
         let values = |among: Vec<&String>, own: Vec<Value>| {
-            let since = began_ms - COMMITS_WITHIN_MS;
+            let since = began_ms - MAX_COMMIT_DELAY_MS;
             [vec![serde_json::json!(among).to_string().into(), since.into()], own].concat()
         };
         let mut locked = Self::default();
         // Lock the reservations before the keys, as a worker does that stores a change. Otherwise
         // the two could wait for each other.
-        tx.query(&LOCK_RESERVATIONS, values(Vec::new(), person.in_reservations())).await?;
+        tx.query(&LOCK_RESERVATIONS, values(Vec::new(), person.reservation_parameters())).await?;
         let seen = self.keys.iter().map(|key| &key.reference).collect();
-        locked.add_keys(person, &tx.query(&LOCK_KEYS, values(seen, person.in_keys())).await?)?;
+        locked.add_keys(
+            person,
+            &tx.query(&LOCK_KEYS, values(seen, person.key_parameters())).await?,
+        )?;
         // Read the reservations again: a worker may have stored a new one since the scan, or while
         // we waited for its key.
         let of_keys = locked.keys.iter().map(|key| &key.reservation_id);
         let ids = self.reservations.iter().map(|(id, _)| id).chain(of_keys).collect();
-        let rows = tx.query(&LOCK_RESERVATIONS, values(ids, person.in_reservations())).await?;
+        let rows =
+            tx.query(&LOCK_RESERVATIONS, values(ids, person.reservation_parameters())).await?;
         locked.add_reservations(&rows)?;
         Ok(locked)
     }
 }
 
 impl Keys {
-    async fn scan_for(&self, person: &Person) -> Result<Rows, StoreError> {
-        let mut seen = Rows::default();
+    async fn scan_for(&self, person: &Person) -> Result<PersonRows, StoreError> {
+        let mut seen = PersonRows::default();
         // Scan the keys first. If one is finalized meanwhile, the second scan finds its
         // reservation.
-        let mut scan = Scan::keys(&self.db, &SCAN_KEYS, person.in_keys());
+        let mut scan = TableScan::keys(&self.db, &SCAN_KEYS, person.key_parameters());
         while let Some(rows) = scan.next().await? {
             seen.add_keys(person, &rows)?;
         }
-        let mut scan = Scan::reservations(&self.db, &SCAN_RESERVATIONS, person.in_reservations());
+        let mut scan =
+            TableScan::reservations(&self.db, &SCAN_RESERVATIONS, person.reservation_parameters());
         while let Some(rows) = scan.next().await? {
             seen.add_reservations(&rows)?;
         }
@@ -305,8 +318,9 @@ impl Keys {
     }
 
     /// Erases the person from all reservations and keys in one transaction. Replays then get
-    /// `response`. Without an `action` it only counts, and locks nothing.
-    /// It reads every stored request, which takes a while in a large database.
+    /// `response`. It erases nothing while one of these keys is unsettled. Without an `action` it
+    /// only counts, and locks nothing. It reads every stored request, which takes a while in a
+    /// large database.
     ///
     /// # Errors
     /// [`StoreError`]: nothing was erased, unless the acknowledgement was lost. Repeating it is
@@ -316,11 +330,14 @@ impl Keys {
         person: &Person,
         response: &StoredResponse,
         action: Option<&OperatorAction>,
-    ) -> Result<Erased, StoreError> {
+    ) -> Result<ErasureCounts, StoreError> {
         let Some(action) = action else { return Ok(self.scan_for(person).await?.count()) };
         let began_ms = self.backlog().await?.now_ms;
-        let seen =
-            if self.db.is_postgres() { Rows::default() } else { self.scan_for(person).await? };
+        let seen = if self.db.is_postgres() {
+            PersonRows::default()
+        } else {
+            self.scan_for(person).await?
+        };
         let tx = self.db.begin().await?;
         let locked = seen.lock(&tx, person, began_ms).await?;
         let erased = locked.count();
@@ -328,7 +345,7 @@ impl Keys {
             tx.rollback().await?;
             return Ok(erased);
         }
-        let Rows { reservations, keys } = locked;
+        let PersonRows { reservations, keys } = locked;
         for (id, account) in &reservations {
             erase_reservation(&tx, account, id).await?;
         }
@@ -337,7 +354,7 @@ impl Keys {
         let changed: BTreeSet<_> =
             reservations.iter().map(|(id, account)| (id, account)).chain(of_keys).collect();
         for (id, account) in changed {
-            action.write(&tx, Subject { reference: id, account, attempt: 0 }).await?;
+            action.write(&tx, AuditSubject { reference: id, account, attempt: 0 }).await?;
         }
         for key in &keys {
             key.erase(&tx, response).await?;

@@ -10,21 +10,21 @@ use std::time::{Duration, Instant};
 use sea_orm::{DbErr, QueryResult, Value};
 
 use super::Keys;
-use super::erase::{ERASED_NAME, Found, erase_reservation};
-use crate::database::scan::Scan;
+use super::erase::{ERASED_NAME, KeyToErase, erase_reservation};
+use crate::database::scan::TableScan;
 use crate::database::sql::{Sql, statement};
 use crate::database::{StoreError, Transaction};
 use crate::key::StoredResponse;
-use crate::tables::operator_action::{OperatorAction, Subject};
+use crate::tables::operator_action::{AuditSubject, OperatorAction};
 use crate::timestamp::Timestamp;
 
 /// Rows per commit. The number is small because SQLite blocks bookings during each transaction.
-const ROWS: usize = 100;
+const ROWS_PER_COMMIT: usize = 100;
 const SHORTEST_PAUSE: Duration = Duration::from_millis(20);
 
 /// How many rows an erasure by age has erased or skipped.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct ErasedEnded {
+pub struct ErasureByAgeCounts {
     pub reservations: u64,
     pub keys: u64,
     /// Reservations that are skipped, because nobody knows when they end.
@@ -35,43 +35,47 @@ pub struct ErasedEnded {
 
 /// SQL for the time at which a reservation ends. Without an end, it ends a day after its start.
 /// Without any time, it ends at its creation if `$4` is true.
-const END: &str =
+const END_TIME_SQL: &str =
     "coalesce(ends_at_us, starts_at_us + 86400000000, CASE WHEN $4 THEN created_at_ms * 1000 END)";
 
-fn is_personal() -> String {
+fn has_personal_data_sql() -> String {
     format!("(reserved_by <> '{ERASED_NAME}' OR note IS NOT NULL OR extras IS NOT NULL)")
 }
 
-fn reservations(has_ended: &str) -> String {
+fn ended_reservations_sql(has_ended: &str) -> String {
     format!(
-        "SELECT id, account, {END} AS end_us FROM reservation WHERE id{{by_bytes}} >= $1 \
+        "SELECT id, account, {END_TIME_SQL} AS end_us FROM reservation WHERE id{{by_bytes}} >= $1 \
          AND id{{by_bytes}} < $2 AND {} AND {has_ended} ORDER BY id{{by_bytes}}",
-        is_personal()
+        has_personal_data_sql()
     )
 }
 
 /// Builds the query for the keys of erased reservations. It skips the responses 204 and 410, which
 /// have no personal data. A dry run erases no reservation, so it sets `$5` to match all that have
 /// ended.
-fn keys() -> String {
+fn keys_to_erase_sql() -> String {
     format!(
         "SELECT reference, digest, state, request, change_to, reservation_id, account, \
          next_look_at_ms FROM idempotency_key WHERE reference{{by_bytes}} >= $1 \
          AND reference{{by_bytes}} < $2 AND coalesce(answer_status, 0) NOT IN (204, 410) \
-         AND (SELECT {END} <= $3 AND ($5 OR NOT {}) FROM reservation \
+         AND (SELECT {END_TIME_SQL} <= $3 AND ($5 OR NOT {}) FROM reservation \
          WHERE id{{by_bytes}} = reservation_id) ORDER BY reference{{by_bytes}}",
-        is_personal()
+        has_personal_data_sql()
     )
 }
 
-statement!(RESERVATIONS = "find ended", "{}", reservations(&format!("coalesce({END}, $3) <= $3")));
+statement!(
+    RESERVATIONS = "find ended",
+    "{}",
+    ended_reservations_sql(&format!("coalesce({END_TIME_SQL}, $3) <= $3"))
+);
 statement!(
     LOCK_RESERVATIONS = "lock ended",
     "{} {{for_update}}",
-    reservations(&format!("{END} <= $3"))
+    ended_reservations_sql(&format!("{END_TIME_SQL} <= $3"))
 );
-statement!(KEYS = "find keys of ended", "{}", keys());
-statement!(LOCK_KEYS = "lock keys of ended", "{} {{for_update}}", keys());
+statement!(KEYS = "find keys of ended", "{}", keys_to_erase_sql());
+statement!(LOCK_KEYS = "lock keys of ended", "{} {{for_update}}", keys_to_erase_sql());
 statement!(
     UNSETTLED = "find unsettled changes",
     "SELECT reservation_id FROM idempotency_key WHERE operation <> 'createReservation' \
@@ -91,20 +95,21 @@ impl Keys {
         undated_by_creation: bool,
         response: &StoredResponse,
         action: Option<&OperatorAction>,
-    ) -> Result<ErasedEnded, StoreError> {
-        let mut done = ErasedEnded::default();
+    ) -> Result<ErasureByAgeCounts, StoreError> {
+        let mut done = ErasureByAgeCounts::default();
         let values: Vec<Value> = vec![by.micros().into(), undated_by_creation.into()];
-        let mut scan = Scan::reservations(&self.db, &RESERVATIONS, values.clone());
+        let mut scan = TableScan::reservations(&self.db, &RESERVATIONS, values.clone());
         while let Some(mut rows) = scan.next().await? {
             let found = rows.len();
             rows.retain(|row| matches!(row.try_get::<Option<i64>>("", "end_us"), Ok(Some(_))));
             done.without_times += (found - rows.len()) as u64;
-            for part in rows.chunks(ROWS) {
-                let step = Step::begin(self, action.is_some()).await?;
-                let rows = step.read(&RESERVATIONS, &LOCK_RESERVATIONS, part, &values).await?;
+            for part in rows.chunks(ROWS_PER_COMMIT) {
+                let step = ErasureBatch::begin(self, action.is_some()).await?;
+                let rows =
+                    step.reread_range(&RESERVATIONS, &LOCK_RESERVATIONS, part, &values).await?;
                 // Read the unsettled changes after locking. The claim of a change locks its
                 // reservation too, so it has either committed by now or will see the new version.
-                let unsettled = step.unsettled().await?;
+                let unsettled = step.unsettled_reservation_ids().await?;
                 let mut ended = Vec::new();
                 for row in &rows {
                     match row.try_get_many_by_index::<(String, String, Option<i64>)>()? {
@@ -117,19 +122,19 @@ impl Keys {
                     erase_reservations(tx, &ended, action).await?;
                 }
                 done.reservations += ended.len() as u64;
-                step.end().await?;
+                step.commit_and_pause().await?;
             }
         }
 
         let values = [values, vec![action.is_none().into()]].concat();
-        let mut scan = Scan::keys(&self.db, &KEYS, values.clone());
+        let mut scan = TableScan::keys(&self.db, &KEYS, values.clone());
         while let Some(rows) = scan.next().await? {
-            for part in rows.chunks(ROWS) {
-                let step = Step::begin(self, action.is_some()).await?;
-                let rows = step.read(&KEYS, &LOCK_KEYS, part, &values).await?;
-                let unsettled = step.unsettled().await?;
+            for part in rows.chunks(ROWS_PER_COMMIT) {
+                let step = ErasureBatch::begin(self, action.is_some()).await?;
+                let rows = step.reread_range(&KEYS, &LOCK_KEYS, part, &values).await?;
+                let unsettled = step.unsettled_reservation_ids().await?;
                 for row in &rows {
-                    let key = Found::read(row)?;
+                    let key = KeyToErase::read(row)?;
                     if !key.is_settled || unsettled.contains(&key.reservation_id) {
                         continue;
                     }
@@ -138,7 +143,7 @@ impl Keys {
                     }
                     done.keys += 1;
                 }
-                step.end().await?;
+                step.commit_and_pause().await?;
             }
         }
         Ok(done)
@@ -153,26 +158,26 @@ async fn erase_reservations(
     let mut subjects = Vec::new();
     for (id, account) in ended {
         erase_reservation(tx, account, id).await?;
-        subjects.push(Subject { reference: id, account, attempt: 0 });
+        subjects.push(AuditSubject { reference: id, account, attempt: 0 });
     }
     action.write_each(tx, &subjects).await
 }
 
 /// One batch of the erasure with its transaction. A dry run has no transaction, and locks nothing.
-struct Step<'a> {
+struct ErasureBatch<'a> {
     keys: &'a Keys,
     tx: Option<Transaction<'a>>,
     began: Instant,
 }
 
-impl<'a> Step<'a> {
+impl<'a> ErasureBatch<'a> {
     async fn begin(keys: &'a Keys, writes: bool) -> Result<Self, StoreError> {
         let tx = if writes { Some(keys.db.begin().await?) } else { None };
         Ok(Self { keys, tx, began: Instant::now() })
     }
 
     /// Reads the range of `part` again, whose rows are sorted by their first column.
-    async fn read(
+    async fn reread_range(
         &self,
         plain: &Sql,
         locking: &Sql,
@@ -188,7 +193,7 @@ impl<'a> Step<'a> {
         self.query(if self.tx.is_some() { locking } else { plain }, values).await
     }
 
-    async fn unsettled(&self) -> Result<BTreeSet<String>, StoreError> {
+    async fn unsettled_reservation_ids(&self) -> Result<BTreeSet<String>, StoreError> {
         let rows = self.query(&UNSETTLED, Vec::new()).await?;
         Ok(rows.iter().map(|row| row.try_get_by_index(0)).collect::<Result<_, DbErr>>()?)
     }
@@ -202,7 +207,7 @@ impl<'a> Step<'a> {
 
     /// Commits, and then sleeps twice as long as the batch took, so that bookings can use the
     /// database.
-    async fn end(self) -> Result<(), StoreError> {
+    async fn commit_and_pause(self) -> Result<(), StoreError> {
         if let Some(tx) = self.tx {
             tx.commit().await?;
             tokio::time::sleep(SHORTEST_PAUSE.max(self.began.elapsed() * 2)).await;

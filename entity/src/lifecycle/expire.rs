@@ -21,7 +21,7 @@ statement!(EXPIRE as Sql, {
         )
     };
     let without_disk_wait = "(SELECT set_config('synchronous_commit', 'off', true)) = 'off'";
-    Sql::for_each(
+    Sql::per_backend(
         Event::Expire.as_str(),
         &format!(
             "DELETE FROM idempotency_key WHERE ctid = ANY (ARRAY({})) AND {expired} \
@@ -51,7 +51,7 @@ impl Keys {
     /// # Errors
     /// [`StoreError`]: the refusal may be replayed again.
     #[doc(hidden)]
-    pub async fn end_refused_cancellation(&self, digest: &KeyDigest) -> Result<(), StoreError> {
+    pub async fn expire_refused_cancellation(&self, digest: &KeyDigest) -> Result<(), StoreError> {
         self.db.execute(&END_REFUSAL, vec![(*digest).into()]).await.map(drop)
     }
 

@@ -7,7 +7,7 @@ use sea_orm::Value;
 use sea_orm::sea_query::{Expr, OnConflict, Query};
 
 use super::fragments::{SAME_ATTEMPT, UNKNOWN_AND_IDLE, UNSENT};
-use super::shared_write::{Completion, SharedWrite};
+use super::shared_write::{BatchedWrite, CompletionRow};
 use super::{Keys, Lease, Transition};
 use crate::database::sql::{Sql, statement};
 use crate::database::{StoreError, Transaction};
@@ -21,7 +21,7 @@ use crate::tables::webhook::event;
 
 /// The change to the reservation that is committed together with a response.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Effect {
+pub enum ReservationEffect {
     /// The booking system refused: there is no reservation, or it stays as it is.
     Refused,
     /// A reservation as [`Reservation::new`] makes it.
@@ -49,14 +49,14 @@ pub enum Effect {
 }
 
 /// Identifies the key to finalize.
-pub(super) enum Target<'a> {
+pub(super) enum KeyToFinalize<'a> {
     Lease(&'a Lease),
     FinalCheck(&'a Record),
     Unsent(&'a Record),
     Operator(&'a Record, &'a OperatorAction),
 }
 
-impl Target<'_> {
+impl KeyToFinalize<'_> {
     /// Stores the response in the key. Returns false if somebody else has changed the key.
     pub(super) async fn store(
         &self,
@@ -136,27 +136,29 @@ impl Keys {
         &self,
         lease: &Lease,
         response: &Arc<StoredResponse>,
-        effect: &Effect,
+        effect: &ReservationEffect,
         retention_ms: i64,
     ) -> Result<Transition, StoreError> {
         let shared = async |booked| {
-            let completion = Completion {
+            let completion = CompletionRow {
                 lease: lease.clone(),
                 response: Arc::clone(response),
                 retention_ms,
                 booked,
             };
             Ok::<_, StoreError>(
-                self.write_shared(SharedWrite::Complete(completion.into())).await?.transition(),
+                self.write_batched(BatchedWrite::Complete(completion.into())).await?.transition(),
             )
         };
         let done = match effect {
-            Effect::Refused => shared(None).await?,
-            Effect::Create(new) => shared(Some(new.clone())).await?,
+            ReservationEffect::Refused => shared(None).await?,
+            ReservationEffect::Create(new) => shared(Some(new.clone())).await?,
             // These effects update an existing reservation, so each gets its own transaction
             // instead of a batch.
-            Effect::Change { .. } | Effect::Cancel { .. } | Effect::Delay { .. } => {
-                self.complete(&Target::Lease(lease), response, effect, retention_ms).await?
+            ReservationEffect::Change { .. }
+            | ReservationEffect::Cancel { .. }
+            | ReservationEffect::Delay { .. } => {
+                self.complete(&KeyToFinalize::Lease(lease), response, effect, retention_ms).await?
             }
         };
         if done == Transition::Applied {
@@ -178,12 +180,13 @@ impl Keys {
         retention_ms: i64,
     ) -> Result<Transition, StoreError> {
         let tx = self.db.begin().await?;
-        if apply(&tx, &Effect::Cancel { id: lost.id.clone(), at_ms }).await?
-            && Target::Lease(lease).store(&tx, response, retention_ms).await?
+        if apply_effect(&tx, &ReservationEffect::Cancel { id: lost.id.clone(), at_ms }).await?
+            && KeyToFinalize::Lease(lease).store(&tx, response, retention_ms).await?
         {
-            let events = event::without_key(&self.db, lost, "reservation.cancelled", operation)?;
+            let events =
+                event::insert_for_reservation(&self.db, lost, "reservation.cancelled", operation)?;
             tx.execute_built("write events", &events).await?;
-            return Transition::Applied.end(tx).await;
+            return Transition::Applied.commit_if_applied(tx).await;
         }
         tx.rollback().await?;
         self.has_completed(lease).await
@@ -209,10 +212,10 @@ impl Keys {
         &self,
         seen: &Record,
         response: &StoredResponse,
-        effect: &Effect,
+        effect: &ReservationEffect,
         retention_ms: i64,
     ) -> Result<Transition, StoreError> {
-        self.complete(&Target::FinalCheck(seen), response, effect, retention_ms).await
+        self.complete(&KeyToFinalize::FinalCheck(seen), response, effect, retention_ms).await
     }
 
     /// Stores the refusal of a request that is cancelled while it is marked as not sent. A key
@@ -227,26 +230,33 @@ impl Keys {
         response: &StoredResponse,
         retention_ms: i64,
     ) -> Result<Transition, StoreError> {
-        self.complete(&Target::Unsent(seen), response, &Effect::Refused, retention_ms).await
+        self.complete(
+            &KeyToFinalize::Unsent(seen),
+            response,
+            &ReservationEffect::Refused,
+            retention_ms,
+        )
+        .await
     }
 
     /// Completes one key in a transaction of its own.
     pub(super) async fn complete(
         &self,
-        target: &Target<'_>,
+        target: &KeyToFinalize<'_>,
         response: &StoredResponse,
-        effect: &Effect,
+        effect: &ReservationEffect,
         retention_ms: i64,
     ) -> Result<Transition, StoreError> {
         let tx = self.db.begin().await?;
         // Lock the reservation before the key. The claim of a change uses the same order, so the
         // two cannot deadlock.
-        let done = apply(&tx, effect).await? && target.store(&tx, response, retention_ms).await?;
+        let done =
+            apply_effect(&tx, effect).await? && target.store(&tx, response, retention_ms).await?;
         if !done {
             tx.rollback().await?;
             return Ok(Transition::NotApplied);
         }
-        if let Target::Operator(record, action) = target {
+        if let KeyToFinalize::Operator(record, action) = target {
             action.write(&tx, *record).await?;
         }
         tx.commit().await?;
@@ -276,14 +286,17 @@ const WRITE_RESERVATION: &str = "write reservation";
 
 /// Writes the effect to the reservation. Returns false if the reservation has changed since the
 /// claim.
-async fn apply(tx: &Transaction<'_>, effect: &Effect) -> Result<bool, StoreError> {
+async fn apply_effect(
+    tx: &Transaction<'_>,
+    effect: &ReservationEffect,
+) -> Result<bool, StoreError> {
     match effect {
-        Effect::Refused => Ok(true),
-        Effect::Create(new) => {
-            create(tx, new).await?;
+        ReservationEffect::Refused => Ok(true),
+        ReservationEffect::Create(new) => {
+            insert_reservation(tx, new).await?;
             Ok(true)
         }
-        Effect::Change { after, busy_for_ms } => {
+        ReservationEffect::Change { after, busy_for_ms } => {
             // List every field, so that a new one fails to compile until somebody decides whether a
             // change stores it.
             let Details {
@@ -308,10 +321,10 @@ async fn apply(tx: &Transaction<'_>, effect: &Effect) -> Result<bool, StoreError
             ];
             Ok(tx.execute(&CHANGE, values).await? > 0)
         }
-        Effect::Cancel { id, at_ms } => {
+        ReservationEffect::Cancel { id, at_ms } => {
             Ok(tx.execute(&CANCEL, vec![id.clone().into(), (*at_ms).into()]).await? > 0)
         }
-        Effect::Delay { id, busy_for_ms } => {
+        ReservationEffect::Delay { id, busy_for_ms } => {
             Ok(tx.execute(&DELAY, vec![id.clone().into(), (*busy_for_ms).into()]).await? > 0)
         }
     }
@@ -319,7 +332,10 @@ async fn apply(tx: &Transaction<'_>, effect: &Effect) -> Result<bool, StoreError
 
 /// Inserts a reservation. Returns false if it exists: another worker was faster, and completing the
 /// key fails as well.
-pub(super) async fn create(tx: &Transaction<'_>, new: &Reservation) -> Result<bool, StoreError> {
+pub(super) async fn insert_reservation(
+    tx: &Transaction<'_>,
+    new: &Reservation,
+) -> Result<bool, StoreError> {
     let of_key: [(&str, Value); 5] = [
         ("id", new.id.clone().into()),
         ("account", new.account.clone().into()),

@@ -13,7 +13,7 @@ pub(super) const UNSENT: &str = "state = 'in_progress' AND unsent_attempt = atte
 /// A crashed worker may have called at any time during its lease, so `maybe_sent_until_ms` moves to
 /// the end of that lease. There are two exceptions. A key that is marked as not sent passes the
 /// mark on to the new attempt. A worker that ended its own lease has stored the time already.
-pub(super) fn new_attempt() -> String {
+pub(super) fn next_attempt_sql() -> String {
     format!(
         "attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE \
          WHEN {UNSENT} THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE \
@@ -29,7 +29,7 @@ pub(super) const SAME_ATTEMPT: &str = "reference{by_bytes} = $1 AND attempt = $2
 
 /// Returns SQL for the later of `column` and the time `ago` milliseconds ago. If `ago` is null, it
 /// gives `column`.
-pub(super) fn later_of(column: &str, ago: &str) -> String {
+pub(super) fn later_time_sql(column: &str, ago: &str) -> String {
     format!(
         "CASE WHEN {ago} IS NULL OR {column} >= {{now}} - {ago} THEN {column} \
          ELSE {{now}} - {ago} END"
@@ -37,10 +37,10 @@ pub(super) fn later_of(column: &str, ago: &str) -> String {
 }
 
 /// Matches a key with its row in `waiting_key`.
-pub(super) const ITS_WAIT: &str = "waiting_key.digest = idempotency_key.digest \
+pub(super) const JOIN_WAITING_KEY: &str = "waiting_key.digest = idempotency_key.digest \
      AND waiting_key.reference = idempotency_key.reference";
 
 /// Returns a subquery for a column of `waiting_key`. It is null unless the key waits for approval.
-pub(super) fn waiting(column: &str) -> String {
-    format!("(SELECT {column} FROM waiting_key WHERE {ITS_WAIT})")
+pub(super) fn waiting_key_column(column: &str) -> String {
+    format!("(SELECT {column} FROM waiting_key WHERE {JOIN_WAITING_KEY})")
 }

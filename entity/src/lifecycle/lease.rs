@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use super::fragments::{UNSENT, later_of, new_attempt, waiting};
-use super::shared_write::{Renewal, SharedWrite};
-use super::{Keys, Lease, LeasedKey, Origin, Transition};
+use super::fragments::{UNSENT, later_time_sql, next_attempt_sql, waiting_key_column};
+use super::shared_write::{BatchedWrite, RenewalRow};
+use super::{Keys, Lease, LeaseOrigin, LeasedKey, Transition};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{COLUMNS, Event, Record};
@@ -13,48 +13,52 @@ statement!(
     END_LEASE = Event::EndLease.as_str(),
     "UPDATE idempotency_key SET lease_until_ms = {{now}} + $4, lease_ended_at_ms = {{now}}, \
      maybe_sent_until_ms = {} WHERE digest = $1 AND lease_token = $2 AND {}",
-    later_of("maybe_sent_until_ms", "$3"),
+    later_time_sql("maybe_sent_until_ms", "$3"),
     Event::EndLease.state_filter()
 );
 
 statement!(
     TAKE_OVER = Event::TakeOver.as_str(),
     "{}",
-    sweep(Event::TakeOver, &format!("{LAPSED} AND ({UNSENT}) IS NOT TRUE"), "lease_until_ms")
+    lease_due_keys_sql(
+        Event::TakeOver,
+        &format!("{STALE} AND ({UNSENT}) IS NOT TRUE"),
+        "lease_until_ms"
+    )
 );
 
 statement!(TAKE_OVER_UNSENT as Sql, {
     let lists =
         ["SELECT json_array_elements_text($4::text::json)", "SELECT value FROM json_each($4)"];
     let [postgres, sqlite] = lists.map(|paused| {
-        let due = format!("{LAPSED} AND {UNSENT} AND (unsent_item IN ({paused})) IS NOT TRUE");
-        sweep(Event::TakeOver, &due, "created_at_ms")
+        let due = format!("{STALE} AND {UNSENT} AND (unsent_item IN ({paused})) IS NOT TRUE");
+        lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms")
     });
-    Sql::for_each(Event::TakeOver.as_str(), &postgres, &sqlite)
+    Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite)
 });
 
-const LAPSED: &str = "lease_until_ms <= {now}";
+const STALE: &str = "lease_until_ms <= {now}";
 
-statement!(RECHECK = Event::Recheck.as_str(), "{}", recheck("IS NOT TRUE"));
-statement!(RECHECK_WAITING = Event::Recheck.as_str(), "{}", recheck("IS TRUE"));
+statement!(RECHECK = Event::Recheck.as_str(), "{}", recheck_sql("IS NOT TRUE"));
+statement!(RECHECK_WAITING = Event::Recheck.as_str(), "{}", recheck_sql("IS TRUE"));
 
 /// Builds the statement that leases unknown keys for a recheck. `is_slow` is `IS TRUE` to select
 /// the keys that have long waited for approval, and `IS NOT TRUE` to select all others.
-fn recheck(is_slow: &str) -> String {
+fn recheck_sql(is_slow: &str) -> String {
     // Exclude parked keys explicitly, because `keys look-again` of an earlier release can schedule
     // a recheck for one.
     let due = format!(
         "next_look_at_ms <= {{now}} AND (lease_until_ms IS NULL OR lease_until_ms <= {{now}}) \
          AND parked_at_ms IS NULL AND ({} <= {{now}}) {is_slow}",
-        waiting("slow_from_ms")
+        waiting_key_column("slow_from_ms")
     );
-    sweep(Event::Recheck, &due, "next_look_at_ms")
+    lease_due_keys_sql(Event::Recheck, &due, "next_look_at_ms")
 }
 
 /// Leases the keys that are due, longest due first.
-fn sweep(event: Event, due: &str, order: &str) -> String {
+fn lease_due_keys_sql(event: Event, due: &str, order: &str) -> String {
     let state = event.state_filter();
-    let new_attempt = new_attempt();
+    let new_attempt = next_attempt_sql();
     // MATERIALIZED: PostgreSQL may run a plain subquery once per row and so exceed the LIMIT. State
     // and deadline are compared again.
     format!(
@@ -74,16 +78,16 @@ impl Keys {
     /// old deadline.
     pub async fn renew(&self, lease: &Lease, lease_ms: i64) -> Result<Transition, StoreError> {
         let written = self
-            .write_shared(SharedWrite::Renew(Renewal { lease: lease.clone(), lease_ms }))
+            .write_batched(BatchedWrite::Renew(RenewalRow { lease: lease.clone(), lease_ms }))
             .await?;
         Ok(written.transition())
     }
 
-    /// Ends the lease now, so the next worker can start at once. `last_sent_ms_ago` is how long ago
-    /// this attempt began its last request to the booking system that may have had an effect.
+    /// Ends the lease now, so the next worker can start immediately. `last_sent_ms_ago` is how long
+    /// ago this attempt began its last request to the booking system that may have had an effect.
     ///
     /// # Errors
-    /// [`StoreError`]: the lease lapses by itself, and this worker counts as vanished.
+    /// [`StoreError`]: the lease expires by itself, and this worker counts as vanished.
     pub async fn end_lease(
         &self,
         lease: &Lease,
@@ -92,7 +96,7 @@ impl Keys {
         self.end_lease_in(lease, last_sent_ms_ago, 0).await
     }
 
-    /// As [`Keys::end_lease`], but the next worker can start only after `leave_for_ms`.
+    /// Like [`Keys::end_lease`], but the next worker can start only after `leave_for_ms`.
     #[doc(hidden)]
     pub async fn end_lease_in(
         &self,
@@ -106,11 +110,11 @@ impl Keys {
         Ok(Transition::from_rows(self.db.execute(&END_LEASE, values).await?))
     }
 
-    /// Takes over at most `limit` keys whose lease has lapsed, longest lapsed first. It leaves
+    /// Takes over at most `limit` keys whose lease has expired, earliest expiry first. It leaves
     /// those that are marked as not sent. An unreadable row is skipped and logged.
     ///
     /// # Errors
-    /// [`StoreError`]: the keys may have been taken. Then their leases lapse, and they come up
+    /// [`StoreError`]: the keys may have been taken. Then their leases expire, and they come up
     /// again.
     pub async fn take_over_stale(
         &self,
@@ -118,23 +122,24 @@ impl Keys {
         lease_ms: i64,
         limit: u64,
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        self.take(&TAKE_OVER, Origin::TakeOver, token, lease_ms, limit, None).await
+        self.lease_keys(&TAKE_OVER, LeaseOrigin::TakeOver, token, lease_ms, limit, None).await
     }
 
     /// Like [`Keys::take_over_stale`], for the keys that are marked as not sent, oldest first. It
-    /// skips keys for `paused_items`, whose circuit breakers are open, if [`Keys::store_item`] has
-    /// stored their item.
+    /// skips keys for `blocked_items`, whose circuit breakers are open, if
+    /// [`Keys::store_item_code`] has stored their item.
     #[doc(hidden)]
     pub async fn take_over_unsent(
         &self,
         token: &str,
         lease_ms: i64,
         limit: u64,
-        paused_items: &[String],
+        blocked_items: &[String],
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        let paused = Some(serde_json::Value::from(paused_items).to_string());
-        let mut taken =
-            self.take(&TAKE_OVER_UNSENT, Origin::TakeOver, token, lease_ms, limit, paused).await?;
+        let paused = Some(serde_json::Value::from(blocked_items).to_string());
+        let mut taken = self
+            .lease_keys(&TAKE_OVER_UNSENT, LeaseOrigin::TakeOver, token, lease_ms, limit, paused)
+            .await?;
         taken.sort_by_key(|leased| leased.record.created_at_ms);
         Ok(taken)
     }
@@ -144,14 +149,14 @@ impl Keys {
     ///
     /// # Errors
     /// [`StoreError`]: the keys may have been leased. Then they come up again once the leases have
-    /// lapsed.
+    /// expired.
     pub async fn take_for_recheck(
         &self,
         token: &str,
         lease_ms: i64,
         limit: u64,
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        self.take(&RECHECK, Origin::Recheck, token, lease_ms, limit, None).await
+        self.lease_keys(&RECHECK, LeaseOrigin::Recheck, token, lease_ms, limit, None).await
     }
 
     /// Leases one due key that has long waited for approval. [`Keys::take_for_recheck`] skips such
@@ -162,21 +167,24 @@ impl Keys {
         token: &str,
         lease_ms: i64,
     ) -> Result<Option<LeasedKey>, StoreError> {
-        Ok(self.take(&RECHECK_WAITING, Origin::Recheck, token, lease_ms, 1, None).await?.pop())
+        Ok(self
+            .lease_keys(&RECHECK_WAITING, LeaseOrigin::Recheck, token, lease_ms, 1, None)
+            .await?
+            .pop())
     }
 
-    async fn take(
+    async fn lease_keys(
         &self,
         sql: &Sql,
-        origin: Origin,
+        origin: LeaseOrigin,
         token: &str,
         lease_ms: i64,
         limit: u64,
-        paused_items: Option<String>,
+        blocked_items: Option<String>,
     ) -> Result<Vec<LeasedKey>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let mut values = vec![token.into(), lease_ms.into(), limit.into()];
-        values.extend(paused_items.map(sea_orm::Value::from));
+        values.extend(blocked_items.map(sea_orm::Value::from));
         let rows = self.db.write(sql, values).await?;
         let leased = |record: Record| LeasedKey {
             lease: Lease { digest: record.digest, token: token.to_owned() },

@@ -1,26 +1,26 @@
 //! Decides what a stored key means for a request. It uses no clock and no database.
 
 use super::ClaimResult;
-use super::order::gives_way;
+use super::order::is_replaceable;
 use crate::key::{Fingerprint, Record, State};
 
 #[doc(hidden)]
 #[derive(Debug)]
-pub enum Meaning {
+pub enum KeyDisposition {
     /// The retention is over, so the request counts as new.
     Expired(Record),
     /// An earlier request for this order had other values and booked nothing. This request replaces
     /// its key.
-    GivesWay(Record),
+    Replaceable(Record),
     /// The request may run again.
     Released(Record),
     /// The worker is gone, so the request may take the key over.
-    Lapsed(Record),
+    StaleLease(Record),
     /// The stored key determines the response, such as a replay or a conflict. No work is needed.
-    Answers(ClaimResult),
+    NotClaimable(ClaimResult),
 }
 
-impl Meaning {
+impl KeyDisposition {
     /// Classifies a stored key. `fingerprints` are those of the request, one per known version of
     /// the algorithm.
     #[must_use]
@@ -30,21 +30,21 @@ impl Meaning {
         }
         let version = record.fingerprint.version;
         match fingerprints.iter().find(|fingerprint| fingerprint.version == version) {
-            None => return Self::Answers(ClaimResult::UnknownFingerprint(version)),
+            None => return Self::NotClaimable(ClaimResult::UnknownFingerprint(version)),
             Some(fingerprint) if *fingerprint == record.fingerprint => {}
-            Some(_) if is_order && gives_way(&record) => return Self::GivesWay(record),
-            Some(_) => return Self::Answers(ClaimResult::Mismatch(record)),
+            Some(_) if is_order && is_replaceable(&record) => return Self::Replaceable(record),
+            Some(_) => return Self::NotClaimable(ClaimResult::Mismatch(record)),
         }
         match record.state {
             State::Completed { response, expires_at_ms, .. } => {
                 let expires_in_ms = expires_at_ms - record.now_ms;
-                Self::Answers(ClaimResult::Completed { response, expires_in_ms })
+                Self::NotClaimable(ClaimResult::Completed { response, expires_in_ms })
             }
-            State::OutcomeUnknown { .. } => Self::Answers(ClaimResult::OutcomeUnknown(record)),
+            State::OutcomeUnknown { .. } => Self::NotClaimable(ClaimResult::OutcomeUnknown(record)),
             State::InProgress { lease_until_ms, .. } if lease_until_ms > record.now_ms => {
-                Self::Answers(ClaimResult::InProgress(record))
+                Self::NotClaimable(ClaimResult::InProgress(record))
             }
-            State::InProgress { .. } => Self::Lapsed(record),
+            State::InProgress { .. } => Self::StaleLease(record),
             State::Released { .. } => Self::Released(record),
         }
     }

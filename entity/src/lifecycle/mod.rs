@@ -38,17 +38,17 @@ pub use adopt::ReleasedKey;
 pub use claim::{ClaimMode, ClaimResult};
 #[doc(hidden)]
 pub use closed_order::{OrderCheck, OrderId};
-pub use erase::{ERASED_NAME, Erased, Person};
+pub use erase::{ERASED_NAME, ErasureCounts, Person};
 #[doc(hidden)]
-pub use erase_ended::ErasedEnded;
-pub use finalize::Effect;
+pub use erase_ended::ErasureByAgeCounts;
+pub use finalize::ReservationEffect;
 #[doc(hidden)]
-pub use meaning::Meaning;
+pub use meaning::KeyDisposition;
 pub use new_key::{CommitDecision, NewKey, Precondition};
-pub use order::gives_way;
+pub use order::is_replaceable;
 pub use read::{Backlog, KeyFilter};
 #[doc(hidden)]
-pub use unsent::Mark;
+pub use unsent::UnsentMark;
 #[doc(hidden)]
 pub use waiting::CallsAnswered;
 
@@ -61,22 +61,28 @@ use crate::database::{Database, StoreError, Transaction};
 use crate::key::{KeyDigest, Record};
 use crate::tables::reservation::Reservation;
 
+// Programs written for earlier releases use these names.
+pub use self::{
+    ErasureCounts as Erased, LeaseOrigin as Origin, ReservationEffect as Effect,
+    is_replaceable as gives_way,
+};
+
 /// The store of idempotency keys. Create one per process and clone it, because only clones batch
 /// their writes together.
 #[derive(Clone)]
 pub struct Keys {
     db: Database,
-    queues: shared_write::Queues,
-    finds: GroupCommit<read::Find>,
-    marks: GroupCommit<unsent::Write>,
-    accepts: GroupCommit<accepted::Accept>,
+    queues: shared_write::WriteQueues,
+    finds: GroupCommit<read::KeyRead>,
+    marks: GroupCommit<unsent::UnsentMarkWrite>,
+    accepts: GroupCommit<accepted::AcceptWrite>,
 }
 
 impl Keys {
     #[must_use]
     pub fn new(db: Database) -> Self {
         Self {
-            queues: shared_write::Queues::new(&db),
+            queues: shared_write::WriteQueues::new(&db),
             finds: GroupCommit::new(4),
             marks: GroupCommit::new(1),
             accepts: GroupCommit::new(1),
@@ -121,7 +127,7 @@ impl Lease {
 
 /// How a worker got its key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Origin {
+pub enum LeaseOrigin {
     /// Nothing was ever sent under this reference.
     First,
     /// The key had been released, because the service trusted that nothing was booked.
@@ -136,7 +142,7 @@ pub enum Origin {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeasedKey {
     pub lease: Lease,
-    pub origin: Origin,
+    pub origin: LeaseOrigin,
     /// The key as it was when the lease began.
     pub record: Arc<Record>,
     /// The reservation that the key changes, as its claim saw it. `None`: the worker has to read
@@ -158,7 +164,7 @@ impl Transition {
     }
 
     /// Commits the transaction of a transition that was applied, and rolls back any other.
-    async fn end(self, tx: Transaction<'_>) -> Result<Self, StoreError> {
+    async fn commit_if_applied(self, tx: Transaction<'_>) -> Result<Self, StoreError> {
         match self {
             Self::Applied => tx.commit().await?,
             Self::NotApplied => tx.rollback().await?,

@@ -52,16 +52,16 @@ pub enum Precondition {
 #[derive(Debug, Clone, Default)]
 pub struct CommitDecision {
     commits: Arc<OnceLock<bool>>,
-    pub(super) is_asked_by_batches: bool,
+    pub(super) is_checked_by_batches: bool,
 }
 
 impl CommitDecision {
-    /// Creations are claimed in batches, which check the decision only if `is_asked_by_batches`.
+    /// Creations are claimed in batches, which check the decision only if `is_checked_by_batches`.
     /// That check costs two more round trips on PostgreSQL. Without it, a claim may commit after
     /// its client got an error, and must then be unclaimed.
     #[must_use]
-    pub fn new(is_asked_by_batches: bool) -> Self {
-        Self { is_asked_by_batches, ..Self::default() }
+    pub fn new(is_checked_by_batches: bool) -> Self {
+        Self { is_checked_by_batches, ..Self::default() }
     }
 
     /// Decides that the claim commits. Returns false if [`Self::refuse`] came first.
@@ -70,7 +70,8 @@ impl CommitDecision {
         *self.commits.get_or_init(|| true)
     }
 
-    /// Decides that the client gets an error. Returns false if [`Self::may_commit`] came first.
+    /// Decides that the client gets an error. Returns false if [`Self::may_commit`] came first: the
+    /// claim may then commit at any moment.
     #[must_use]
     pub fn refuse(&self) -> bool {
         !*self.commits.get_or_init(|| false)

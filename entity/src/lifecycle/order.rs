@@ -13,7 +13,7 @@ use crate::key::{Event, Record, State};
 /// Returns the condition that the account has no reservation for the order. `<> ''` lets the
 /// database use the partial index. The subquery avoids `NOT EXISTS`, which PostgreSQL may turn into
 /// a table scan.
-pub(super) fn has_no_reservation(account: &str, order: &str) -> String {
+pub(super) fn has_no_reservation_sql(account: &str, order: &str) -> String {
     format!(
         "(SELECT 1 FROM reservation WHERE reservation.account{{by_bytes}} = {account} \
          AND reservation.client_reference{{by_bytes}} = {order} \
@@ -22,9 +22,10 @@ pub(super) fn has_no_reservation(account: &str, order: &str) -> String {
 }
 
 /// Whether a request with other values may replace this key of an order. That requires a stored
-/// refusal or a final release, so that the key can never book.
+/// refusal or a final release, so that the key has booked nothing and no earlier call can still
+/// book.
 #[must_use]
-pub const fn gives_way(record: &Record) -> bool {
+pub const fn is_replaceable(record: &Record) -> bool {
     match &record.state {
         // An erased response counts as a refusal even if it was a 201. That is safe, because the
         // reservation then stops the next claim.
@@ -41,9 +42,9 @@ statement!(
 );
 
 impl Keys {
-    /// Deletes a replaceable key ([`gives_way`]), unless it was claimed again since `seen` was
+    /// Deletes a replaceable key ([`is_replaceable`]), unless it was claimed again since `seen` was
     /// read. A crash after this leaves the order as if its key had expired.
-    pub(super) async fn give_way(&self, seen: &Record) -> Result<(), StoreError> {
+    pub(super) async fn delete_replaceable(&self, seen: &Record) -> Result<(), StoreError> {
         self.db
             .execute(&GIVE_WAY, vec![seen.reference.clone().into(), seen.attempt.into()])
             .await

@@ -4,11 +4,11 @@
 //! release leave an accepted key unchanged unless the worker knows of the 202. If they give up an
 //! accepted request, the same commit lists it for operators in `broken_promise`.
 
-use super::fragments::later_of;
+use super::fragments::later_time_sql;
 use super::{Keys, Lease, Transition};
 use crate::database::sql::{Sql, statement};
 use crate::database::{StoreError, Transaction};
-use crate::key::{COLUMNS, Event, Operation, Row};
+use crate::key::{COLUMNS, Event, KeyRow, Operation};
 use crate::tables::broken_promise;
 
 statement!(
@@ -53,7 +53,7 @@ statement!(
      next_look_at_ms = {{now}} + $4, expires_at_ms = {{now}} + $5 \
      WHERE digest = $1 AND lease_token = $2 AND {} AND ($6 OR accepted_at_ms IS NULL) \
      RETURNING {}",
-    later_of("maybe_sent_until_ms", "$3"),
+    later_time_sql("maybe_sent_until_ms", "$3"),
     Event::Release.state_filter(),
     *COLUMNS
 );
@@ -63,19 +63,19 @@ statement!(
     "UPDATE idempotency_key SET state = 'outcome_unknown', lease_until_ms = NULL, \
      lease_ended_at_ms = NULL, looks = looks + 1, next_look_at_ms = {{now}} + $4, \
      maybe_sent_until_ms = {} WHERE digest = $1 AND lease_token = $2 AND {}",
-    later_of("maybe_sent_until_ms", "$3"),
+    later_time_sql("maybe_sent_until_ms", "$3"),
     Event::MarkUnknown.state_filter()
 );
 
 /// Runs a statement that unclaims or releases a key. If its request was accepted, also lists it as
 /// given up.
-pub(super) async fn give_up(
+pub(super) async fn unclaim_or_release(
     tx: &Transaction<'_>,
     sql: &Sql,
     values: Vec<sea_orm::Value>,
 ) -> Result<Transition, StoreError> {
     let Some(row) = tx.query(sql, values).await?.pop() else { return Ok(Transition::NotApplied) };
-    broken_promise::store(tx, Row::read(&row)?.key).await?;
+    broken_promise::store_if_accepted(tx, KeyRow::read(&row)?.key).await?;
     Ok(Transition::Applied)
 }
 
@@ -104,17 +104,17 @@ impl Keys {
         let tx = self.db.begin().await?;
         let is_told = tx.execute(&TELL_NOT_BOOKED, owner()).await? > 0;
         let values = [owner(), vec![knows_202.into(), is_told.into()]].concat();
-        give_up(&tx, &UNCLAIM_AND_TELL, values).await?.end(tx).await
+        unclaim_or_release(&tx, &UNCLAIM_AND_TELL, values).await?.commit_if_applied(tx).await
     }
 
     /// Marks the key `released`: there is no such booking, and the same request may run again.
     ///
     /// With `final_check_in_ms` the release job looks once more at that time, and only then is the
-    /// release final. Without it the release is final at once. The retention of `retention_ms`
+    /// release final. Without it the release is final immediately. The retention of `retention_ms`
     /// begins with the final release. `last_sent_ms_ago` is as in [`Keys::end_lease`].
     ///
     /// # Errors
-    /// [`StoreError`]: the lease lapses, and the release job takes the key again.
+    /// [`StoreError`]: the lease expires, and the release job takes the key again.
     pub async fn release(
         &self,
         lease: &Lease,
@@ -146,7 +146,7 @@ impl Keys {
             knows_202.into(),
         ];
         let tx = self.db.begin().await?;
-        give_up(&tx, &RELEASE, values).await?.end(tx).await
+        unclaim_or_release(&tx, &RELEASE, values).await?.commit_if_applied(tx).await
     }
 
     /// Marks the key `outcome_unknown`. The release job asks again in `next_check_in_ms`; without
@@ -154,7 +154,7 @@ impl Keys {
     /// `last_sent_ms_ago` is as in [`Keys::end_lease`].
     ///
     /// # Errors
-    /// [`StoreError`]: the lease lapses, and the release job takes the key again.
+    /// [`StoreError`]: the lease expires, and the release job takes the key again.
     pub async fn mark_unknown(
         &self,
         lease: &Lease,

@@ -6,11 +6,11 @@
 //! or releases it.
 
 use super::Keys;
-use super::fragments::{SAME_ATTEMPT, waiting};
+use super::fragments::{SAME_ATTEMPT, waiting_key_column};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
-use crate::key::{COLUMNS, Obstacle, Record};
-use crate::tables::operator_action::{OperatorAction, Subject};
+use crate::key::{COLUMNS, Record, RecoveryObstacle};
+use crate::tables::operator_action::{AuditSubject, OperatorAction};
 
 // Incrementing the attempt ends any lease and invalidates the mark *not sent*. An unsettled key
 // keeps its 202, so a later release lists the request as given up. For a released key, this
@@ -24,7 +24,7 @@ statement!(
      AND (state = 'in_progress' OR state = 'outcome_unknown' \
      OR (state = 'released' AND next_look_at_ms IS NOT NULL)) \
      AND (operation <> 'createReservation' OR state = 'released' OR {} IS NULL) RETURNING {}",
-    waiting("since_ms"),
+    waiting_key_column("since_ms"),
     *COLUMNS
 );
 
@@ -46,7 +46,9 @@ impl Keys {
         let parked = Record::read_all(&tx.query(&PARK, Vec::new()).await?);
         match action {
             Some(action) => {
-                action.write_each(&tx, &Vec::from_iter(parked.iter().map(Subject::from))).await?;
+                action
+                    .write_each(&tx, &Vec::from_iter(parked.iter().map(AuditSubject::from)))
+                    .await?;
                 tx.commit().await?;
             }
             None => tx.rollback().await?,
@@ -58,7 +60,7 @@ impl Keys {
     pub async fn store_obstacle(
         &self,
         seen: &Record,
-        obstacle: Option<Obstacle>,
+        obstacle: Option<RecoveryObstacle>,
     ) -> Result<(), StoreError> {
         let values = vec![seen.reference.clone().into(), seen.attempt.into(), obstacle.into()];
         self.db.execute(&NOTE_OBSTACLE, values).await.map(drop)

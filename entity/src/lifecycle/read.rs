@@ -9,13 +9,13 @@ use sea_orm::{
 };
 
 use super::Keys;
-use super::fragments::waiting;
-use crate::database::batch::{BatchSql, Kind};
-use crate::database::group_commit::Batched;
-use crate::database::scan::{Scan, other_keys};
+use super::fragments::waiting_key_column;
+use crate::database::batch::{BatchSql, ColumnType};
+use crate::database::group_commit::BatchRow;
+use crate::database::scan::{TableScan, keys_without_reservation_sql};
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
-use crate::key::{COLUMNS, KeyDigest, KeyState, Marks, Operation, Record};
+use crate::key::{COLUMNS, KeyDigest, KeyMarks, KeyState, Operation, Record};
 use crate::tables::idempotency_key::row::{Column, Entity};
 
 /// Selects keys for an operator.
@@ -50,11 +50,11 @@ pub struct Backlog {
 }
 
 statement!(BACKLOG as Sql, {
-    let lapsed = "state = 'in_progress' AND lease_until_ms <= {now}";
+    let stale = "state = 'in_progress' AND lease_until_ms <= {now}";
     let unknown = &format!(
         "state = 'outcome_unknown' AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL \
          OR {} IS NULL)",
-        waiting("since_ms")
+        waiting_key_column("since_ms")
     );
     let count =
         |condition: &str| format!("(SELECT count(*) FROM idempotency_key WHERE {condition})");
@@ -68,10 +68,10 @@ statement!(BACKLOG as Sql, {
              {} AS oldest_lapsed_ms, {} AS oldest_unknown_ms, {} AS oldest_expired_ms, \
              {{now}} AS now_ms",
             count("state = 'in_progress'"),
-            count(lapsed),
+            count(stale),
             count(unknown),
             count("state = 'released' AND next_look_at_ms IS NOT NULL"),
-            oldest("lease_until_ms", lapsed),
+            oldest("lease_until_ms", stale),
             oldest("created_at_ms", unknown),
             oldest("expires_at_ms", "expires_at_ms <= {now}"),
         ),
@@ -80,13 +80,13 @@ statement!(BACKLOG as Sql, {
 
 // UNION ALL lets each state use its own partial index.
 statement!(FOR_A_PERSON as Sql, {
-    let columns = format!("{}, {} AS waiting_since_ms", *COLUMNS, waiting("since_ms"));
+    let columns = format!("{}, {} AS waiting_since_ms", *COLUMNS, waiting_key_column("since_ms"));
     let select = |condition| format!("SELECT {columns} FROM idempotency_key WHERE {condition}");
     let parts = [
         &format!(
             "state = 'outcome_unknown' AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL \
              OR coalesce({}, created_at_ms + $2) <= {{now}})",
-            waiting("list_at_ms")
+            waiting_key_column("list_at_ms")
         ),
         "state = 'in_progress' AND obstacle IS NOT NULL",
         "state = 'released' AND next_look_at_ms IS NOT NULL AND obstacle IS NOT NULL",
@@ -103,15 +103,18 @@ statement!(FIND_MANY as BatchSql<1>, {
         " SELECT {} FROM idempotency_key WHERE digest IN (SELECT wanted FROM batch)",
         *COLUMNS
     );
-    BatchSql::new("find", [("wanted", Kind::Bytes)], &select, &select)
+    BatchSql::new("find", [("wanted", ColumnType::Bytes)], &select, &select)
 });
 
-statement!(OF_RESERVATION as Sql, other_keys("find keys", &COLUMNS, "$3", "reservation_id = $3"));
+statement!(
+    OF_RESERVATION as Sql,
+    keys_without_reservation_sql("find keys", &COLUMNS, "$3", "reservation_id = $3")
+);
 
 /// One key to read. Concurrent reads are batched into one statement.
-pub(super) struct Find(KeyDigest);
+pub(super) struct KeyRead(KeyDigest);
 
-impl Batched for Find {
+impl BatchRow for KeyRead {
     /// An unreadable record is an error for its own caller only.
     type Output = Result<Option<Record>, StoreError>;
 
@@ -147,14 +150,14 @@ impl Batched for Find {
 /// Writes the value into the text of the statement. A database uses an index
 /// `WHERE state = 'outcome_unknown'` only if the text has this condition, not if the value is a
 /// parameter.
-fn in_the_text(value: &impl ActiveEnum<Value = String>) -> Expr {
+fn sql_literal(value: &impl ActiveEnum<Value = String>) -> Expr {
     Expr::Constant(value.to_value().into())
 }
 
 impl Keys {
     /// Finds a key, even if it has expired ([`Record::is_expired`]).
     pub async fn find(&self, digest: &KeyDigest) -> Result<Option<Record>, StoreError> {
-        self.finds.commit(&self.db, Find(*digest)).await?
+        self.finds.commit(&self.db, KeyRead(*digest)).await?
     }
 
     /// Finds the key that creates this reservation, if it belongs to `account` and has not expired.
@@ -181,9 +184,9 @@ impl Keys {
     ) -> Result<Option<Record>, StoreError> {
         let unsettled = Column::State
             .into_expr()
-            .is_in([in_the_text(&KeyState::InProgress), in_the_text(&KeyState::OutcomeUnknown)]);
+            .is_in([sql_literal(&KeyState::InProgress), sql_literal(&KeyState::OutcomeUnknown)]);
         let change =
-            Column::Operation.into_expr().ne(in_the_text(&Operation::Create)).and(unsettled);
+            Column::Operation.into_expr().ne(sql_literal(&Operation::Create)).and(unsettled);
         self.find_one(
             "find unsettled change",
             self.db.bytewise(Column::ReservationId).eq(reservation_id).and(change),
@@ -199,7 +202,7 @@ impl Keys {
     /// Finds every key of this reservation, oldest first. It reads the whole table.
     #[doc(hidden)]
     pub async fn of_reservation(&self, reservation_id: &str) -> Result<Vec<Record>, StoreError> {
-        let mut scan = Scan::keys(&self.db, &OF_RESERVATION, vec![reservation_id.into()]);
+        let mut scan = TableScan::keys(&self.db, &OF_RESERVATION, vec![reservation_id.into()]);
         let mut keys = Vec::new();
         while let Some(rows) = scan.next().await? {
             keys.extend(Record::read_all(&rows));
@@ -211,7 +214,7 @@ impl Keys {
     /// Lists keys, oldest first. An unreadable row is skipped and logged.
     pub async fn list(&self, filter: &KeyFilter) -> Result<Vec<Record>, StoreError> {
         let conditions = Condition::all()
-            .add_option(filter.state.map(|state| Column::State.into_expr().eq(in_the_text(&state))))
+            .add_option(filter.state.map(|state| Column::State.into_expr().eq(sql_literal(&state))))
             .add_option(filter.account.as_ref().map(|account| Column::Account.eq(account)))
             .add_option(
                 filter
@@ -231,39 +234,39 @@ impl Keys {
             .order_by_asc(self.db.bytewise(Column::Reference))
             .limit(filter.limit);
         let db = self.db.clone();
-        let query = self.with_clock(query);
+        let query = self.with_now_column(query);
         let read = async move { Ok(Record::read_all(&db.select("list keys", &query).await?)) };
         // Completed keys have no index for these filters, so such a list must queue with the other
         // scans.
         let may_scan = matches!(filter.state, None | Some(KeyState::Completed))
             && (filter.account.is_some() || filter.older_than_ms.is_some());
-        if may_scan { self.db.in_turn(read).await } else { read.await }
+        if may_scan { self.db.with_scan_permit(read).await } else { read.await }
     }
 
     /// Lists the keys that need an operator, oldest first: those without a recheck, those with an
     /// obstacle, and unknown ones older than `patience_ms`. A key that waits for approval is listed
     /// at its own `list_at_ms` instead.
     #[doc(hidden)]
-    pub async fn for_a_person(
+    pub async fn list_needing_operator(
         &self,
         patience_ms: i64,
         limit: u32,
-    ) -> Result<Vec<(Record, Marks)>, StoreError> {
+    ) -> Result<Vec<(Record, KeyMarks)>, StoreError> {
         let rows = self.db.read(&FOR_A_PERSON, vec![i64::from(limit).into(), patience_ms.into()]);
-        let read = |row| Some((Record::read(row).ok()?, Marks::read(row).ok()?));
+        let read = |row| Some((Record::read(row).ok()?, KeyMarks::read(row).ok()?));
         Ok(rows.await?.iter().filter_map(read).collect())
     }
 
     /// Reads the marks of a key. Returns empty marks if another attempt has begun since `seen` was
     /// read.
     #[doc(hidden)]
-    pub async fn marks(&self, seen: &Record) -> Result<Marks, StoreError> {
+    pub async fn marks(&self, seen: &Record) -> Result<KeyMarks, StoreError> {
         let same = Entity::find()
             .filter(self.db.bytewise(Column::Reference).eq(&seen.reference))
             .filter(Column::Attempt.eq(seen.attempt))
-            .expr_as(Expr::cust(waiting("since_ms")), "waiting_since_ms");
-        let row = self.db.select("read marks", &self.with_clock(same)).await?.pop();
-        Ok(row.as_ref().map(Marks::read).transpose()?.unwrap_or_default())
+            .expr_as(Expr::cust(waiting_key_column("since_ms")), "waiting_since_ms");
+        let row = self.db.select("read marks", &self.with_now_column(same)).await?.pop();
+        Ok(row.as_ref().map(KeyMarks::read).transpose()?.unwrap_or_default())
     }
 
     /// Counts the keys that are not settled, and measures how long the oldest ones wait. The
@@ -278,12 +281,12 @@ impl Keys {
     }
 
     async fn find_one(&self, name: &str, condition: Expr) -> Result<Option<Record>, StoreError> {
-        let query = self.with_clock(Entity::find().filter(condition));
+        let query = self.with_now_column(Entity::find().filter(condition));
         self.db.select(name, &query).await?.first().map(Record::read).transpose()
     }
 
     /// Adds the database's clock, which [`Record::read`] needs.
-    fn with_clock(&self, query: sea_orm::Select<Entity>) -> SelectStatement {
+    fn with_now_column(&self, query: sea_orm::Select<Entity>) -> SelectStatement {
         query.expr_as(self.db.now(), "now_ms").into_query()
     }
 }

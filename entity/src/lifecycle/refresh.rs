@@ -7,13 +7,13 @@ use super::Keys;
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::Operation;
-use crate::tables::operator_action::{OperatorAction, Subject};
+use crate::tables::operator_action::{AuditSubject, OperatorAction};
 use crate::tables::reservation::Reservation;
 use crate::tables::reservation_versions::KEEP_VERSION;
 use crate::tables::webhook;
 use crate::timestamp::Timestamp;
 
-fn follow(values: &str) -> String {
+fn refresh_update(values: &str) -> String {
     format!(
         "UPDATE reservation SET {values}, version = version + 1, updated_at_ms = {{now}}, \
          {KEEP_VERSION} WHERE id{{by_bytes}} = $1 AND version = $2 AND status = 'confirmed' \
@@ -21,11 +21,11 @@ fn follow(values: &str) -> String {
     )
 }
 
-statement!(CANCEL = "follow cancellation", "{}", follow("status = 'cancelled'"));
+statement!(CANCEL = "follow cancellation", "{}", refresh_update("status = 'cancelled'"));
 statement!(
     CHANGE = "follow change",
     "{}",
-    follow("quantity = $3, starts_at_us = $4, ends_at_us = $5, booking_id = $6")
+    refresh_update("quantity = $3, starts_at_us = $4, ends_at_us = $5, booking_id = $6")
 );
 
 statement!(
@@ -49,13 +49,13 @@ impl Keys {
         action: &OperatorAction,
     ) -> Result<bool, StoreError> {
         let event = ("reservation.cancelled", "refreshReservation");
-        self.follow(seen, &CANCEL, Vec::new(), event, action).await
+        self.refresh_update(seen, &CANCEL, Vec::new(), event, action).await
     }
 
-    /// As [`Keys::follow_cancellation`], but stores the quantity, the times and the booking id of
+    /// Like [`Keys::follow_cancellation`], but stores the quantity, the times and the booking id of
     /// `there`.
     #[doc(hidden)]
-    pub async fn follow_change(
+    pub async fn store_external_change(
         &self,
         seen: &Reservation,
         there: &Reservation,
@@ -70,10 +70,10 @@ impl Keys {
         // Name the operation `changeReservation`, because webhook receivers treat every
         // `refreshReservation` as a cancellation.
         let event = ("reservation.changed", Operation::Change.as_str());
-        self.follow(seen, &CHANGE, values, event, action).await
+        self.refresh_update(seen, &CHANGE, values, event, action).await
     }
 
-    async fn follow(
+    async fn refresh_update(
         &self,
         seen: &Reservation,
         update: &Sql,
@@ -92,10 +92,10 @@ impl Keys {
             tx.rollback().await?;
             return Ok(false);
         }
-        let events = webhook::event::without_key(&self.db, seen, event_type, operation)?;
+        let events = webhook::event::insert_for_reservation(&self.db, seen, event_type, operation)?;
         tx.execute_built("write events", &events).await?;
         action
-            .write(&tx, Subject { reference: &seen.id, account: &seen.account, attempt: 0 })
+            .write(&tx, AuditSubject { reference: &seen.id, account: &seen.account, attempt: 0 })
             .await?;
         tx.commit().await?;
         Ok(true)

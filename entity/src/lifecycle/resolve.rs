@@ -1,9 +1,9 @@
-//! Resolve: an operator settles an `outcome_unknown` key. Each resolution stores an audit row in
+//! Resolve: an operator settles an `outcome_unknown` key. Each resolution stores an audit entry in
 //! the same commit.
 
-use super::finalize::{Effect, Target};
+use super::finalize::{KeyToFinalize, ReservationEffect};
 use super::fragments::UNKNOWN_AND_IDLE;
-use super::outcomes::give_up;
+use super::outcomes::unclaim_or_release;
 use super::waiting::FORGET;
 use super::{Keys, Transition};
 use crate::database::StoreError;
@@ -50,7 +50,7 @@ impl Keys {
 
     /// The operator says "not booked": the key is released, and earlier requests to the booking
     /// system no longer count. With `final_check_in_ms` the release becomes final only after a
-    /// final check, otherwise at once.
+    /// final check, otherwise immediately.
     ///
     /// # Errors
     /// [`StoreError`]: read the key again to see what happened.
@@ -69,10 +69,10 @@ impl Keys {
             expires_in_ms.into(),
         ];
         let tx = self.db.begin().await?;
-        let released = give_up(&tx, &RELEASE, values).await?;
+        let released = unclaim_or_release(&tx, &RELEASE, values).await?;
         tx.execute(&FORGET, vec![seen.digest.into()]).await?;
         action.write(&tx, seen).await?;
-        released.end(tx).await
+        released.commit_if_applied(tx).await
     }
 
     /// The operator says what the booking system has done. The response is stored as if the booking
@@ -84,10 +84,10 @@ impl Keys {
         &self,
         seen: &Record,
         response: &StoredResponse,
-        effect: &Effect,
+        effect: &ReservationEffect,
         retention_ms: i64,
         action: &OperatorAction,
     ) -> Result<Transition, StoreError> {
-        self.complete(&Target::Operator(seen, action), response, effect, retention_ms).await
+        self.complete(&KeyToFinalize::Operator(seen, action), response, effect, retention_ms).await
     }
 }

@@ -8,10 +8,10 @@
 //!   mark begins another attempt, and so voids it.
 //! - Each write has a higher version than the one before, so a delayed copy changes nothing.
 
-use super::closed_order::has_no_row;
+use super::closed_order::is_not_closed_sql;
 use super::{Keys, Lease, Transition};
-use crate::database::batch::{BatchSql, Kind, WriteBatches as _};
-use crate::database::group_commit::Batched;
+use crate::database::batch::{BatchSql, ColumnType, WriteBatches as _};
+use crate::database::group_commit::BatchRow;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::key::{Event, KeyDigest, Operation, Record};
@@ -19,7 +19,7 @@ use crate::key::{Event, KeyDigest, Operation, Record};
 /// A write that sets or removes the mark *not sent*.
 #[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Mark {
+pub enum UnsentMark {
     /// No request under this key can have had an effect, and there is no hold.
     NotSent {
         /// The booking system was unreachable or busy. The key keeps the time of the first failure.
@@ -33,12 +33,12 @@ pub enum Mark {
 
 statement!(WRITE as BatchSql<6>, {
     let columns = [
-        ("leased_digest", Kind::Bytes),
-        ("leased_token", Kind::Text),
-        ("new_version", Kind::Number),
-        ("is_unsent", Kind::Number),
-        ("has_failed", Kind::Number),
-        ("leave_for_ms", Kind::Number),
+        ("leased_digest", ColumnType::Bytes),
+        ("leased_token", ColumnType::Text),
+        ("new_version", ColumnType::Number),
+        ("is_unsent", ColumnType::Number),
+        ("has_failed", ColumnType::Number),
+        ("leave_for_ms", ColumnType::Number),
     ];
     let template = format!(
         " UPDATE idempotency_key SET unsent_version = new_version, unsent_attempt = CASE \
@@ -52,7 +52,7 @@ statement!(WRITE as BatchSql<6>, {
          WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE {} END \
          RETURNING digest, lease_token, unsent_version",
         Event::EndLease.state_filter(),
-        has_no_row("leased_digest")
+        is_not_closed_sql("leased_digest")
     );
     BatchSql::new("mark", columns, &template, &template)
 });
@@ -63,13 +63,13 @@ statement!(
 );
 
 /// One write of the mark. Concurrent writes are batched into one statement.
-pub(super) struct Write {
+pub(super) struct UnsentMarkWrite {
     lease: Lease,
     version: i64,
-    mark: Mark,
+    mark: UnsentMark,
 }
 
-impl Batched for Write {
+impl BatchRow for UnsentMarkWrite {
     type Output = Transition;
 
     fn digest(&self) -> &KeyDigest {
@@ -83,8 +83,10 @@ impl Batched for Write {
     async fn commit(db: &Database, rows: &[Self]) -> Result<Vec<Transition>, StoreError> {
         let values = |Self { lease, version, mark }: &Self| {
             let (is_unsent, has_failed, leave_for_ms) = match *mark {
-                Mark::NotSent { has_failed, leave_for_ms } => (true, has_failed, leave_for_ms),
-                Mark::Sending => (false, false, None),
+                UnsentMark::NotSent { has_failed, leave_for_ms } => {
+                    (true, has_failed, leave_for_ms)
+                }
+                UnsentMark::Sending => (false, false, None),
             };
             [
                 lease.digest.into(),
@@ -114,13 +116,13 @@ impl Keys {
     /// # Errors
     /// [`StoreError`]: the write may or may not be stored. Repeat it with the same version.
     #[doc(hidden)]
-    pub async fn mark(
+    pub async fn write_unsent_mark(
         &self,
         lease: &Lease,
         version: i64,
-        mark: Mark,
+        mark: UnsentMark,
     ) -> Result<Transition, StoreError> {
-        self.marks.commit(&self.db, Write { lease: lease.clone(), version, mark }).await
+        self.marks.commit(&self.db, UnsentMarkWrite { lease: lease.clone(), version, mark }).await
     }
 
     /// Whether this is a change that is marked as not sent, so that a cancellation may withdraw it.
@@ -133,7 +135,7 @@ impl Keys {
     /// Stores the key's item, so that [`Keys::take_over_unsent`] can skip the key while that item's
     /// circuit breaker is open.
     #[doc(hidden)]
-    pub async fn store_item(&self, lease: &Lease, item_code: &str) -> Result<(), StoreError> {
+    pub async fn store_item_code(&self, lease: &Lease, item_code: &str) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into(), item_code.into()];
         self.db.execute(&NOTE_ITEM, values).await.map(drop)
     }

@@ -9,8 +9,8 @@ use sea_orm::{
     QueryTrait as _,
 };
 
-use super::fragments::{ITS_WAIT, SAME_ATTEMPT, later_of, new_attempt};
-use super::{Keys, Lease, LeasedKey, Origin, Transition};
+use super::fragments::{JOIN_WAITING_KEY, SAME_ATTEMPT, later_time_sql, next_attempt_sql};
+use super::{Keys, Lease, LeaseOrigin, LeasedKey, Transition};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{BeforeChange, COLUMNS, KeyState, Record};
@@ -25,7 +25,7 @@ statement!(
     "UPDATE idempotency_key SET maybe_sent_until_ms = {}, unsent_attempt = NULL, \
      unsent_failed_at_ms = NULL WHERE digest = $1 AND lease_token = $2 AND {UNSETTLED} \
      RETURNING maybe_sent_until_ms",
-    later_of("maybe_sent_until_ms", "$3")
+    later_time_sql("maybe_sent_until_ms", "$3")
 );
 
 statement!(
@@ -39,7 +39,7 @@ statement!(
     "UPDATE idempotency_key SET {}, lease_token = $3, lease_until_ms = {{now}} + $4 \
      WHERE {SAME_ATTEMPT} AND {UNSETTLED} AND parked_at_ms IS NULL \
      AND (lease_until_ms IS NULL OR lease_until_ms <= {{now}}) RETURNING {}",
-    new_attempt(),
+    next_attempt_sql(),
     *COLUMNS
 );
 
@@ -54,7 +54,7 @@ statement!(
 
 statement!(
     COUNT = "count waiting keys",
-    "SELECT count(*) FROM waiting_key WHERE (SELECT 1 FROM idempotency_key WHERE {ITS_WAIT} \
+    "SELECT count(*) FROM waiting_key WHERE (SELECT 1 FROM idempotency_key WHERE {JOIN_WAITING_KEY} \
      AND {UNSETTLED} AND obstacle IS NULL AND parked_at_ms IS NULL) = 1"
 );
 
@@ -62,7 +62,7 @@ statement!(
 // keeps its row, which stops a retry from booking again.
 statement!(
     DELETE_ENDED = "delete waiting keys",
-    "DELETE FROM waiting_key WHERE (SELECT 1 FROM idempotency_key WHERE {ITS_WAIT} \
+    "DELETE FROM waiting_key WHERE (SELECT 1 FROM idempotency_key WHERE {JOIN_WAITING_KEY} \
      AND state <> 'completed') IS NULL"
 );
 
@@ -123,10 +123,10 @@ impl Keys {
     }
 
     /// Returns the key's row in `waiting_key`, even if the key is settled by now.
-    pub async fn waiting(&self, key: &Record) -> Result<Option<Model>, StoreError> {
+    pub async fn find_waiting_row(&self, key: &Record) -> Result<Option<Model>, StoreError> {
         let query = Entity::find_by_id(key.digest.as_bytes().to_vec())
             .filter(Column::Reference.eq(&key.reference));
-        Ok(self.db.all("find waiting key", &query.into_query()).await?.pop())
+        Ok(self.db.select_as("find waiting key", &query.into_query()).await?.pop())
     }
 
     /// Finds the reservation's creation or change that waits for approval, unless it is parked.
@@ -144,13 +144,13 @@ impl Keys {
     /// Whether the key is unsettled, waits for approval, and is not parked.
     pub async fn is_waiting(&self, key: &Record) -> Result<bool, StoreError> {
         Ok(matches!(key.key_state(), KeyState::InProgress | KeyState::OutcomeUnknown)
-            && self.waiting(key).await?.is_some()
+            && self.find_waiting_row(key).await?.is_some()
             && !self.marks(key).await?.is_parked)
     }
 
     /// Leases an unsettled key. Returns `None` if it has a live lease, is parked, or has changed
     /// since `seen` was read.
-    pub async fn take_now(
+    pub async fn lease_now(
         &self,
         seen: &Record,
         token: String,
@@ -162,8 +162,8 @@ impl Keys {
         let Some(row) = self.db.write(&TAKE_NOW, values).await?.pop() else { return Ok(None) };
         let record = Arc::new(Record::read(&row)?);
         let origin = match record.key_state() {
-            KeyState::OutcomeUnknown => Origin::Recheck,
-            _ => Origin::TakeOver,
+            KeyState::OutcomeUnknown => LeaseOrigin::Recheck,
+            _ => LeaseOrigin::TakeOver,
         };
         let lease = Lease { digest: record.digest, token };
         Ok(Some(LeasedKey { lease, origin, record, before: None }))
@@ -171,7 +171,7 @@ impl Keys {
 
     /// Undoes a release after the final check found a pending booking, and schedules an immediate
     /// recheck. Does nothing if the key has changed since `seen` was read.
-    pub async fn reopen(&self, seen: &Record) -> Result<(), StoreError> {
+    pub async fn undo_release(&self, seen: &Record) -> Result<(), StoreError> {
         let values = vec![seen.reference.clone().into(), seen.attempt.into()];
         self.db.execute(&REOPEN, values).await.map(drop)
     }
@@ -184,7 +184,7 @@ impl Keys {
     }
 
     /// Deletes the rows of keys that are completed or gone.
-    pub async fn forget_decided(&self) -> Result<(), StoreError> {
+    pub async fn delete_obsolete_waiting_rows(&self) -> Result<(), StoreError> {
         self.db.execute(&DELETE_ENDED, Vec::new()).await.map(drop)
     }
 }

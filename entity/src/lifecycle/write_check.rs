@@ -64,7 +64,7 @@ impl Keys {
         }
         let id = Uuid::new_v4().to_string();
         let digest: Value = KeyDigest::of("write-check", Operation::Create, &id).into();
-        let filling = incompressible();
+        let filling = incompressible_bytes();
         let note: String =
             filling[..NOTE_CHARACTERS].iter().map(|byte| char::from(b'0' + byte % 64)).collect();
         let tx = self.db.begin().await?;
@@ -81,7 +81,7 @@ impl Keys {
 
 /// Returns pseudo-random filler bytes (xorshift). PostgreSQL would compress a constant filler, and
 /// the check would then need no space.
-fn incompressible() -> Vec<u8> {
+fn incompressible_bytes() -> Vec<u8> {
     let mut filling = Vec::with_capacity(REQUEST_BYTES);
     let mut state = 0x9e37_79b9_7f4a_7c15_u64;
     while filling.len() < REQUEST_BYTES {

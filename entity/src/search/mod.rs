@@ -7,25 +7,25 @@
 
 mod fold;
 mod kanji;
-mod wanted;
+mod query;
 
 use std::sync::Arc;
 
 use sea_orm::{DbErr, QueryResult, Value};
 use serde::Deserialize;
 
-use crate::database::scan::{Scan, other_keys};
+use crate::database::scan::{TableScan, keys_without_reservation_sql};
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::extras::Extras;
 use crate::tables::reservation_list::ACCOUNTS;
-use wanted::Closeness;
-pub use wanted::Wanted;
+use query::MatchQuality;
+pub use query::SearchQuery;
 
-/// Stands between the values of a batch. Ids, order numbers and JSON have no control characters.
+/// Separates the values of a batch. Ids, order numbers and JSON have no control characters.
 const SEPARATOR: char = '\u{1f}';
 
-/// The values of [`Wanted::order_numbers`].
+/// The values of [`SearchQuery::order_number_spellings`].
 const ORDER_NUMBERS: &str = "($1, $2, $3, $4, $5, $6, $7, $8)";
 
 // The index of order numbers begins with the account. The `||` keeps the statement away from the
@@ -41,7 +41,7 @@ statement!(EXACT as Sql, {
         )
     };
     let accounts = format!("{ACCOUNTS} SELECT name FROM known");
-    Sql::for_each(
+    Sql::per_backend(
         "search exactly",
         &select(format!("= ANY (ARRAY({accounts}))")),
         &select(format!("IN ({accounts})")),
@@ -59,12 +59,12 @@ statement!(
 // Pending, rejected and released reservations exist only in their key.
 statement!(KEYS as Sql, {
     let has_not_booked = "coalesce(answer_status, 0) <> 201 AND operation = 'createReservation'";
-    other_keys("search keys", "reference, request", "''", has_not_booked)
+    keys_without_reservation_sql("search keys", "reference, request", "''", has_not_booked)
 });
 statement!(CLOSED as Sql, {
     let select =
         |is_it: &str| format!("SELECT DISTINCT account FROM closed_order WHERE {is_it} ORDER BY 1");
-    Sql::for_each(
+    Sql::per_backend(
         "search closed orders",
         &select(&format!("lower(client_reference COLLATE \"C\") IN {ORDER_NUMBERS}")),
         &select(&format!("client_reference COLLATE NOCASE IN {ORDER_NUMBERS}")),
@@ -74,12 +74,12 @@ statement!(CLOSED as Sql, {
 /// The best is the least. A name in `metadata` comes last, because it may be that of an agent or a
 /// room, which thousands of reservations share.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Rank {
-    Guest(Closeness),
-    Metadata(Closeness),
+enum MatchRank {
+    Guest(MatchQuality),
+    Metadata(MatchQuality),
 }
 
-type Found = Vec<(Rank, String)>;
+type RankedMatches = Vec<(MatchRank, String)>;
 
 /// Returns those matches of [`search`] that indexes find, newest first: the reservation with this
 /// id, and those that were booked under a likely spelling of this order number.
@@ -87,11 +87,11 @@ type Found = Vec<(Rank, String)>;
 /// # Errors
 /// [`StoreError`]: nothing is known.
 pub async fn exact(db: &Database, text: &str, limit: usize) -> Result<Vec<String>, StoreError> {
-    let wanted = Wanted::new(text);
-    let mut values: Vec<Value> = wanted.order_numbers().map(Into::into).into();
+    let wanted = SearchQuery::new(text);
+    let mut values: Vec<Value> = wanted.order_number_spellings().map(Into::into).into();
     values.extend([wanted.id().into(), i64::try_from(limit).unwrap_or(i64::MAX).into()]);
     let own = db.clone();
-    let rows = db.briefly(None, async move { own.read(&EXACT, values).await }).await?;
+    let rows = db.read_with_timeout(None, async move { own.read(&EXACT, values).await }).await?;
     Ok(rows.iter().map(|row| row.try_get_by_index(0)).collect::<Result<_, DbErr>>()?)
 }
 
@@ -101,21 +101,21 @@ pub async fn exact(db: &Database, text: &str, limit: usize) -> Result<Vec<String
 /// # Errors
 /// [`StoreError`]: nothing is known.
 pub async fn search(db: &Database, text: &str, limit: usize) -> Result<Vec<String>, StoreError> {
-    type Compare = fn(&Wanted, &[QueryResult]) -> Result<Found, DbErr>;
-    let wanted = Arc::new(Wanted::new(text));
-    let mut best = Found::new();
+    type Compare = fn(&SearchQuery, &[QueryResult]) -> Result<RankedMatches, DbErr>;
+    let wanted = Arc::new(SearchQuery::new(text));
+    let mut best = RankedMatches::new();
     // The keys first: one that is finalized meanwhile then has its reservation.
     for (mut scan, compare) in [
-        (Scan::keys(db, &KEYS, Vec::new()), in_keys as Compare),
+        (TableScan::keys(db, &KEYS, Vec::new()), match_keys as Compare),
         (
-            Scan::reservations(db, &RESERVATIONS, vec![SEPARATOR.to_string().into()]),
-            in_reservations,
+            TableScan::reservations(db, &RESERVATIONS, vec![SEPARATOR.to_string().into()]),
+            match_reservations,
         ),
     ] {
         let mut batch = scan.next().await?;
         while let Some(rows) = batch {
             let wanted = Arc::clone(&wanted);
-            let (next, found) = scan.next_beside(move || compare(&wanted, &rows)).await?;
+            let (next, found) = scan.next_while_running(move || compare(&wanted, &rows)).await?;
             batch = next;
             let mut found = found?;
             found.retain(|(_, id)| best.iter().all(|(_, known)| known != id));
@@ -131,17 +131,21 @@ pub async fn search(db: &Database, text: &str, limit: usize) -> Result<Vec<Strin
 ///
 /// # Errors
 /// [`StoreError`]: nothing is known.
-pub async fn closed_in(db: &Database, number: &str) -> Result<Vec<String>, StoreError> {
-    let numbers = Wanted::new(number).order_numbers().map(|it| it.to_ascii_lowercase().into());
+pub async fn accounts_with_closed_order(
+    db: &Database,
+    number: &str,
+) -> Result<Vec<String>, StoreError> {
+    let numbers =
+        SearchQuery::new(number).order_number_spellings().map(|it| it.to_ascii_lowercase().into());
     let own = db.clone();
     let numbers = numbers.into();
-    let rows = db.in_turn(async move { own.read(&CLOSED, numbers).await }).await?;
+    let rows = db.with_scan_permit(async move { own.read(&CLOSED, numbers).await }).await?;
     let accounts = rows.iter().map(|row| row.try_get_by_index(0));
     Ok(accounts.collect::<Result<Vec<String>, DbErr>>()?)
 }
 
-fn in_reservations(wanted: &Wanted, rows: &[QueryResult]) -> Result<Found, DbErr> {
-    let mut found = Found::new();
+fn match_reservations(wanted: &SearchQuery, rows: &[QueryResult]) -> Result<RankedMatches, DbErr> {
+    let mut found = RankedMatches::new();
     for row in rows {
         let batch = row.try_get_by_index::<Option<String>>(0)?.unwrap_or_default();
         let values: Vec<_> = batch.split(SEPARATOR).collect();
@@ -149,14 +153,14 @@ fn in_reservations(wanted: &Wanted, rows: &[QueryResult]) -> Result<Found, DbErr
             let extras = Some(extras).filter(|json| !json.is_empty());
             let extras = extras.and_then(|json| serde_json::from_str(json).ok());
             let ids = [id, order, booking_id];
-            let rank = compare(wanted, &ids, name, note, &extras.unwrap_or_default());
+            let rank = rank_match(wanted, &ids, name, note, &extras.unwrap_or_default());
             found.extend(rank.map(|rank| (rank, id.to_owned())));
         }
     }
     Ok(found)
 }
 
-fn in_keys(wanted: &Wanted, rows: &[QueryResult]) -> Result<Found, DbErr> {
+fn match_keys(wanted: &SearchQuery, rows: &[QueryResult]) -> Result<RankedMatches, DbErr> {
     #[derive(Default, Deserialize)]
     #[serde(default)]
     struct Request {
@@ -166,26 +170,32 @@ fn in_keys(wanted: &Wanted, rows: &[QueryResult]) -> Result<Found, DbErr> {
         #[serde(flatten)]
         extras: Extras,
     }
-    let mut found = Found::new();
+    let mut found = RankedMatches::new();
     for row in rows {
         let (id, request): (String, Vec<u8>) = row.try_get_many_by_index()?;
         // An unreadable request matches only by its id.
         let Request { client_reference, reserved_by, note, extras } =
             serde_json::from_slice(&request).unwrap_or_default();
-        let rank = compare(wanted, &[&id, &client_reference], &reserved_by, &note, &extras);
+        let rank = rank_match(wanted, &[&id, &client_reference], &reserved_by, &note, &extras);
         found.extend(rank.map(|rank| (rank, id)));
     }
     Ok(found)
 }
 
-fn compare(wanted: &Wanted, ids: &[&str], name: &str, note: &str, extras: &Extras) -> Option<Rank> {
-    if ids.iter().any(|id| wanted.is_id(id)) {
-        return Some(Rank::Guest(Closeness::Exact));
+fn rank_match(
+    wanted: &SearchQuery,
+    ids: &[&str],
+    name: &str,
+    note: &str,
+    extras: &Extras,
+) -> Option<MatchRank> {
+    if ids.iter().any(|id| wanted.matches_id(id)) {
+        return Some(MatchRank::Guest(MatchQuality::Exact));
     }
     let with_address = extras.texts().chain([note]).filter(|text| text.contains(['@', '＠']));
-    let addresses = with_address.filter_map(|text| wanted.in_address(text));
-    let phone = extras.phone().and_then(|phone| wanted.in_phone(phone));
-    let of_guest = addresses.chain(phone).chain(wanted.in_name(name)).min();
-    let of_metadata = extras.metadata.values().filter_map(|value| wanted.in_name(value));
-    of_guest.map(Rank::Guest).or_else(|| of_metadata.min().map(Rank::Metadata))
+    let addresses = with_address.filter_map(|text| wanted.match_email(text));
+    let phone = extras.phone().and_then(|phone| wanted.match_phone(phone));
+    let of_guest = addresses.chain(phone).chain(wanted.match_name(name)).min();
+    let of_metadata = extras.metadata.values().filter_map(|value| wanted.match_name(value));
+    of_guest.map(MatchRank::Guest).or_else(|| of_metadata.min().map(MatchRank::Metadata))
 }

@@ -1,5 +1,5 @@
-//! The table `api_token`. An account may have several tokens at once; only the SHA-256 of each is
-//! stored.
+//! The table `api_token`. An account may have several tokens at the same time; only the SHA-256 of
+//! each is stored.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::{OnConflict, Query};
@@ -76,7 +76,7 @@ fn digest(token: &str) -> Vec<u8> {
 pub async fn authenticate(db: &Database, token: &str) -> Result<Option<Principal>, StoreError> {
     let query =
         Entity::find_by_id(digest(token)).filter(Column::RevokedAtMs.is_null()).into_query();
-    let found = db.all::<Model>("authenticate", &query).await?.into_iter().next();
+    let found = db.select_as::<Model>("authenticate", &query).await?.into_iter().next();
     Ok(found.map(|token| Principal { account: token.account, role: token.role }))
 }
 
@@ -98,7 +98,7 @@ pub async fn add(
         .columns(columns)
         .on_conflict(OnConflict::new().do_nothing().to_owned());
     insert.values_panic([digest(token).into(), account.into(), role.into(), db.now()]);
-    if db.execute_aside("add token", &insert).await? > 0 {
+    if db.execute_uncounted("add token", &insert).await? > 0 {
         return Ok(true);
     }
     let ours = Entity::find_by_id(digest(token)).filter(Column::Account.eq(account)).into_query();
@@ -118,7 +118,7 @@ pub async fn revoke(db: &Database, fingerprint: &str) -> Result<u64, StoreError>
         .col_expr(Column::RevokedAtMs, db.now())
         .filter(Column::TokenSha256.eq(token.token_sha256.clone()))
         .filter(Column::RevokedAtMs.is_null());
-    db.execute_aside("revoke token", &revoke.into_query()).await
+    db.execute_uncounted("revoke token", &revoke.into_query()).await
 }
 
 /// Revokes every token except those whose SHA-256 begins with one of these fingerprints. Returns
@@ -141,7 +141,7 @@ pub async fn revoke_all(db: &Database, except: &[String]) -> Result<Option<u64>,
     let revoke = Entity::update_many()
         .col_expr(Column::RevokedAtMs, db.now())
         .filter(Column::TokenSha256.is_in(leave.map(|token| token.token_sha256)));
-    db.execute_aside("revoke tokens", &revoke.into_query()).await.map(Some)
+    db.execute_uncounted("revoke tokens", &revoke.into_query()).await.map(Some)
 }
 
 /// Returns all tokens, oldest first.
@@ -153,7 +153,7 @@ pub async fn all(db: &Database) -> Result<Vec<Model>, StoreError> {
         .order_by_asc(Column::CreatedAtMs)
         .order_by_asc(db.bytewise(Column::Account))
         .into_query();
-    db.all("list tokens", &query).await
+    db.select_as("list tokens", &query).await
 }
 
 /// Whether there is a token, revoked or not. Without one the server is open to its own machine.

@@ -27,7 +27,7 @@ impl ActiveModelBehavior for ActiveModel {}
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
 
-/// Notes that this process uses the token now, and forgets processes that used it more than a day
+/// Records that this process uses the token now, and forgets processes that used it more than a day
 /// ago.
 ///
 /// # Errors
@@ -37,7 +37,7 @@ pub async fn note(db: &Database, token_sha256: &[u8], process: i64) -> Result<()
     let forget = Entity::delete_many()
         .filter(of_token)
         .filter(Expr::col(Column::LastUsedAtMs).lt(db.ago(DAY_MS)));
-    db.execute_aside("forget token use", &forget.into_query()).await?;
+    db.execute_uncounted("forget token use", &forget.into_query()).await?;
     let mut note = Query::insert();
     note.into_table(Entity).columns([Column::TokenSha256, Column::Process, Column::LastUsedAtMs]);
     note.values_panic([token_sha256.into(), process.into(), db.now()]);
@@ -46,10 +46,10 @@ pub async fn note(db: &Database, token_sha256: &[u8], process: i64) -> Result<()
             .update_column(Column::LastUsedAtMs)
             .to_owned(),
     );
-    db.execute_aside("note token use", &note).await.map(|_| ())
+    db.execute_uncounted("note token use", &note).await.map(|_| ())
 }
 
 /// Returns the uses of all tokens.
 pub async fn all(db: &Database) -> Result<Vec<Model>, StoreError> {
-    db.all("list token uses", &Entity::find().into_query()).await
+    db.select_as("list token uses", &Entity::find().into_query()).await
 }

@@ -1,14 +1,14 @@
 //! The table `attempt_journal`: the calls to the booking system and the end of each attempt, for
 //! operators. It holds no personal data.
 //!
-//! The journal is evidence, not state: no decision depends on it. It is written in batches beside
+//! The call log is evidence, not state: no decision depends on it. It is written in batches beside
 //! the work, so the last moments before a crash may be missing.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::{Condition, QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
-use crate::database::batch::{BatchSql, Kind};
-use crate::database::sql::{ROW_ID, Sql, statement, ties};
+use crate::database::batch::{BatchSql, ColumnType};
+use crate::database::sql::{ROW_ID, Sql, statement, tie_breaker};
 use crate::database::{Database, StoreError};
 use crate::key::KeyDigest;
 
@@ -69,17 +69,17 @@ pub const BATCH: usize = 500;
 
 statement!(WRITE as BatchSql<11>, {
     let columns = [
-        ("tie", Kind::Number),
-        ("reference", Kind::Text),
-        ("attempt", Kind::Number),
-        ("what", Kind::Text),
-        ("result", Kind::Text),
-        ("status", Kind::Number),
-        ("duration_ms", Kind::Number),
-        ("ended_ms_ago", Kind::Number),
-        ("worker", Kind::Text),
-        ("request", Kind::Text),
-        ("unclaimed_digest", Kind::Bytes),
+        ("tie", ColumnType::Number),
+        ("reference", ColumnType::Text),
+        ("attempt", ColumnType::Number),
+        ("what", ColumnType::Text),
+        ("result", ColumnType::Text),
+        ("status", ColumnType::Number),
+        ("duration_ms", ColumnType::Number),
+        ("ended_ms_ago", ColumnType::Number),
+        ("worker", ColumnType::Text),
+        ("request", ColumnType::Text),
+        ("unclaimed_digest", ColumnType::Bytes),
     ];
     let template = format!(
         " INSERT INTO attempt_journal (id, reference, attempt, what, result, \
@@ -111,11 +111,11 @@ pub async fn write(db: &Database, worker: &str, entries: &[Entry]) -> Result<(),
                 entry.unclaimed.map(|digest| digest.as_bytes().to_vec()).into(),
             ]
         };
-        ties().zip(entries.iter().take(BATCH)).map(row).collect()
+        tie_breaker().zip(entries.iter().take(BATCH)).map(row).collect()
     };
-    match db.write_batch_aside(&WRITE, rows()).await {
+    match db.write_batch_uncounted(&WRITE, rows()).await {
         // Another process has written at the same moment and got the same ids.
-        Err(error) if error.is_refusal() => db.write_batch_aside(&WRITE, rows()).await,
+        Err(error) if error.is_row_error() => db.write_batch_uncounted(&WRITE, rows()).await,
         done => done,
     }
 }
@@ -131,7 +131,7 @@ pub async fn of_reference(
         .order_by_desc(Column::Id)
         .limit(limit)
         .into_query();
-    let mut entries: Vec<Model> = db.all("list journal", &query).await?;
+    let mut entries: Vec<Model> = db.select_as("list journal", &query).await?;
     // Entries are written in batches, so a later id may have ended earlier.
     entries.sort_by_key(|entry| (entry.at_ms, entry.id));
     Ok(entries)
@@ -145,11 +145,11 @@ pub async fn has_shown_pending(db: &Database, reference: &str) -> Result<bool, S
         .filter(Column::Result.eq(SHOWN_PENDING))
         .limit(1)
         .into_query();
-    Ok(!db.all::<Model>("find pending call", &query).await?.is_empty())
+    Ok(!db.select_as::<Model>("find pending call", &query).await?.is_empty())
 }
 
 /// Finds the reference of the latest request that a caller knows by this `Request-Id`, or that had
-/// one of these keys and no effect. It reads the whole journal.
+/// one of these keys and no effect. It reads the whole call log.
 pub async fn find(
     db: &Database,
     request_id: Option<&str>,
@@ -158,7 +158,7 @@ pub async fn find(
     Ok(latest(db, request_id, keys).await?.map(|entry| entry.reference))
 }
 
-/// As [`find`], but returns the whole entry.
+/// Like [`find`], but returns the whole entry.
 #[doc(hidden)]
 pub async fn latest(
     db: &Database,
@@ -171,8 +171,9 @@ pub async fn latest(
         .add_option(request_id.map(|id| Column::RequestId.eq(id)));
     let query = Entity::find().filter(known).order_by_desc(Column::Id).limit(1).into_query();
     let own = db.clone();
-    let mut found =
-        db.in_turn(async move { own.all::<Model>("find in journal", &query).await }).await?;
+    let mut found = db
+        .with_scan_permit(async move { own.select_as::<Model>("find in journal", &query).await })
+        .await?;
     Ok(found.pop())
 }
 

@@ -63,11 +63,11 @@ statement!(DELETE as Sql, {
     )
 });
 
-/// Notes the reference that the owner of the lease will use next. Returns false if the lease is
+/// Records the reference that the owner of the lease will use next. Returns false if the lease is
 /// over.
 ///
 /// # Errors
-/// [`StoreError`]: it may or may not be noted. Do not use it; the next worker may.
+/// [`StoreError`]: it may or may not be recorded. Do not use it; the next worker may.
 pub async fn note(
     db: &Database,
     lease: &Lease,
@@ -87,11 +87,11 @@ pub async fn note(
     .await
 }
 
-/// Notes the reference that the next worker of a released key will use. Returns false if somebody
+/// Records the reference that the next worker of a released key will use. Returns false if somebody
 /// has claimed the key.
 ///
 /// # Errors
-/// [`StoreError`]: it may or may not be noted.
+/// [`StoreError`]: it may or may not be recorded.
 pub async fn note_released(
     db: &Database,
     seen: &Record,
@@ -107,19 +107,19 @@ pub async fn note_released(
 
 /// Workers that note a reference at the same moment get the same id. One of them succeeds, and the
 /// others try again.
-const TRIES: usize = 64;
+const MAX_TRIES: usize = 64;
 
 async fn insert(db: &Database, sql: &Sql, values: Vec<sea_orm::Value>) -> Result<bool, StoreError> {
-    for _ in 1..TRIES {
+    for _ in 1..MAX_TRIES {
         match db.execute(sql, values.clone()).await {
-            Err(error) if error.is_refusal() => {}
+            Err(error) if error.is_row_error() => {}
             done => return Ok(done? > 0),
         }
     }
     Ok(db.execute(sql, values).await? > 0)
 }
 
-/// Notes the reference of a reservation that an operator adds.
+/// Records the reference of a reservation that an operator adds.
 pub(crate) async fn store_adopted(
     tx: &Transaction<'_>,
     reservation_id: &str,
@@ -135,7 +135,7 @@ pub async fn latest(db: &Database, reservation_id: &str) -> Result<Option<String
         .order_by_desc(Column::Id)
         .limit(1)
         .into_query();
-    Ok(db.all::<Model>("find reference", &query).await?.pop().map(|found| found.reference))
+    Ok(db.select_as::<Model>("find reference", &query).await?.pop().map(|found| found.reference))
 }
 
 /// Deletes at most `limit` references older than `retention_ms` that have neither a reservation nor

@@ -5,7 +5,7 @@ use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::OnConflict;
 use sea_orm::{ActiveValue::Set, Condition, QuerySelect as _, QueryTrait as _};
 
-use super::operator_action::{OperatorAction, Subject};
+use super::operator_action::{AuditSubject, OperatorAction};
 use super::reservation::row as reservation;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
@@ -32,10 +32,10 @@ impl ActiveModelBehavior for ActiveModel {}
 /// small letters.
 const SANDBOX_IDS: [&str; 2] = ["BK-____________", "OC-____________"];
 
-/// Notes that a server books at `origin`. A usual restart writes nothing.
+/// Records that a server books at `origin`. A usual restart writes nothing.
 ///
 /// # Errors
-/// [`StoreError`]: it may or may not be noted.
+/// [`StoreError`]: it may or may not be recorded.
 pub async fn note(db: &Database, origin: &str, mapping: Option<String>) -> Result<(), StoreError> {
     if noted(db).await?.is_some_and(|noted| noted.origin == origin && noted.mapping == mapping) {
         return Ok(());
@@ -48,7 +48,7 @@ pub async fn note(db: &Database, origin: &str, mapping: Option<String>) -> Resul
     let upsert = insert.on_conflict(
         OnConflict::column(Column::Id).update_columns([Column::Origin, Column::Mapping]).to_owned(),
     );
-    db.execute_aside("note booking system", &upsert.into_query()).await.map(|_| ())
+    db.execute_uncounted("note booking system", &upsert.into_query()).await.map(|_| ())
 }
 
 statement!(MOVE as Sql, {
@@ -58,10 +58,10 @@ statement!(MOVE as Sql, {
     )
 });
 
-/// Replaces the noted mapping, and writes the audit log in the same commit. Returns false if the
+/// Replaces the recorded mapping, and writes the audit log in the same commit. Returns false if the
 /// note is no longer the one from `before`.
 #[doc(hidden)]
-pub async fn note_move(
+pub async fn store_new_url(
     db: &Database,
     origin: &str,
     before: &str,
@@ -71,7 +71,9 @@ pub async fn note_move(
     let tx = db.begin().await?;
     let is_moved = tx.execute(&MOVE, vec![origin.into(), after.into(), before.into()]).await? == 1;
     if is_moved {
-        action.write(&tx, Subject { reference: "BOOKING_URL", account: "", attempt: 0 }).await?;
+        action
+            .write(&tx, AuditSubject { reference: "BOOKING_URL", account: "", attempt: 0 })
+            .await?;
     }
     tx.commit().await?;
     Ok(is_moved)
@@ -80,7 +82,7 @@ pub async fn note_move(
 /// Names the booking system that this database was used with. `None`: it has seen the built-in
 /// sandbox at most.
 ///
-/// Releases before 0.4.0 noted nothing, so a booking id that no sandbox makes counts too. Only a
+/// Releases before 0.4.0 recorded nothing, so a booking id that no sandbox makes counts too. Only a
 /// database of the sandbox is read to its end.
 pub async fn used(db: &Database) -> Result<Option<String>, StoreError> {
     if let Some(Model { origin, .. }) = noted(db).await? {
@@ -92,8 +94,9 @@ pub async fn used(db: &Database) -> Result<Option<String>, StoreError> {
     let not_hexadecimal = Expr::cust("ltrim(substr(booking_id, 4), '0123456789abcdef') <> ''");
     let real =
         reservation::Entity::find().filter(Condition::any().add(other_shape).add(not_hexadecimal));
-    let found =
-        db.all::<reservation::Model>("find real booking", &real.limit(1).into_query()).await?;
+    let found = db
+        .select_as::<reservation::Model>("find real booking", &real.limit(1).into_query())
+        .await?;
     Ok(found.first().map(|real| format!("a booking system (see the reservation {})", real.id)))
 }
 
@@ -102,5 +105,5 @@ pub async fn used(db: &Database) -> Result<Option<String>, StoreError> {
 /// # Errors
 /// [`StoreError`]
 pub async fn noted(db: &Database) -> Result<Option<Model>, StoreError> {
-    Ok(db.all::<Model>("read booking system", &Entity::find().into_query()).await?.pop())
+    Ok(db.select_as::<Model>("read booking system", &Entity::find().into_query()).await?.pop())
 }

@@ -1,14 +1,15 @@
 //! The table `broken_promise`: the requests with a 202 that were given up. Their callers may never
 //! ask again, and their keys are deleted or expire.
 //!
-//! A row counts only while it [`is_open`]. So an entry goes in the commit that books the request or
-//! closes its order, and no booking pays for that. The cleanup job deletes the row later.
+//! A row counts only while it [`is_unresolved_sql`]. So an entry goes in the commit that books the
+//! request or closes its order, and no booking pays for that. The cleanup job deletes the row
+//! later.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::{QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
 use super::idempotency_key::row as key;
-use super::operator_action::{OperatorAction, Subject};
+use super::operator_action::{AuditSubject, OperatorAction};
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError, Transaction};
 use crate::key::{KeyDigest, Operation, Record};
@@ -45,10 +46,10 @@ impl Model {
     }
 }
 
-/// The caller still lacks what it was promised. That ends when its key has a final response, its
+/// The caller still lacks the result of its 202. That ends when its key has a final response, its
 /// order is closed after the claim, the order of an `ensure` has a reservation, or the reservation
 /// is adopted, or cancelled before its change.
-fn is_open() -> String {
+fn is_unresolved_sql() -> String {
     let ends = [
         "idempotency_key WHERE digest = broken_promise.digest AND state = 'completed'",
         "closed_order WHERE digest = broken_promise.order_digest \
@@ -63,7 +64,7 @@ fn is_open() -> String {
     ends.map(|rows| format!("(SELECT 1 FROM {rows} LIMIT 1) IS NULL")).join(" AND ")
 }
 
-statement!(IS_OPEN = "find broken promises", "{}", is_open());
+statement!(IS_OPEN = "find broken promises", "{}", is_unresolved_sql());
 
 statement!(
     NOTE = "note broken promise",
@@ -78,18 +79,21 @@ statement!(
     DISMISS = "dismiss broken promise",
     "DELETE FROM broken_promise WHERE (reference = $1 OR reservation_id = $1) AND {} \
      RETURNING account, reservation_id",
-    is_open()
+    is_unresolved_sql()
 );
 
 statement!(
     DELETE_ENDED = "delete broken promises",
     "DELETE FROM broken_promise WHERE NOT ({})",
-    is_open()
+    is_unresolved_sql()
 );
 
 /// Follows the statement that unclaims or releases this key, in its transaction. A key without a
 /// 202 leaves no row.
-pub(crate) async fn store(tx: &Transaction<'_>, key: key::Model) -> Result<(), StoreError> {
+pub(crate) async fn store_if_accepted(
+    tx: &Transaction<'_>,
+    key: key::Model,
+) -> Result<(), StoreError> {
     if key.accepted_at_ms.is_none() {
         return Ok(());
     }
@@ -112,13 +116,13 @@ pub(crate) async fn store(tx: &Transaction<'_>, key: key::Model) -> Result<(), S
     tx.execute(&NOTE, values).await.map(drop)
 }
 
-fn open(db: &Database) -> Select<Entity> {
+fn select_unresolved(db: &Database) -> Select<Entity> {
     Entity::find().filter(Expr::cust(IS_OPEN.text(db.backend())))
 }
 
-/// Whether this attempt of the key has broken a promise that is still open.
-pub async fn is_open_for(db: &Database, key: &Record) -> Result<bool, StoreError> {
-    let found = open(db)
+/// Whether this attempt of the key has given up an accepted request that is still open.
+pub async fn is_unresolved_for(db: &Database, key: &Record) -> Result<bool, StoreError> {
+    let found = select_unresolved(db)
         .filter(Column::Digest.eq(key.digest))
         .filter(Column::Reference.eq(&key.reference))
         .filter(Column::Attempt.eq(key.attempt));
@@ -127,18 +131,18 @@ pub async fn is_open_for(db: &Database, key: &Record) -> Result<bool, StoreError
 
 /// The oldest first.
 pub async fn list(db: &Database, limit: u64) -> Result<Vec<Model>, StoreError> {
-    let query = open(db).order_by_asc(Column::BrokenAtMs).limit(limit).into_query();
-    db.all("list broken promises", &query).await
+    let query = select_unresolved(db).order_by_asc(Column::BrokenAtMs).limit(limit).into_query();
+    db.select_as("list broken promises", &query).await
 }
 
 pub async fn count(db: &Database) -> Result<i64, StoreError> {
-    let query = open(db).select_only().expr(Expr::cust("count(*)")).into_query();
+    let query = select_unresolved(db).select_only().expr(Expr::cust("count(*)")).into_query();
     let row = db.select("count broken promises", &query).await?.pop();
     Ok(row.map(|row| row.try_get_by_index(0)).transpose()?.unwrap_or_default())
 }
 
-/// Takes the broken promises of a key or a reservation off the list, and writes the audit in the
-/// same commit. Returns false if the list has none. Without an `action` it only checks that.
+/// Takes the given-up requests of a key or a reservation off the list, and writes the audit log in
+/// the same commit. Returns false if the list has none. Without an `action` it only checks that.
 pub async fn dismiss(
     db: &Database,
     id: &str,
@@ -149,7 +153,7 @@ pub async fn dismiss(
     match dismissed.as_ref().zip(action) {
         Some((row, action)) => {
             let (account, reference): (String, String) = row.try_get_many_by_index()?;
-            let subject = Subject { reference: &reference, account: &account, attempt: 0 };
+            let subject = AuditSubject { reference: &reference, account: &account, attempt: 0 };
             action.write(&tx, subject).await?;
             tx.commit().await?;
         }
@@ -160,6 +164,6 @@ pub async fn dismiss(
 
 /// Deletes the rows that count no more. Call it before keys expire: a row whose completed key is
 /// gone would count again.
-pub async fn delete_ended(db: &Database) -> Result<(), StoreError> {
+pub async fn delete_resolved(db: &Database) -> Result<(), StoreError> {
     db.execute(&DELETE_ENDED, Vec::new()).await.map(drop)
 }

@@ -1,22 +1,23 @@
-//! Tells which members of a reservation may no longer be those of the request that made it.
+//! Tells which fields of a reservation may no longer be those of the request that made it.
 
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::lifecycle::Lease;
 use crate::tables::operator_action;
 
-/// The members that a `PATCH` can change. Each has the bit of its position in `changed_members`.
+/// The fields that a `PATCH` can change. Each has the bit of its position in the column
+/// `changed_members`.
 pub const CHANGEABLE: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
 
-/// The bit that says that the last change left all members as they were. Such a change undoes what
+/// The bit that says that the last change left all fields as they were. Such a change undoes what
 /// staff have changed.
 const RESTORED: i64 = 16;
 
-/// The bit that says that a change of ours has overwritten values that staff had set. It stays until
-/// [`forget_overwritten_edit`].
+/// The bit that says that a change of ours has overwritten values that staff had set. It stays
+/// until [`clear_overwritten_edit`].
 const OVERWROTE_EDIT: i64 = 32;
 
-/// Notes a change in the statement that stores it. The new values are `$2` to `$5`.
+/// Records a change in the statement that stores it. The new values are `$2` to `$5`.
 pub(crate) const NOTE_CHANGE: &str = "changed_at_ms = {now}, \
      noted_changes = coalesce(noted_changes, 0) + 1, \
      changed_members = (coalesce(changed_members, 0) & 47) | coalesce(nullif( \
@@ -27,9 +28,9 @@ pub(crate) const NOTE_CHANGE: &str = "changed_at_ms = {now}, \
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct ChangeHistory {
-    /// The number of changes whose members are known. A refresh and an earlier version note none.
+    /// The number of changes whose fields are known. A refresh and an earlier version record none.
     pub noted_changes: i64,
-    changed_members: i64,
+    changed_fields: i64,
     /// When its creation or its last alteration was stored. Its own times are those of the claims,
     /// and a request may wait for minutes after its claim.
     pub stored_at_ms: i64,
@@ -42,23 +43,23 @@ pub struct ChangeHistory {
 }
 
 impl ChangeHistory {
-    /// Whether a noted change has given the member another value.
+    /// Whether a recorded change has given the field another value.
     #[must_use]
-    pub fn has_changed(&self, member: &str) -> bool {
-        let position = CHANGEABLE.iter().position(|name| *name == member);
-        position.is_some_and(|position| self.changed_members & (1 << position) != 0)
+    pub fn has_changed(&self, field: &str) -> bool {
+        let position = CHANGEABLE.iter().position(|name| *name == field);
+        position.is_some_and(|position| self.changed_fields & (1 << position) != 0)
     }
 
     /// Whether a search may still show values that no version of the reservation has.
     #[must_use]
-    pub const fn overwrote_edit(&self) -> bool {
-        self.changed_members & OVERWROTE_EDIT != 0
+    pub const fn overwrote_staff_edit(&self) -> bool {
+        self.changed_fields & OVERWROTE_EDIT != 0
     }
 
-    /// Whether a noted change may have given the member another value in the booking system.
+    /// Whether a recorded change may have given the field another value in the booking system.
     #[must_use]
-    pub fn may_have_changed_there(&self, member: &str) -> bool {
-        self.has_changed(member) || self.changed_members & RESTORED != 0
+    pub fn may_have_changed_remotely(&self, field: &str) -> bool {
+        self.has_changed(field) || self.changed_fields & RESTORED != 0
     }
 }
 
@@ -78,7 +79,7 @@ pub async fn of(db: &Database, reservation_id: &str) -> Result<ChangeHistory, St
     let number = |index| row.try_get_by_index::<i64>(index);
     Ok(ChangeHistory {
         noted_changes: number(0)?,
-        changed_members: number(1)?,
+        changed_fields: number(1)?,
         now_ms: number(2)?,
         changed_at_ms: number(4)?,
         stored_at_ms: number(3)?.max(number(4)?).max(number(5)?),
@@ -95,7 +96,7 @@ statement!(
 /// Says that the change which made this `version` sent nothing, so no search can lag behind it.
 /// `before` was read under its key. If this is lost, callers only wait as after any other change.
 #[doc(hidden)]
-pub async fn forget_change(
+pub async fn clear_unsent_change(
     db: &Database,
     reservation_id: &str,
     version: i64,
@@ -105,7 +106,7 @@ pub async fn forget_change(
         reservation_id.into(),
         version.into(),
         before.changed_at_ms.into(),
-        before.changed_members.into(),
+        before.changed_fields.into(),
     ];
     db.execute(&FORGET_CHANGE, values).await.map(drop)
 }
@@ -131,7 +132,7 @@ statement!(
 /// Call it under the lease of a change, once no search can show the overwritten values. It does
 /// nothing after that lease is lost, because a later change may have overwritten another edit.
 #[doc(hidden)]
-pub async fn forget_overwritten_edit(
+pub async fn clear_overwritten_edit(
     db: &Database,
     reservation_id: &str,
     lease: &Lease,
@@ -146,7 +147,8 @@ statement!(
      changed_members = coalesce(changed_members, 0) | {RESTORED} WHERE id{{by_bytes}} = $1"
 );
 
-/// The booking system has put the old values back, and a search may still show the change as pending.
+/// The booking system has put the old values back, and a search may still show the change as
+/// pending.
 pub async fn store_undone_change(db: &Database, reservation_id: &str) -> Result<(), StoreError> {
     db.execute(&STORE_UNDONE, vec![reservation_id.into()]).await.map(drop)
 }

@@ -1,5 +1,6 @@
 //! The table `closed_order`: one row per order that was cancelled by its number. It never expires.
-//! Its statements are in `lifecycle/closed_order.rs`, because they decide which keys may be claimed.
+//! Its statements are in `lifecycle/closed_order.rs`, because they decide which keys may be
+//! claimed.
 
 use sea_orm::entity::prelude::*;
 

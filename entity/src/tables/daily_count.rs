@@ -48,13 +48,13 @@ pub async fn add(db: &Database, counts: &BTreeMap<String, i64>) -> Result<(), St
     insert.on_conflict(
         OnConflict::columns([Column::Day, Column::Name]).value(Column::Count, sum).to_owned(),
     );
-    db.execute_aside("add counts", &insert).await.map(|_| ())
+    db.execute_uncounted("add counts", &insert).await.map(|_| ())
 }
 
 /// Returns the numbers of all days since the one `ms` milliseconds ago, oldest first.
 pub async fn since(db: &Database, ms: i64) -> Result<Vec<Model>, StoreError> {
     let query = Entity::find().filter(Expr::col(Column::Day).gte(db.ago(ms).div(DAY_MS)));
-    db.all(
+    db.select_as(
         "read counts",
         &query.order_by_asc(Column::Day).order_by_asc(db.bytewise(Column::Name)).into_query(),
     )

@@ -1,5 +1,5 @@
 //! The table `failed_cancellation`: why a cancellation did not succeed. Its key cannot tell,
-//! because that is deleted at once, so that the next cancellation is a new request.
+//! because that is deleted immediately, so that the next cancellation is a new request.
 //!
 //! A failure replaces the one before, unless an operator has acted on the reservation in between.
 //! So each request of an operator keeps its result, and retries add no rows.
@@ -22,7 +22,7 @@ pub struct Model {
     #[sea_orm(primary_key, auto_increment = false)]
     pub after_action_ms: i64,
     pub at_ms: i64,
-    /// As in [`Failure`].
+    /// As in [`CancellationFailure`].
     pub cause: String,
     pub detail: Option<String>,
 }
@@ -37,7 +37,7 @@ impl ActiveModelBehavior for ActiveModel {}
 pub const REFUSED: &str = "cancellation_refused";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Failure {
+pub struct CancellationFailure {
     /// A code, such as [`REFUSED`] or `no_connection`.
     pub cause: String,
     pub detail: Option<String>,
@@ -72,16 +72,20 @@ statement!(
 );
 
 /// Stores a failure, unless the reservation is cancelled by now.
-pub async fn store(db: &Database, id: &str, failure: Failure) -> Result<(), StoreError> {
+pub async fn store(
+    db: &Database,
+    id: &str,
+    failure: CancellationFailure,
+) -> Result<(), StoreError> {
     db.execute(&NOTE, vec![id.into(), failure.cause.into(), failure.detail.into()]).await.map(drop)
 }
 
 /// The failures of a reservation with their times, oldest first.
-pub async fn of(db: &Database, id: &str) -> Result<Vec<(i64, Failure)>, StoreError> {
+pub async fn of(db: &Database, id: &str) -> Result<Vec<(i64, CancellationFailure)>, StoreError> {
     let mut failures = Vec::new();
     for row in db.read(&READ, vec![id.into()]).await? {
         let Model { at_ms, cause, detail, .. } = Model::from_query_result(&row, "")?;
-        failures.push((at_ms, Failure { cause, detail }));
+        failures.push((at_ms, CancellationFailure { cause, detail }));
     }
     Ok(failures)
 }

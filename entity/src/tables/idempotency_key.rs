@@ -12,7 +12,7 @@ pub use crate::compat::first_key::*;
 pub mod row {
     use sea_orm::entity::prelude::*;
 
-    use crate::key::{KeyState, Obstacle, Operation};
+    use crate::key::{KeyState, Operation, RecoveryObstacle};
 
     /// All times are milliseconds since the Unix epoch by the database's clock.
     #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
@@ -32,10 +32,11 @@ pub mod row {
         /// For a change: all values of the reservation after it, in the form of RFC 8785.
         pub change_to: Option<Vec<u8>>,
         pub reservation_id: String,
-        /// Identifies this operation in the booking system. For a creation it is the reservation's id.
+        /// Identifies this operation in the booking system. For a creation it is the reservation's
+        /// id.
         pub reference: String,
         pub state: KeyState,
-        /// Number of attempts, including the one under way.
+        /// Number of attempts, including the one in progress.
         pub attempt: i64,
         /// Token of the last lease.
         pub lease_token: Option<String>,
@@ -55,7 +56,8 @@ pub mod row {
         pub created_at_ms: i64,
         pub completed_at_ms: Option<i64>,
         pub expires_at_ms: Option<i64>,
-        /// The `traceparent` (W3C Trace Context) of the request that made the key, if it was traced.
+        /// The `traceparent` (W3C Trace Context) of the request that made the key, if it was
+        /// traced.
         pub trace: Option<String>,
         /// The mark *not sent*. It counts only while the key is `in_progress` in this attempt.
         pub unsent_attempt: Option<i64>,
@@ -67,13 +69,14 @@ pub mod row {
         pub doubted_reference: Option<String>,
         /// When the caller got a 202.
         pub accepted_at_ms: Option<i64>,
-        /// The item of a key that the release job left because that item was paused.
+        /// The item of a key that the release job left because that item's circuit breaker was
+        /// open.
         pub unsent_item: Option<String>,
         /// When an operator parked the key after a restore. It counts while the key is
         /// `outcome_unknown`.
         pub parked_at_ms: Option<i64>,
         /// What the last lookup showed that only a person can put right.
-        pub obstacle: Option<Obstacle>,
+        pub obstacle: Option<RecoveryObstacle>,
         /// A [`BeforeChange`](crate::key::BeforeChange).
         pub was_pending: Option<i64>,
         /// A refusal that a later worker has to check by a lookup, as JSON.

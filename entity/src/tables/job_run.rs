@@ -39,7 +39,7 @@ statement!(SUCCEEDED as Sql, {
     )
 });
 
-/// Notes that `job` has just succeeded.
+/// Records that `job` has just succeeded.
 pub async fn succeeded(db: &Database, job: &str, worker: &str) -> Result<(), StoreError> {
     db.execute(&SUCCEEDED, vec![job.into(), worker.into()]).await.map(|_| ())
 }
@@ -49,5 +49,5 @@ pub async fn all(db: &Database) -> Result<Vec<LastSuccess>, StoreError> {
     let age = db.now().sub(Expr::col(Column::LastSuccessMs));
     let query =
         Entity::find().order_by_asc(db.bytewise(Column::Job)).expr_as(age, "age_ms").into_query();
-    db.all("list job runs", &query).await
+    db.select_as("list job runs", &query).await
 }

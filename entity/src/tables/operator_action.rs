@@ -1,10 +1,10 @@
-//! The table `operator_action`: an audit of what operators did to keys. Each row is written in the
-//! commit that does it, and is never deleted.
+//! The table `operator_action`: an audit log of what operators did to keys. Each row is written in
+//! the commit that does it, and is never deleted.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::{QueryOrder as _, QueryTrait as _};
 
-use crate::database::sql::{ROW_ID, Sql, statement, ties};
+use crate::database::sql::{ROW_ID, Sql, statement, tie_breaker};
 use crate::database::{Database, StoreError, Transaction};
 use crate::key::Record;
 
@@ -40,14 +40,14 @@ pub struct OperatorAction {
 
 /// What an action was done to.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Subject<'a> {
+pub(crate) struct AuditSubject<'a> {
     pub(crate) reference: &'a str,
     pub(crate) account: &'a str,
     /// 0 if there is no key.
     pub(crate) attempt: i64,
 }
 
-impl<'a> From<&'a Record> for Subject<'a> {
+impl<'a> From<&'a Record> for AuditSubject<'a> {
     fn from(record: &'a Record) -> Self {
         Self { reference: &record.reference, account: &record.account, attempt: record.attempt }
     }
@@ -65,16 +65,21 @@ statement!(WRITE as Sql, {
 impl OperatorAction {
     /// Writes a row about a reservation in a commit of its own.
     #[doc(hidden)]
-    pub async fn note(&self, db: &Database, id: &str, account: &str) -> Result<(), StoreError> {
+    pub async fn write_and_commit(
+        &self,
+        db: &Database,
+        id: &str,
+        account: &str,
+    ) -> Result<(), StoreError> {
         let tx = db.begin().await?;
-        self.write(&tx, Subject { reference: id, account, attempt: 0 }).await?;
+        self.write(&tx, AuditSubject { reference: id, account, attempt: 0 }).await?;
         tx.commit().await
     }
 
     pub(crate) async fn write<'a>(
         &self,
         tx: &Transaction<'_>,
-        subject: impl Into<Subject<'a>>,
+        subject: impl Into<AuditSubject<'a>>,
     ) -> Result<(), StoreError> {
         self.write_each(tx, &[subject.into()]).await
     }
@@ -83,10 +88,10 @@ impl OperatorAction {
     pub(crate) async fn write_each(
         &self,
         tx: &Transaction<'_>,
-        subjects: &[Subject<'_>],
+        subjects: &[AuditSubject<'_>],
     ) -> Result<(), StoreError> {
-        let first = ties().next().unwrap_or_default();
-        for (&Subject { reference, account, attempt }, tie) in subjects.iter().zip(first..) {
+        let first = tie_breaker().next().unwrap_or_default();
+        for (&AuditSubject { reference, account, attempt }, tie) in subjects.iter().zip(first..) {
             let mut values: Vec<Value> =
                 vec![(tie % 1_000_000).into(), reference.into(), account.into(), attempt.into()];
             values.extend([&self.said, &self.reason, &self.operator].map(|it| it.as_str().into()));
@@ -98,14 +103,14 @@ impl OperatorAction {
 
 /// Writes an action on a reservation before it is done, for one that has no commit of its own.
 #[doc(hidden)]
-pub async fn announce(
+pub async fn write_before_action(
     db: &Database,
     reference: &str,
     account: &str,
     action: &OperatorAction,
 ) -> Result<(), StoreError> {
     let tx = db.begin().await?;
-    action.write(&tx, Subject { reference, account, attempt: 0 }).await?;
+    action.write(&tx, AuditSubject { reference, account, attempt: 0 }).await?;
     tx.commit().await
 }
 
@@ -116,5 +121,5 @@ pub async fn of_reference(db: &Database, reference: &str) -> Result<Vec<Model>, 
         .order_by_asc(Column::AtMs)
         .order_by_asc(Column::Id)
         .into_query();
-    db.all("list operator actions", &query).await
+    db.select_as("list operator actions", &query).await
 }

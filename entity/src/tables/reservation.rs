@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr};
 
 #[doc(hidden)]
-pub use super::reservation_list::{Cursor, Selection, select, select_in};
+pub use super::reservation_list::{Cursor, ListSelection, select, select_with_queue};
 pub use crate::compat::first_reservation::*;
-use crate::database::batch::Kind;
-use crate::database::scan::Scan;
+use crate::database::batch::ColumnType;
+use crate::database::scan::TableScan;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::extras::Extras;
@@ -38,8 +38,8 @@ pub mod row {
         pub starts_at_us: Option<i64>,
         pub ends_at_us: Option<i64>,
         pub note: Option<String>,
-        /// Empty if an earlier release wrote the row. The database then takes the reference from the
-        /// key.
+        /// Empty if an earlier release wrote the row. The database then takes the reference from
+        /// the key.
         pub client_reference: Option<String>,
         /// [`Extras`] as JSON, if there are any.
         pub extras: Option<String>,
@@ -50,7 +50,7 @@ pub mod row {
         pub updated_at_ms: i64,
         /// The number of changes that `changed_members` covers.
         pub noted_changes: Option<i64>,
-        /// One bit per member that a `PATCH` has changed (`change_history.rs`).
+        /// One bit per field that a `PATCH` has changed (`change_history.rs`).
         pub changed_members: Option<i64>,
         /// When the last `PATCH` was stored.
         pub changed_at_ms: Option<i64>,
@@ -75,11 +75,11 @@ pub enum Status {
     Cancelled,
 }
 
-/// The members of a reservation that the caller decides. Adapters construct this struct, so it gets
+/// The fields of a reservation that the caller decides. Adapters construct this struct, so it gets
 /// no new field: see [`Extras`].
 ///
-/// They stand in sorted order and leave out absent members, so their JSON is the canonical form
-/// (RFC 8785) that a key stores and that its fingerprint covers.
+/// The fields are sorted and absent ones are left out, so their JSON is the canonical form (RFC
+/// 8785) that a key stores and that its fingerprint covers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Details {
     /// The caller's own reference, such as an order number: 1..=255 Unicode characters, no control
@@ -140,7 +140,7 @@ pub struct Reservation {
 }
 
 #[derive(FromQueryResult)]
-struct Row {
+struct ReservationRow {
     #[sea_orm(nested)]
     reservation: row::Model,
     booked_as: Option<String>,
@@ -156,13 +156,13 @@ pub(super) fn columns() -> impl Iterator<Item = row::Column> {
     row::Column::iter().filter(|column| !matches!(column, row::Column::EarlierVersions))
 }
 
-fn find_rows() -> Select<row::Entity> {
+fn base_select() -> Select<row::Entity> {
     row::Entity::find().select_only().columns(columns())
 }
 
-/// Adds what a [`Row`] has besides its table. So a change need not ask for the reference of its
-/// booking.
-fn whole(db: &Database, reservations: Select<row::Entity>) -> SelectStatement {
+/// Adds what a [`ReservationRow`] has besides its table. So a change need not ask for the reference
+/// of its booking.
+fn select_full_row(db: &Database, reservations: Select<row::Entity>) -> SelectStatement {
     reservations
         .expr_as(Expr::cust(LATEST_REFERENCE), "booked_as")
         .expr_as(db.now(), "now_ms")
@@ -171,16 +171,16 @@ fn whole(db: &Database, reservations: Select<row::Entity>) -> SelectStatement {
 
 /// The columns that a new reservation takes from its request and its booking, in the order of
 /// [`Reservation::fields`]. Every insert uses this list.
-pub(crate) const FIELDS: [(&str, Kind); 9] = [
-    ("booking_id", Kind::Text),
-    ("item_code", Kind::Text),
-    ("quantity", Kind::Number),
-    ("reserved_by", Kind::Text),
-    ("starts_at_us", Kind::Number),
-    ("ends_at_us", Kind::Number),
-    ("note", Kind::Text),
-    ("client_reference", Kind::Text),
-    ("extras", Kind::Text),
+pub(crate) const FIELDS: [(&str, ColumnType); 9] = [
+    ("booking_id", ColumnType::Text),
+    ("item_code", ColumnType::Text),
+    ("quantity", ColumnType::Number),
+    ("reserved_by", ColumnType::Text),
+    ("starts_at_us", ColumnType::Number),
+    ("ends_at_us", ColumnType::Number),
+    ("note", ColumnType::Text),
+    ("client_reference", ColumnType::Text),
+    ("extras", ColumnType::Text),
 ];
 
 impl Reservation {
@@ -242,7 +242,8 @@ impl Reservation {
     }
 
     pub(super) fn read(row: &QueryResult) -> Result<Self, StoreError> {
-        let Row { reservation: model, booked_as, now_ms } = Row::from_query_result(row, "")?;
+        let ReservationRow { reservation: model, booked_as, now_ms } =
+            ReservationRow::from_query_result(row, "")?;
         let unreadable = |column: &str| StoreError::Unreadable(format!("reservation.{column}"));
         let time = |column: &str, micros: Option<i64>| {
             micros.map(|us| Timestamp::from_micros(us).map_err(|_| unreadable(column))).transpose()
@@ -283,9 +284,9 @@ pub async fn find(
     account: &str,
     id: &str,
 ) -> Result<Option<Reservation>, StoreError> {
-    let query = whole(
+    let query = select_full_row(
         db,
-        find_rows()
+        base_select()
             .filter(db.bytewise(row::Column::Id).eq(id))
             .filter(row::Column::Account.eq(account)),
     );
@@ -306,7 +307,7 @@ pub async fn of_order(
         .order_by_asc(Expr::cust("status = 'cancelled'"))
         .order_by_asc(row::Column::CreatedAtMs)
         .order_by_asc(db.bytewise(row::Column::Id));
-    db.select("find order", &whole(db, found.limit(1)))
+    db.select("find order", &select_full_row(db, found.limit(1)))
         .await?
         .first()
         .map(Reservation::read)
@@ -323,12 +324,12 @@ pub async fn confirmed_of_order(
 ) -> Result<Vec<Reservation>, StoreError> {
     let found =
         with_order_number(db, account, number).filter(row::Column::Status.eq(Status::Confirmed));
-    let rows = db.select("find order", &whole(db, found.limit(limit))).await?;
+    let rows = db.select("find order", &select_full_row(db, found.limit(limit))).await?;
     rows.iter().map(Reservation::read).collect()
 }
 
 fn with_order_number(db: &Database, account: &str, number: &str) -> sea_orm::Select<row::Entity> {
-    find_rows()
+    base_select()
         .filter(db.bytewise(row::Column::Account).eq(account))
         .filter(db.bytewise(row::Column::ClientReference).eq(number))
         // The index has only rows with a number, and is used only if the statement says so as well.
@@ -340,7 +341,7 @@ fn with_order_number(db: &Database, account: &str, number: &str) -> sea_orm::Sel
 /// # Errors
 /// [`StoreError`]
 pub async fn find_any(db: &Database, id: &str) -> Result<Option<Reservation>, StoreError> {
-    let query = whole(db, find_rows().filter(db.bytewise(row::Column::Id).eq(id)));
+    let query = select_full_row(db, base_select().filter(db.bytewise(row::Column::Id).eq(id)));
     db.select("find any reservation", &query).await?.first().map(Reservation::read).transpose()
 }
 
@@ -356,12 +357,15 @@ pub async fn confirmed(
     limit: u64,
 ) -> Result<Vec<(String, String)>, StoreError> {
     let id = || db.bytewise(row::Column::Id);
-    let query = find_rows()
+    let query = base_select()
         .filter(id().gt(after))
         .filter(id().lte(until))
         .filter(row::Column::Status.eq(Status::Confirmed));
     let found = db
-        .all::<row::Model>("list bookings", &query.order_by_asc(id()).limit(limit).into_query())
+        .select_as::<row::Model>(
+            "list bookings",
+            &query.order_by_asc(id()).limit(limit).into_query(),
+        )
         .await?;
     Ok(found.into_iter().map(|reservation| (reservation.id, reservation.booking_id)).collect())
 }
@@ -371,11 +375,15 @@ pub async fn confirmed(
 /// # Errors
 /// [`StoreError`]
 pub async fn latest_confirmed(db: &Database, limit: u64) -> Result<Vec<Reservation>, StoreError> {
-    let found = find_rows()
+    let found = base_select()
         .filter(row::Column::Status.eq(Status::Confirmed))
         .order_by_desc(db.bytewise(row::Column::Id))
         .limit(limit);
-    db.select("read reservations", &whole(db, found)).await?.iter().map(Reservation::read).collect()
+    db.select("read reservations", &select_full_row(db, found))
+        .await?
+        .iter()
+        .map(Reservation::read)
+        .collect()
 }
 
 statement!(
@@ -392,7 +400,7 @@ pub async fn find_by_booking(
     db: &Database,
     booking_id: &str,
 ) -> Result<Option<Reservation>, StoreError> {
-    let mut scan = Scan::reservations(db, &WITH_BOOKING, vec![booking_id.into()]);
+    let mut scan = TableScan::reservations(db, &WITH_BOOKING, vec![booking_id.into()]);
     while let Some(mut rows) = scan.next().await? {
         if let Some(id) = rows.pop().map(|row| row.try_get_by_index::<String>(0)).transpose()? {
             return find_any(db, &id).await;
@@ -408,12 +416,13 @@ pub async fn find_by_booking(
 /// [`StoreError`]
 pub async fn page(db: &Database, after: &str, limit: u64) -> Result<Vec<Reservation>, StoreError> {
     let id = || db.bytewise(row::Column::Id);
-    let query = whole(db, find_rows().filter(id().gt(after)).order_by_asc(id()).limit(limit));
+    let query =
+        select_full_row(db, base_select().filter(id().gt(after)).order_by_asc(id()).limit(limit));
     db.select("read reservations", &query).await?.iter().map(Reservation::read).collect()
 }
 
-/// As [`page`], but only confirmed reservations that have not ended. One without an end lasts for a
-/// day from its start, and one without times forever.
+/// Like [`page`], but only confirmed reservations that have not ended. One without an end lasts for
+/// a day from its start, and one without times forever.
 pub async fn current(
     db: &Database,
     after: &str,
@@ -424,15 +433,18 @@ pub async fn current(
     let end_us =
         || Expr::col(row::Column::EndsAtUs).if_null(Expr::col(row::Column::StartsAtUs).add(DAY_US));
     let lasts = end_us().is_null().or(end_us().gt(db.now().mul(1000_i64)));
-    let found = find_rows()
+    let found = base_select()
         .filter(id().gt(after))
         .filter(row::Column::Status.eq(Status::Confirmed))
         .filter(lasts);
-    db.select("read current reservations", &whole(db, found.order_by_asc(id()).limit(limit)))
-        .await?
-        .iter()
-        .map(Reservation::read)
-        .collect()
+    db.select(
+        "read current reservations",
+        &select_full_row(db, found.order_by_asc(id()).limit(limit)),
+    )
+    .await?
+    .iter()
+    .map(Reservation::read)
+    .collect()
 }
 
 /// What to list, newest first. An absent filter matches every reservation of the account.
@@ -460,6 +472,7 @@ pub async fn list(
     let Filter { status, client_reference, before, limit } = filter;
     let account = Some(account.into());
     let after = before.map(|id| Cursor { start: None, id });
-    let selection = Selection { account, status, client_reference, after, ..Selection::default() };
+    let selection =
+        ListSelection { account, status, client_reference, after, ..ListSelection::default() };
     Ok(select(db, selection, limit).await?.0)
 }

@@ -8,15 +8,15 @@ use sea_orm::{IdenStatic as _, QueryResult};
 use uuid::Uuid;
 
 use super::reservation::{LATEST_REFERENCE, Reservation, Status, columns};
-use crate::database::scan::BATCH;
+use crate::database::scan::BATCH_ROWS;
 use crate::database::sql::Sql;
-use crate::database::{Database, Queue, StoreError};
+use crate::database::{Database, ScanQueue, StoreError};
 use crate::timestamp::Timestamp;
 
 /// What to list: newest first, or in the order of their starts if a time is given. An absent filter
 /// matches every reservation.
 #[derive(Debug, Clone, Default)]
-pub struct Selection {
+pub struct ListSelection {
     pub account: Option<String>,
     pub status: Option<Status>,
     pub client_reference: Option<String>,
@@ -26,15 +26,15 @@ pub struct Selection {
     pub after: Option<Cursor>,
 }
 
-impl Selection {
-    const fn is_by_start(&self) -> bool {
+impl ListSelection {
+    const fn sorts_by_start(&self) -> bool {
         self.starts_from.is_some() || self.starts_before.is_some()
     }
 
     /// Whether the cursor comes from a list in the same order. Another one would skip reservations.
     #[must_use]
-    pub fn fits_its_cursor(&self) -> bool {
-        self.after.as_ref().is_none_or(|after| after.start.is_some() == self.is_by_start())
+    pub fn cursor_matches_sort(&self) -> bool {
+        self.after.as_ref().is_none_or(|after| after.start.is_some() == self.sorts_by_start())
     }
 }
 
@@ -69,65 +69,66 @@ impl std::str::FromStr for Cursor {
 /// Returns at most `limit` reservations, and the cursor for the next ones if there are more.
 pub async fn select(
     db: &Database,
-    selection: Selection,
+    selection: ListSelection,
     limit: u64,
 ) -> Result<(Vec<Reservation>, Option<Cursor>), StoreError> {
-    select_in(db, Queue::Clients, selection, limit).await
+    select_with_queue(db, ScanQueue::Clients, selection, limit).await
 }
 
-/// As [`select`], with the turns of this queue.
-pub async fn select_in(
+/// Like [`select`], with the scan permits of this queue.
+pub async fn select_with_queue(
     db: &Database,
-    queue: Queue,
-    mut selection: Selection,
+    queue: ScanQueue,
+    mut selection: ListSelection,
     limit: u64,
 ) -> Result<(Vec<Reservation>, Option<Cursor>), StoreError> {
     // One more reservation shows whether there is a next page.
     let wanted = limit.saturating_add(1);
     let mut page = Vec::new();
-    // Most filters leave out little, so a small first batch fills the page and needs no turn.
-    let mut size = wanted.saturating_add(wanted / 4).min(BATCH).next_multiple_of(16);
-    let mut takes_turn = selection.joins_accounts() || !selection.is_in_order();
+    // Most filters leave out little, so a small first batch fills the page and needs no scan
+    // permit.
+    let mut size = wanted.saturating_add(wanted / 4).min(BATCH_ROWS).next_multiple_of(16);
+    let mut takes_permit = selection.spans_accounts() || !selection.is_sorted_by_index();
     loop {
-        let batch = Batch { db: db.clone(), selection: selection.clone() };
+        let batch = ListBatch { db: db.clone(), selection: selection.clone() };
         let read = batch.read(size, wanted - page.len() as u64);
-        let (found, end) = db.briefly(takes_turn.then_some(queue), read).await?;
+        let (found, end) = db.read_with_timeout(takes_permit.then_some(queue), read).await?;
         page.extend(found);
         if end.is_none() || page.len() as u64 == wanted {
             break;
         }
         selection.after = end;
-        size = BATCH;
-        takes_turn = true;
+        size = BATCH_ROWS;
+        takes_permit = true;
     }
     let has_more = page.len() as u64 > limit && page.pop().is_some();
     let next = page.last().filter(|_| has_more).map(|last| Cursor {
-        start: last.details.starts_at.filter(|_| selection.is_by_start()),
+        start: last.details.starts_at.filter(|_| selection.sorts_by_start()),
         id: last.id.clone(),
     });
     Ok((page, next))
 }
 
-impl Selection {
+impl ListSelection {
     /// The indexes of starts and of order numbers begin with the account.
-    const fn joins_accounts(&self) -> bool {
-        self.account.is_none() && (self.is_by_start() || self.client_reference.is_some())
+    const fn spans_accounts(&self) -> bool {
+        self.account.is_none() && (self.sorts_by_start() || self.client_reference.is_some())
     }
 
     /// Otherwise the few reservations of an order are sorted.
-    const fn is_in_order(&self) -> bool {
-        self.client_reference.is_none() || (self.account.is_some() && !self.is_by_start())
+    const fn is_sorted_by_index(&self) -> bool {
+        self.client_reference.is_none() || (self.account.is_some() && !self.sorts_by_start())
     }
 
     fn uses_index_of_cancelled(&self) -> bool {
         self.status == Some(Status::Cancelled)
             && self.account.is_some()
             && self.client_reference.is_none()
-            && !self.is_by_start()
+            && !self.sorts_by_start()
     }
 
     /// The conditions that the index does not answer. None of them may lead to another index.
-    fn filters(&self) -> Vec<&'static str> {
+    fn unindexed_conditions(&self) -> Vec<&'static str> {
         let status = self.status.filter(|_| !self.uses_index_of_cancelled());
         let status = status.map(|status| match status {
             Status::Confirmed => "status = 'confirmed'",
@@ -137,22 +138,22 @@ impl Selection {
     }
 
     /// The sum keeps a list of an order away from the index of starts.
-    const fn start(&self) -> &'static str {
+    const fn start_column_sql(&self) -> &'static str {
         if self.client_reference.is_some() { "starts_at_us + 0" } else { "starts_at_us" }
     }
 
     /// The conditions that the index answers, besides the account.
-    fn range(&self, has_end: bool) -> Vec<String> {
+    fn indexed_conditions(&self, has_end: bool) -> Vec<String> {
         // These two indexes have only some rows, and are used only if the statement says so too.
         let of_order = "client_reference{by_bytes} = $2 AND client_reference <> ''";
         let mut range: Vec<String> = Vec::new();
         range.extend(self.client_reference.as_ref().map(|_| of_order.into()));
         range.extend(self.uses_index_of_cancelled().then(|| "status = 'cancelled'".into()));
-        if !self.is_by_start() {
+        if !self.sorts_by_start() {
             range.extend(self.after.as_ref().map(|_| "id{by_bytes} < $7".into()));
             return range;
         }
-        let start = self.start();
+        let start = self.start_column_sql();
         range.push(format!("{start} IS NOT NULL"));
         // With two bounds on one side, the database may read up to the wider one.
         range.extend(match &self.after {
@@ -169,9 +170,9 @@ impl Selection {
         range
     }
 
-    fn order(&self) -> String {
-        match (self.is_by_start(), &self.account) {
-            (true, _) => format!("{}, id{{by_bytes}}", self.start()),
+    fn order_by_sql(&self) -> String {
+        match (self.sorts_by_start(), &self.account) {
+            (true, _) => format!("{}, id{{by_bytes}}", self.start_column_sql()),
             (false, Some(_)) => "account{by_bytes} DESC, id{by_bytes} DESC".into(),
             (false, None) => "id{by_bytes} DESC".into(),
         }
@@ -184,12 +185,12 @@ pub(crate) const ACCOUNTS: &str = "WITH RECURSIVE known (name) AS (SELECT min(ac
      WHERE account{by_bytes} > name) FROM known WHERE name IS NOT NULL)";
 
 /// The part of a list that follows its cursor.
-struct Batch {
+struct ListBatch {
     db: Database,
-    selection: Selection,
+    selection: ListSelection,
 }
 
-impl Batch {
+impl ListBatch {
     /// Returns at most `limit` reservations from among the next `size` rows of each account, and
     /// the last of those rows if the list may have to go on after it.
     async fn read(
@@ -198,26 +199,28 @@ impl Batch {
         limit: u64,
     ) -> Result<(Vec<Reservation>, Option<Cursor>), StoreError> {
         let selection = &self.selection;
-        let filters = self.selection.filters();
-        let may_scan = !filters.is_empty() || selection.joins_accounts();
+        let filters = self.selection.unindexed_conditions();
+        let may_scan = !filters.is_empty() || selection.spans_accounts();
         let filters: Vec<_> = filters.into_iter().map(String::from).collect();
-        let has_batches = may_scan && selection.is_in_order();
-        if !has_batches || selection.is_by_start() {
-            let end = if has_batches { self.end(size).await? } else { None };
-            let conditions = [selection.range(end.is_some()), filters].concat();
-            let rows = self.rows(self.of_account(), conditions);
+        let has_batches = may_scan && selection.is_sorted_by_index();
+        if !has_batches || selection.sorts_by_start() {
+            let end = if has_batches { self.find_end_cursor(size).await? } else { None };
+            let conditions = [selection.indexed_conditions(end.is_some()), filters].concat();
+            let rows = self.source_clauses_sql(self.account_condition(), conditions);
             return Ok((self.reservations(&rows, end.as_ref(), limit).await?, end));
         }
         // For a range of ids, PostgreSQL would read those of all accounts. So the batch is counted
         // off instead. A reservation that is stored meanwhile moves its end forward, never back.
-        let batch = self.rows(self.of_account(), selection.range(false));
+        let batch =
+            self.source_clauses_sql(self.account_condition(), selection.indexed_conditions(false));
         let rows = format!(
             "FROM (SELECT * {batch} LIMIT {size}) AS reservation WHERE {} ORDER BY {}",
             filters.join(" AND "),
-            selection.order()
+            selection.order_by_sql()
         );
         let mut found = self.reservations(&rows, None, limit).await?;
-        let end = if found.len() as u64 == limit { None } else { self.end(size).await? };
+        let end =
+            if found.len() as u64 == limit { None } else { self.find_end_cursor(size).await? };
         found.retain(|one| end.as_ref().is_none_or(|end| one.id >= end.id));
         Ok((found, end))
     }
@@ -236,20 +239,27 @@ impl Batch {
         self.run(&text, end, limit).await?.iter().map(Reservation::read).collect()
     }
 
-    async fn end(&self, size: u64) -> Result<Option<Cursor>, StoreError> {
+    async fn find_end_cursor(&self, size: u64) -> Result<Option<Cursor>, StoreError> {
         let selection = &self.selection;
-        let last =
-            |account| format!("{} LIMIT 1 OFFSET $10", self.rows(account, selection.range(false)));
-        let text = if selection.joins_accounts() {
+        let last = |account| {
+            format!(
+                "{} LIMIT 1 OFFSET $10",
+                self.source_clauses_sql(account, selection.indexed_conditions(false))
+            )
+        };
+        let text = if selection.spans_accounts() {
             // The batch of the account that ends first decides.
             let each = last(Some("account{by_bytes} = name".into()));
-            let ends =
-                self.among("id", &format!("{ACCOUNTS} SELECT (SELECT id {each}) FROM known"));
-            format!("SELECT id, starts_at_us {} LIMIT 1", self.rows(Some(ends), Vec::new()))
-        } else if selection.is_by_start() {
-            format!("SELECT id, starts_at_us {}", last(self.of_account()))
+            let ends = self
+                .in_subquery_sql("id", &format!("{ACCOUNTS} SELECT (SELECT id {each}) FROM known"));
+            format!(
+                "SELECT id, starts_at_us {} LIMIT 1",
+                self.source_clauses_sql(Some(ends), Vec::new())
+            )
+        } else if selection.sorts_by_start() {
+            format!("SELECT id, starts_at_us {}", last(self.account_condition()))
         } else {
-            format!("SELECT id, CAST(NULL AS bigint) {}", last(self.of_account()))
+            format!("SELECT id, CAST(NULL AS bigint) {}", last(self.account_condition()))
         };
         let Some(row) = self.run(&text, None, size - 1).await?.pop() else { return Ok(None) };
         let (id, start): (String, Option<i64>) = row.try_get_many_by_index()?;
@@ -258,20 +268,21 @@ impl Batch {
         Ok(Some(Cursor { start, id }))
     }
 
-    fn of_account(&self) -> Option<String> {
+    fn account_condition(&self) -> Option<String> {
         if self.selection.account.is_none() {
-            let all = || self.among("account", &format!("{ACCOUNTS} SELECT name FROM known"));
-            return self.selection.joins_accounts().then(all);
+            let all =
+                || self.in_subquery_sql("account", &format!("{ACCOUNTS} SELECT name FROM known"));
+            return self.selection.spans_accounts().then(all);
         }
         // For a single account, PostgreSQL may read all ids downwards instead, past the
         // reservations of all others. From two accounts, even if they are the same, only the index
         // of the account gives the rows in this order.
-        let twice = self.db.is_postgres() && !self.selection.is_by_start();
+        let twice = self.db.is_postgres() && !self.selection.sorts_by_start();
         Some(format!("account{{by_bytes}} {}", if twice { "IN ($1, $1)" } else { "= $1" }))
     }
 
     /// With `IN`, PostgreSQL may read a whole index and test each row.
-    fn among(&self, column: &str, select: &str) -> String {
+    fn in_subquery_sql(&self, column: &str, select: &str) -> String {
         if self.db.is_postgres() {
             format!("{column}{{by_bytes}} = ANY (ARRAY({select}))")
         } else {
@@ -279,10 +290,10 @@ impl Batch {
         }
     }
 
-    fn rows(&self, of_account: Option<String>, conditions: Vec<String>) -> String {
+    fn source_clauses_sql(&self, of_account: Option<String>, conditions: Vec<String>) -> String {
         let all: Vec<_> = of_account.into_iter().chain(conditions).collect();
         let all = if all.is_empty() { "true".into() } else { all.join(" AND ") };
-        format!("FROM reservation WHERE {all} ORDER BY {}", self.selection.order())
+        format!("FROM reservation WHERE {all} ORDER BY {}", self.selection.order_by_sql())
     }
 
     /// Every statement gets all values, so each has the same number everywhere.
@@ -292,7 +303,7 @@ impl Batch {
         end: Option<&Cursor>,
         count: u64,
     ) -> Result<Vec<QueryResult>, StoreError> {
-        let Selection {
+        let ListSelection {
             account,
             client_reference,
             item_code,

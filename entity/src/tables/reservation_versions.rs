@@ -16,7 +16,7 @@ pub(crate) const KEEP_VERSION: &str = "earlier_versions = CASE \
      || coalesce(CAST(ends_at_us AS text), 'null') || ']' END";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Version {
+pub struct ReservationVersion {
     pub number: i64,
     /// The `updated_at` that the reservation had. An erasure leaves it as it is.
     pub at_ms: i64,
@@ -31,7 +31,7 @@ statement!(
 );
 
 /// Returns the known versions, oldest first, up to the one that was read as `now`.
-pub async fn of(db: &Database, now: &Reservation) -> Result<Vec<Version>, StoreError> {
+pub async fn of(db: &Database, now: &Reservation) -> Result<Vec<ReservationVersion>, StoreError> {
     let row = db.read(&READ, vec![now.id.clone().into()]).await?.pop();
     let text = row.map(|row| row.try_get_by_index::<String>(0)).transpose()?.unwrap_or_default();
     let time = |micros: Option<i64>| Timestamp::from_micros(micros?).ok();
@@ -39,7 +39,7 @@ pub async fn of(db: &Database, now: &Reservation) -> Result<Vec<Version>, StoreE
     for kept in serde_json::Deserializer::from_str(&text).into_iter() {
         let (number, at_ms, quantity, start, end): (i64, i64, i32, Option<i64>, Option<i64>) =
             kept.map_err(|_| StoreError::Unreadable("reservation.earlier_versions".into()))?;
-        versions.push(Version {
+        versions.push(ReservationVersion {
             number,
             at_ms,
             quantity,
@@ -48,7 +48,7 @@ pub async fn of(db: &Database, now: &Reservation) -> Result<Vec<Version>, StoreE
         });
     }
     versions.retain(|version| version.number < now.version);
-    versions.push(Version {
+    versions.push(ReservationVersion {
         number: now.version,
         at_ms: now.updated_at_ms,
         quantity: now.details.quantity,

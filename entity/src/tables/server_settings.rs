@@ -1,4 +1,4 @@
-//! The table `server_settings`: the settings of the latest `api` on which the safety of a send
+//! The table `server_settings`: the settings of the latest `api` on which the safety of a call
 //! depends. Other programs may be started without them. None of them is a secret.
 
 use sea_orm::entity::prelude::*;
@@ -30,12 +30,12 @@ pub enum Relation {}
 
 impl ActiveModelBehavior for ActiveModel {}
 
-pub async fn noted(db: &Database) -> Result<Option<Model>, StoreError> {
-    Ok(db.all("read server settings", &Entity::find().into_query()).await?.pop())
+pub async fn read_stored(db: &Database) -> Result<Option<Model>, StoreError> {
+    Ok(db.select_as("read server settings", &Entity::find().into_query()).await?.pop())
 }
 
-pub async fn note(db: &Database, settings: Model) -> Result<(), StoreError> {
+pub async fn store(db: &Database, settings: Model) -> Result<(), StoreError> {
     let replace = OnConflict::column(Column::Id).update_columns(Column::iter().skip(1)).to_owned();
     let upsert = Entity::insert(settings.into_active_model()).on_conflict(replace);
-    db.execute_aside("note server settings", &upsert.into_query()).await.map(drop)
+    db.execute_uncounted("note server settings", &upsert.into_query()).await.map(drop)
 }

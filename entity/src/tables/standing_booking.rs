@@ -6,8 +6,8 @@
 
 use sea_orm::entity::prelude::*;
 
-use super::failed_cancellation::{Failure, REFUSED};
-use super::operator_action::{OperatorAction, Subject};
+use super::failed_cancellation::{CancellationFailure, REFUSED};
+use super::operator_action::{AuditSubject, OperatorAction};
 use super::reservation::Reservation;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
@@ -33,7 +33,7 @@ impl ActiveModelBehavior for ActiveModel {}
 
 /// A booking on the list for a person.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Listed {
+pub struct UncancelledBooking {
     pub reservation_id: String,
     pub account: String,
     pub client_reference: Option<String>,
@@ -43,10 +43,10 @@ pub struct Listed {
     pub is_refused: bool,
     /// Once it `is_refused`, the last refusal: release 0.5.0 notes none, and an operator's later
     /// request may have failed otherwise.
-    pub last_failure: Option<Failure>,
+    pub last_failure: Option<CancellationFailure>,
 }
 
-impl Listed {
+impl UncancelledBooking {
     fn read(row: &QueryResult) -> Result<Self, StoreError> {
         let (cause, detail): (Option<String>, _) =
             (row.try_get("", "cause")?, row.try_get("", "detail")?);
@@ -57,18 +57,18 @@ impl Listed {
             item_code: row.try_get("", "item_code")?,
             listed_at_ms: row.try_get("", "listed_at_ms")?,
             is_refused: row.try_get::<i64>("", "is_refused")? == 1,
-            last_failure: cause.map(|cause| Failure { cause, detail }),
+            last_failure: cause.map(|cause| CancellationFailure { cause, detail }),
         })
     }
 }
 
 /// A column of the row's reservation. With a join, PostgreSQL might begin with the reservations.
-fn its(column: &str) -> String {
+fn reservation_column(column: &str) -> String {
     format!("(SELECT {column} FROM reservation WHERE id{{by_bytes}} = reservation_id)")
 }
 
-fn is_listed() -> String {
-    format!("listed_at_ms <= {{now}} AND {} = 'confirmed'", its("status"))
+fn is_listed_sql() -> String {
+    format!("listed_at_ms <= {{now}} AND {} = 'confirmed'", reservation_column("status"))
 }
 
 /// A row keeps the earlier time. A dismissed one comes back only if its order is closed again.
@@ -92,7 +92,7 @@ statement!(
 );
 
 /// The confirmed reservations of an order, as the end of a `SELECT`.
-fn of_order(account: &str, number: &str) -> String {
+fn confirmed_of_order_sql(account: &str, number: &str) -> String {
     format!(
         "FROM reservation WHERE reservation.account{{by_bytes}} = {account} \
          AND reservation.client_reference{{by_bytes}} = {number} \
@@ -107,17 +107,17 @@ statement!(
      AND reviewed_closings < closings ORDER BY closed_at_ms LIMIT $1 {{skip_locked}}) \
      UPDATE closed_order SET reviewed_closings = closings WHERE digest IN (SELECT digest FROM due) \
      RETURNING account, client_reference, closings, (SELECT id {} LIMIT 1)",
-    of_order("closed_order.account", "closed_order.client_reference")
+    confirmed_of_order_sql("closed_order.account", "closed_order.client_reference")
 );
 statement!(
     NOTE_ORDER = "note standing bookings",
     "{INSERT} SELECT id, $3, 1, {{now}} {} {OR_UPDATE}",
-    of_order("$1", "$2")
+    confirmed_of_order_sql("$1", "$2")
 );
 
 statement!(LIST as Sql, {
     let of_reservation = ["account", "client_reference", "item_code"]
-        .map(|column| format!("{} AS {column}", its(column)));
+        .map(|column| format!("{} AS {column}", reservation_column(column)));
     let of_failure = ["cause", "detail"].map(|column| {
         format!(
             "(SELECT {column} FROM failed_cancellation AS failed WHERE failed.reservation_id = \
@@ -130,7 +130,7 @@ statement!(LIST as Sql, {
          ORDER BY is_refused DESC, listed_at_ms, reservation_id LIMIT $1",
         of_reservation.join(", "),
         of_failure.join(", "),
-        is_listed()
+        is_listed_sql()
     );
     Sql::new("list standing bookings", &template)
 });
@@ -138,13 +138,13 @@ statement!(LIST as Sql, {
 statement!(
     COUNT = "count standing bookings",
     "SELECT count(*) FROM standing_booking WHERE {}",
-    is_listed()
+    is_listed_sql()
 );
 
 statement!(
     DISMISS = "dismiss standing booking",
     "UPDATE standing_booking SET listed_at_ms = NULL WHERE reservation_id = $1 AND {}",
-    is_listed()
+    is_listed_sql()
 );
 
 statement!(
@@ -152,16 +152,16 @@ statement!(
     "WITH gone AS MATERIALIZED (SELECT reservation_id FROM standing_booking \
      WHERE listed_at_ms IS NOT NULL AND {} = 'cancelled' LIMIT $1 {{skip_locked}}) \
      DELETE FROM standing_booking WHERE reservation_id IN (SELECT reservation_id FROM gone)",
-    its("status")
+    reservation_column("status")
 );
 
-fn at_most(limit: u64) -> sea_orm::Value {
+fn limit_value(limit: u64) -> sea_orm::Value {
     i64::try_from(limit).unwrap_or(i64::MAX).into()
 }
 
 /// Why a booking that should be cancelled is still active.
 #[derive(Debug, Clone, Copy)]
-pub enum NotCancelled {
+pub enum NotCancelledReason {
     /// The booking system has refused. The booking is listed for an operator immediately.
     Refused,
     /// The service keeps trying, and lists the booking only after this time.
@@ -173,11 +173,11 @@ pub async fn store(
     db: &Database,
     check: Option<&OrderCheck>,
     reservation_id: &str,
-    why: NotCancelled,
+    why: NotCancelledReason,
 ) -> Result<(), StoreError> {
     let (is_refused, list_in_ms) = match why {
-        NotCancelled::Refused => (true, 0),
-        NotCancelled::Retrying { list_in_ms } => (false, list_in_ms),
+        NotCancelledReason::Refused => (true, 0),
+        NotCancelledReason::Retrying { list_in_ms } => (false, list_in_ms),
     };
     let closings = check.map_or(0, |check| check.closings).into();
     let is_refused = i64::from(is_refused).into();
@@ -185,7 +185,7 @@ pub async fn store(
     db.execute(&NOTE, values).await.map(drop)
 }
 
-/// Whether a check has noted a refusal since the order was last closed.
+/// Whether a check has recorded a refusal since the order was last closed.
 pub async fn was_refused(
     db: &Database,
     check: &OrderCheck,
@@ -198,9 +198,9 @@ pub async fn was_refused(
 /// Lists the bookings of at most `limit` orders whose checks have ended without saying that nothing
 /// is left, and returns the number of these orders. Release 0.5.0 ends every check so. No check
 /// begins again.
-pub async fn review(db: &Database, limit: u64) -> Result<u64, StoreError> {
+pub async fn review_closed_orders(db: &Database, limit: u64) -> Result<u64, StoreError> {
     let tx = db.begin().await?;
-    let orders = tx.query(&REVIEW, vec![at_most(limit)]).await?;
+    let orders = tx.query(&REVIEW, vec![limit_value(limit)]).await?;
     for order in &orders {
         let (account, number, closings, booked): (String, String, i64, Option<String>) =
             order.try_get_many_by_index()?;
@@ -213,8 +213,8 @@ pub async fn review(db: &Database, limit: u64) -> Result<u64, StoreError> {
 }
 
 /// The refused ones first, then the oldest.
-pub async fn list(db: &Database, limit: u64) -> Result<Vec<Listed>, StoreError> {
-    db.read(&LIST, vec![at_most(limit)]).await?.iter().map(Listed::read).collect()
+pub async fn list(db: &Database, limit: u64) -> Result<Vec<UncancelledBooking>, StoreError> {
+    db.read(&LIST, vec![limit_value(limit)]).await?.iter().map(UncancelledBooking::read).collect()
 }
 
 pub async fn count(db: &Database) -> Result<i64, StoreError> {
@@ -222,8 +222,8 @@ pub async fn count(db: &Database) -> Result<i64, StoreError> {
     Ok(row.map(|row| row.try_get_by_index(0)).transpose()?.unwrap_or_default())
 }
 
-/// Takes a cancellation off the list, and writes the audit in the same commit. Returns
-/// false if the list has none for this reservation. Without an `action` it only checks that.
+/// Takes a cancellation off the list, and writes the audit log in the same commit. Returns false if
+/// the list has none for this reservation. Without an `action` it only checks that.
 pub async fn dismiss(
     db: &Database,
     reservation: &Reservation,
@@ -235,7 +235,7 @@ pub async fn dismiss(
     let is_listed = tx.execute(&DISMISS, vec![reference.clone().into()]).await? > 0;
     match action.filter(|_| is_listed) {
         Some(action) => {
-            action.write(&tx, Subject { reference, account, attempt: 0 }).await?;
+            action.write(&tx, AuditSubject { reference, account, attempt: 0 }).await?;
             tx.commit().await?;
         }
         None => tx.rollback().await?,
@@ -245,5 +245,5 @@ pub async fn dismiss(
 
 /// Deletes at most `limit` rows whose reservations are cancelled, and returns their number.
 pub async fn delete_cancelled(db: &Database, limit: u64) -> Result<u64, StoreError> {
-    db.execute(&DELETE_CANCELLED, vec![at_most(limit)]).await
+    db.execute(&DELETE_CANCELLED, vec![limit_value(limit)]).await
 }

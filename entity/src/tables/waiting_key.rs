@@ -1,5 +1,5 @@
-//! The table `waiting_key`: the keys whose booking or change the booking system has, and about which
-//! it still decides. Only the holder of the key's lease writes a row.
+//! The table `waiting_key`: the keys whose booking or change the booking system has, and about
+//! which it still decides. Only the holder of the key's lease writes a row.
 //!
 //! A row counts only while its key is unsettled, so no commit that completes a key pays for it. The
 //! cleanup job deletes the row later.
@@ -21,7 +21,7 @@ pub struct Model {
     pub slow_from_ms: i64,
     /// When it goes on the list for a person.
     pub list_at_ms: i64,
-    /// While this equals the key's `maybe_sent_until_ms`, the response to every send has named
+    /// While this equals the key's `maybe_sent_until_ms`, the response to every write has named
     /// `booking_id`. A worker of any release that sends again changes that column.
     pub answered_until_ms: Option<i64>,
     /// Since when lookups do not show the booking.
@@ -30,8 +30,8 @@ pub struct Model {
     pub withdrawn_at_ms: Option<i64>,
     /// The time of the latest request to withdraw it that the booking system has refused.
     pub refused_wish_ms: Option<i64>,
-    /// The quantity, the start and the end that the response showed, as a JSON array, unless they are
-    /// the requested ones.
+    /// The quantity, the start and the end that the response showed, as a JSON array, unless they
+    /// are the requested ones.
     pub adjusted: Option<String>,
 }
 

@@ -1,8 +1,9 @@
 //! The table `withdrawal`: the requests to cancel a reservation whose booking or change waits for a
 //! decision.
 //!
-//! The worker of the waiting key carries a withdrawal out. The row outlives the key, because the booking
-//! may be confirmed first, also by a release that has no withdrawals. Then the release job cancels it.
+//! The worker of the waiting key carries a withdrawal out. The row outlives the key, because the
+//! booking may be confirmed first, also by a release that has no withdrawals. Then the release job
+//! cancels it.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::{FromQueryResult as _, QueryTrait as _};
@@ -51,7 +52,7 @@ statement!(
 );
 
 /// Stores the request to cancel the reservation of this key. The release job checks it in
-/// `check_in_ms`, and again until [`end`].
+/// `check_in_ms`, and again until [`delete_unless_renewed`].
 pub async fn request(db: &Database, key: &Record, check_in_ms: i64) -> Result<Model, StoreError> {
     let values =
         vec![key.reservation_id.clone().into(), key.account.clone().into(), check_in_ms.into()];
@@ -60,19 +61,22 @@ pub async fn request(db: &Database, key: &Record, check_in_ms: i64) -> Result<Mo
 }
 
 pub async fn find(db: &Database, reservation_id: &str) -> Result<Option<Model>, StoreError> {
-    Ok(db.all("find withdrawal", &Entity::find_by_id(reservation_id).into_query()).await?.pop())
+    Ok(db
+        .select_as("find withdrawal", &Entity::find_by_id(reservation_id).into_query())
+        .await?
+        .pop())
 }
 
-/// Returns at most `limit` withdrawals whose check is due. Each is postponed by `hold_ms`, so that no
-/// other process checks it meanwhile, and by a tenth of its age, up to a minute.
-pub async fn take(db: &Database, hold_ms: i64, limit: u64) -> Result<Vec<Model>, StoreError> {
+/// Returns at most `limit` withdrawals whose check is due. Each is postponed by `hold_ms`, so that
+/// no other process checks it meanwhile, and by a tenth of its age, up to a minute.
+pub async fn take_due(db: &Database, hold_ms: i64, limit: u64) -> Result<Vec<Model>, StoreError> {
     let limit = i64::try_from(limit).unwrap_or(i64::MAX);
     let rows = db.write(&TAKE, vec![hold_ms.into(), limit.into()]).await?;
     rows.iter().map(|row| Ok(Model::from_query_result(row, "")?)).collect()
 }
 
 /// Deletes the withdrawal, unless somebody has renewed it since it was read.
-pub async fn end(db: &Database, request: &Model) -> Result<(), StoreError> {
+pub async fn delete_unless_renewed(db: &Database, request: &Model) -> Result<(), StoreError> {
     db.execute(&END, vec![request.reservation_id.clone().into(), request.wished_at_ms.into()])
         .await
         .map(drop)

@@ -1,11 +1,13 @@
-//! Claims and finalizes that arrive together share a statement. Every promise still holds for each
-//! key by itself.
+//! Claims and finalizes that arrive together share a statement. Every guarantee still holds for
+//! each key by itself.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::support::{Fresh, LONG_MS, booked, entry, lease, new_key, response, stolen};
-use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Keys, LeasedKey, NewKey, Transition};
+use crate::support::{LONG_MS, TestDatabase, booked, entry, lease, new_key, response, stolen};
+use entity::lifecycle::{
+    ClaimMode, ClaimResult, Keys, LeasedKey, NewKey, ReservationEffect, Transition,
+};
 use entity::tables::attempt_journal::{self, Entry};
 use entity::tables::reservation::{self, Details, Filter, Reservation};
 use entity::timestamp::Timestamp;
@@ -27,22 +29,22 @@ crate::on_both_databases![
 ];
 
 /// While another session holds the table or the write lock, the rows gather.
-struct Held {
+struct HeldLock {
     other: sea_orm::DatabaseTransaction,
     keys: Keys,
     writes_before: u64,
 }
 
-impl Held {
-    async fn new(fresh: &Fresh) -> Self {
+impl HeldLock {
+    async fn new(fresh: &TestDatabase) -> Self {
         let other = fresh.raw.begin().await.unwrap();
         other.execute_unprepared(lock(fresh)).await.unwrap();
-        Self { other, keys: fresh.keys.clone(), writes_before: fresh.keys.shared_writes() }
+        Self { other, keys: fresh.keys.clone(), writes_before: fresh.keys.queued_write_count() }
     }
 
     async fn until_gathered(self, rows: usize) {
         let gathered = async {
-            while self.keys.shared_writes() < self.writes_before + rows as u64 {
+            while self.keys.queued_write_count() < self.writes_before + rows as u64 {
                 tokio::time::sleep(std::time::Duration::from_millis(1)).await;
             }
         };
@@ -87,10 +89,10 @@ async fn finalize_all(
     join_all(finalizes).await.into_iter().map(Result::unwrap).collect()
 }
 
-async fn keys_that_arrive_together_share_statements(fresh: Fresh) {
+async fn keys_that_arrive_together_share_statements(fresh: TestDatabase) {
     const COUNT: usize = 200;
     let (db, keys) = (&fresh.db, &fresh.keys);
-    let held = Held::new(&fresh).await;
+    let held = HeldLock::new(&fresh).await;
     let before = db.statements();
     let (leased, ()) = tokio::join!(lease_all(keys, COUNT), held.until_gathered(COUNT));
     assert!(
@@ -128,7 +130,7 @@ async fn keys_that_arrive_together_share_statements(fresh: Fresh) {
     }
 }
 
-fn lock(fresh: &Fresh) -> &'static str {
+fn lock(fresh: &TestDatabase) -> &'static str {
     if fresh.raw.get_database_backend() == DatabaseBackend::Postgres {
         "LOCK TABLE idempotency_key IN EXCLUSIVE MODE"
     } else {
@@ -136,7 +138,7 @@ fn lock(fresh: &Fresh) -> &'static str {
     }
 }
 
-async fn of_many_claims_of_one_key_one_succeeds(fresh: Fresh) {
+async fn of_many_claims_of_one_key_one_succeeds(fresh: TestDatabase) {
     for round in 0..5 {
         let claimed = claim_all(&fresh.keys, (0..100).map(|_| new_key(&format!("k{round}")))).await;
         let count = |matches: fn(&ClaimResult) -> bool| {
@@ -148,9 +150,9 @@ async fn of_many_claims_of_one_key_one_succeeds(fresh: Fresh) {
 }
 
 /// The schema refuses one of the claims, and one of the responses. All others succeed.
-async fn a_refused_row_fails_alone(fresh: Fresh) {
+async fn a_refused_row_fails_alone(fresh: TestDatabase) {
     let keys = &fresh.keys;
-    let held = Held::new(&fresh).await;
+    let held = HeldLock::new(&fresh).await;
     let claims = (0..20).map(|i| {
         let keys = keys.clone();
         // PostgreSQL stores no U+0000 in a text.
@@ -176,7 +178,7 @@ async fn a_refused_row_fails_alone(fresh: Fresh) {
     for i in 100..110 {
         leased.push(lease(keys, &new_key(&format!("k{i}"))).await);
     }
-    let held = Held::new(&fresh).await;
+    let held = HeldLock::new(&fresh).await;
     let finalizes: Vec<_> = leased
         .iter()
         .cloned()
@@ -186,7 +188,8 @@ async fn a_refused_row_fails_alone(fresh: Fresh) {
             // The schema refuses an empty response.
             let body = if i == 3 { "" } else { "x" };
             tokio::spawn(async move {
-                keys.finalize(&leased.lease, &response(body), &Effect::Refused, LONG_MS).await
+                keys.finalize(&leased.lease, &response(body), &ReservationEffect::Refused, LONG_MS)
+                    .await
             })
         })
         .collect();
@@ -196,7 +199,7 @@ async fn a_refused_row_fails_alone(fresh: Fresh) {
     }
 }
 
-async fn reads_that_arrive_together_get_their_own_records(fresh: Fresh) {
+async fn reads_that_arrive_together_get_their_own_records(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let leased = lease_all(keys, 40).await;
     let missing = new_key("missing").digest;
@@ -211,7 +214,7 @@ async fn reads_that_arrive_together_get_their_own_records(fresh: Fresh) {
     }
 }
 
-async fn only_the_owner_of_a_lease_renews_and_finalizes_in_a_batch(fresh: Fresh) {
+async fn only_the_owner_of_a_lease_renews_and_finalizes_in_a_batch(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let mut leased = lease_all(keys, 40).await;
     for key in leased.iter_mut().step_by(2) {
@@ -238,7 +241,7 @@ async fn only_the_owner_of_a_lease_renews_and_finalizes_in_a_batch(fresh: Fresh)
 }
 
 /// One run of the release job takes many keys over with one token.
-async fn keys_with_the_same_token_keep_their_own_results(fresh: Fresh) {
+async fn keys_with_the_same_token_keep_their_own_results(fresh: TestDatabase) {
     const BOOKED: usize = 2;
     let keys = &fresh.keys;
     for i in 0..30 {
@@ -256,8 +259,8 @@ async fn keys_with_the_same_token_keep_their_own_results(fresh: Fresh) {
     let expected =
         |i: usize| if i.is_multiple_of(3) { Transition::NotApplied } else { Transition::Applied };
 
-    let held = Held::new(&fresh).await;
-    let together = async |work: Vec<tokio::task::JoinHandle<Transition>>, held: Held| {
+    let held = HeldLock::new(&fresh).await;
+    let together = async |work: Vec<tokio::task::JoinHandle<Transition>>, held: HeldLock| {
         held.until_gathered(work.len()).await;
         for (i, done) in join_all(work).await.into_iter().enumerate() {
             assert_eq!(done.unwrap(), expected(i), "row {i}");
@@ -269,15 +272,15 @@ async fn keys_with_the_same_token_keep_their_own_results(fresh: Fresh) {
     });
     together(renewals.collect(), held).await;
 
-    let held = Held::new(&fresh).await;
+    let held = HeldLock::new(&fresh).await;
     let finalizes = taken.iter().cloned().enumerate().map(|(i, key)| {
         let (keys, reference) = (keys.clone(), key.record.reference.clone());
-        let Effect::Create(new) = booked(&key) else { unreachable!() };
+        let ReservationEffect::Create(new) = booked(&key) else { unreachable!() };
         // Only one is booked: the database would refuse a mix-up of two bookings by itself.
         let effect = if i != BOOKED {
-            Effect::Refused
+            ReservationEffect::Refused
         } else {
-            Effect::Create(Reservation { booking_id: reference.clone(), ..new })
+            ReservationEffect::Create(Reservation { booking_id: reference.clone(), ..new })
         };
         tokio::spawn(async move {
             keys.finalize(&key.lease, &response(&reference), &effect, LONG_MS).await.unwrap()
@@ -295,12 +298,12 @@ async fn keys_with_the_same_token_keep_their_own_results(fresh: Fresh) {
     }
 }
 
-async fn absent_and_empty_values_stay_apart_in_a_batch(fresh: Fresh) {
+async fn absent_and_empty_values_stay_apart_in_a_batch(fresh: TestDatabase) {
     let notes = [None, Some(""), Some("+"), Some("NULL"), Some("{\"a\",\\}")];
     let leased = lease_all(&fresh.keys, notes.len() * 3).await;
     let reservations: Vec<_> = (leased.iter().zip(notes.into_iter().cycle()).enumerate())
         .map(|(i, (key, note))| {
-            let Effect::Create(new) = booked(key) else { unreachable!() };
+            let ReservationEffect::Create(new) = booked(key) else { unreachable!() };
             let starts_at = Timestamp::from_micros(0).ok().filter(|_| i % 2 == 0);
             // Every third key is refused, so its row has no values at all.
             (i % 3 > 0).then(|| Reservation {
@@ -309,9 +312,9 @@ async fn absent_and_empty_values_stay_apart_in_a_batch(fresh: Fresh) {
             })
         })
         .collect();
-    let held = Held::new(&fresh).await;
+    let held = HeldLock::new(&fresh).await;
     let finalizes = leased.iter().zip(&reservations).map(async |(key, new)| {
-        let effect = new.clone().map_or(Effect::Refused, Effect::Create);
+        let effect = new.clone().map_or(ReservationEffect::Refused, ReservationEffect::Create);
         fresh.keys.finalize(&key.lease, &response("x"), &effect, LONG_MS).await.unwrap()
     });
     let (done, ()) = tokio::join!(join_all(finalizes), held.until_gathered(leased.len()));
@@ -324,11 +327,11 @@ async fn absent_and_empty_values_stay_apart_in_a_batch(fresh: Fresh) {
     }
 }
 
-async fn claims_responses_and_renewals_may_arrive_together(fresh: Fresh) {
+async fn claims_responses_and_renewals_may_arrive_together(fresh: TestDatabase) {
     const COUNT: usize = 20;
     let keys = &fresh.keys;
     let leased = lease_all(keys, COUNT).await;
-    let held = Held::new(&fresh).await;
+    let held = HeldLock::new(&fresh).await;
     // The first batch takes whatever has arrived. Only those behind it gather.
     let (own, before) = (keys.clone(), fresh.db.statements());
     tokio::spawn(async move { lease(&own, &new_key("first")).await });
@@ -352,7 +355,7 @@ async fn claims_responses_and_renewals_may_arrive_together(fresh: Fresh) {
     }
 }
 
-async fn a_caller_that_gives_up_does_not_stop_its_row(fresh: Fresh) {
+async fn a_caller_that_gives_up_does_not_stop_its_row(fresh: TestDatabase) {
     let other = fresh.raw.begin().await.unwrap();
     other.execute_unprepared(lock(&fresh)).await.unwrap();
     let given_up = tokio::time::timeout(
@@ -374,7 +377,7 @@ async fn a_caller_that_gives_up_does_not_stop_its_row(fresh: Fresh) {
 
 /// Two processes claim the same keys in batches, in opposite orders. Sorted batches cannot
 /// deadlock.
-async fn batches_of_two_processes_do_not_block_each_other(fresh: Fresh) {
+async fn batches_of_two_processes_do_not_block_each_other(fresh: TestDatabase) {
     let (one, other) = (fresh.keys.clone(), Keys::new(fresh.db.clone()));
     for round in 0..20 {
         let names: Vec<_> = (0..50).map(|i| format!("{round}-{i}")).collect();
@@ -391,7 +394,7 @@ async fn batches_of_two_processes_do_not_block_each_other(fresh: Fresh) {
 }
 
 /// On PostgreSQL, one row and several rows are sent in different ways.
-async fn a_batch_tells_null_from_empty(fresh: Fresh) {
+async fn a_batch_tells_null_from_empty(fresh: TestDatabase) {
     let digest = new_key("k").digest;
     let full = Entry {
         status: Some(0),

@@ -1,9 +1,9 @@
 //! Changes of a reservation: one at a time, and only of the version that the caller saw.
 
 use crate::support::{
-    Fresh, LONG_MS, change_of, claim, confirmed, lease, response, stolen, to_version,
+    LONG_MS, TestDatabase, change_of, claim, confirmed, lease, response, stolen, to_version,
 };
-use entity::lifecycle::{ClaimResult, Effect, Precondition, Transition};
+use entity::lifecycle::{ClaimResult, Precondition, ReservationEffect, Transition};
 use entity::tables::change_history;
 use entity::tables::reservation::{self, Reservation, Status};
 
@@ -13,7 +13,7 @@ crate::on_both_databases![
     only_the_worker_of_an_unsettled_change_forgets_an_overwritten_edit
 ];
 
-async fn a_reservation_has_one_unsettled_change_and_only_of_its_version(fresh: Fresh) {
+async fn a_reservation_has_one_unsettled_change_and_only_of_its_version(fresh: TestDatabase) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let before = confirmed(&fresh).await;
     let leased = lease(keys, &change_of(&before, "c1", to_version(1))).await;
@@ -29,7 +29,7 @@ async fn a_reservation_has_one_unsettled_change_and_only_of_its_version(fresh: F
     assert_eq!(unsettled.reference, leased.record.reference);
 
     let after = Reservation { version: 2, ..before.clone() };
-    let effect = Effect::Change { after, busy_for_ms: None };
+    let effect = ReservationEffect::Change { after, busy_for_ms: None };
     assert_eq!(
         keys.finalize(&leased.lease, &response("y"), &effect, LONG_MS).await.unwrap(),
         Transition::Applied
@@ -49,7 +49,10 @@ async fn a_reservation_has_one_unsettled_change_and_only_of_its_version(fresh: F
     let cancellation =
         lease(keys, &change_of(&before, &before.id, Precondition::Cancel { version: Some(2) }))
             .await;
-    let effect = Effect::Cancel { id: before.id.clone(), at_ms: cancellation.record.created_at_ms };
+    let effect = ReservationEffect::Cancel {
+        id: before.id.clone(),
+        at_ms: cancellation.record.created_at_ms,
+    };
     assert_eq!(
         keys.finalize(&cancellation.lease, &response("z"), &effect, LONG_MS).await.unwrap(),
         Transition::Applied
@@ -62,11 +65,11 @@ async fn a_reservation_has_one_unsettled_change_and_only_of_its_version(fresh: F
     ));
 }
 
-async fn a_change_that_could_be_undone_keeps_the_reservation_busy(fresh: Fresh) {
+async fn a_change_that_could_be_undone_keeps_the_reservation_busy(fresh: TestDatabase) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let before = confirmed(&fresh).await;
     let leased = lease(keys, &change_of(&before, "c1", to_version(1))).await;
-    let effect = Effect::Change {
+    let effect = ReservationEffect::Change {
         after: Reservation { version: 2, ..before.clone() },
         busy_for_ms: Some(LONG_MS),
     };
@@ -79,16 +82,16 @@ async fn a_change_that_could_be_undone_keeps_the_reservation_busy(fresh: Fresh) 
     assert!((1..=LONG_MS).contains(&busy.busy_for_ms.unwrap()));
 }
 
-async fn only_the_worker_of_an_unsettled_change_forgets_an_overwritten_edit(fresh: Fresh) {
+async fn only_the_worker_of_an_unsettled_change_forgets_an_overwritten_edit(fresh: TestDatabase) {
     let before = confirmed(&fresh).await;
     let ours = lease(&fresh.keys, &change_of(&before, "c1", to_version(1))).await.lease;
     let forgets = async |lease| {
         change_history::store_overwritten_edit(&fresh.db, &before.id).await.unwrap();
-        change_history::forget_overwritten_edit(&fresh.db, &before.id, &lease).await.unwrap();
-        !change_history::of(&fresh.db, &before.id).await.unwrap().overwrote_edit()
+        change_history::clear_overwritten_edit(&fresh.db, &before.id, &lease).await.unwrap();
+        !change_history::of(&fresh.db, &before.id).await.unwrap().overwrote_staff_edit()
     };
     assert!(forgets(ours.clone()).await);
     assert!(!forgets(stolen(&ours)).await);
-    fresh.keys.finalize(&ours, &response("y"), &Effect::Refused, LONG_MS).await.unwrap();
+    fresh.keys.finalize(&ours, &response("y"), &ReservationEffect::Refused, LONG_MS).await.unwrap();
     assert!(!forgets(ours).await);
 }

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::support::Fresh;
+use crate::support::TestDatabase;
 
 fn sources(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
@@ -64,8 +64,8 @@ fn statements_are_sent_by_one_folder_and_calls_by_one_file() {
     }
 }
 
-/// `deny.toml` ignores two advisories of quick-xml for this reason. The words cover each way in which
-/// poem and poem-openapi call that parser.
+/// `deny.toml` ignores two advisories of quick-xml for this reason. The words cover each way in
+/// which poem and poem-openapi call that parser.
 #[test]
 fn no_request_reaches_the_xml_parser() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
@@ -139,7 +139,7 @@ fn the_layers_of_jobs_point_one_way() {
 /// A request copies its future several times, with those of all statements that it might send.
 #[tokio::test]
 async fn the_future_of_a_statement_is_small() {
-    let fresh = Fresh::sqlite().await;
+    let fresh = TestDatabase::sqlite().await;
     let bytes = size_of_val(&fresh.keys.find_by_reference("r"));
     assert!(bytes < 1500, "{bytes} bytes");
 }

@@ -11,7 +11,7 @@ use entity::tables::job_run;
 use entity::tables::reservation::{self, Filter};
 use sea_orm::{ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement, TransactionTrait};
 
-use crate::support::{Fresh, LONG_MS, booked, lease, new_key, response, until_a_session};
+use crate::support::{LONG_MS, TestDatabase, booked, lease, new_key, response, until_a_session};
 
 /// The migrations of the release before the change.
 const BEFORE: u32 = 6;
@@ -51,7 +51,7 @@ async fn a_migration_that_waits_for_a_reader_blocks_no_request() {
     for (applied, table) in
         [(8, "idempotency_key"), (10, "attempt_journal"), (11, "reservation"), (13, "reservation")]
     {
-        let url = Fresh::postgres_database().await;
+        let url = TestDatabase::postgres_database().await;
         let connect = async || sea_orm::Database::connect(&url).await.unwrap();
         let (upgrade, reader, request) = (connect().await, connect().await, connect().await);
         migration::up_to(&upgrade, applied).await.unwrap();
@@ -79,12 +79,12 @@ async fn a_migration_that_waits_for_a_reader_blocks_no_request() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
-    let url = Fresh::postgres_database().await;
+    let url = TestDatabase::postgres_database().await;
     let raw = sea_orm::Database::connect(&url).await.unwrap();
     migration::up_to(&raw, BEFORE).await.unwrap();
     // The statements of this release stand in for those of the earlier one, but they need what
     // later migrations add.
-    let today = Fresh::postgres().await;
+    let today = TestDatabase::postgres().await;
     assert_eq!(names(&today.raw, OTHER_COLLATIONS).await, [""; 0]);
     let columns = "SELECT format('ALTER TABLE %s ADD COLUMN IF NOT EXISTS %s %s', table_name, \
          column_name, data_type) FROM information_schema.columns \

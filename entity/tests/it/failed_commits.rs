@@ -5,15 +5,15 @@
 
 use std::sync::Arc;
 
-use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Transition};
+use entity::lifecycle::{ClaimMode, ClaimResult, ReservationEffect, Transition};
 use entity::tables::reservation;
 use sea_orm::{ConnectionTrait, TransactionTrait};
 
-use crate::support::{Fresh, LONG_MS, booked, lease, new_key, response, stolen};
+use crate::support::{LONG_MS, TestDatabase, booked, lease, new_key, response, stolen};
 
 #[tokio::test]
 async fn a_claim_whose_commit_fails_is_an_error() {
-    let fresh = Fresh::sqlite().await;
+    let fresh = TestDatabase::sqlite().await;
     // The insert returns its row, then the commit fails: the child refers to a parent that does not
     // exist.
     for sql in [
@@ -36,7 +36,7 @@ async fn a_claim_whose_commit_fails_is_an_error() {
 
 #[tokio::test]
 async fn commits_hold_after_sqlite_has_ended_a_transaction_by_itself() {
-    let fresh = Fresh::sqlite().await;
+    let fresh = TestDatabase::sqlite().await;
     let (db, keys) = (&fresh.db, &fresh.keys);
     let leased = lease(keys, &new_key("k")).await;
     let end = "CREATE TRIGGER fail BEFORE INSERT ON reservation BEGIN \
@@ -47,7 +47,7 @@ async fn commits_hold_after_sqlite_has_ended_a_transaction_by_itself() {
 
     // An ordinary rollback follows, then a finalize that reports success: every connection must see
     // its result.
-    let cancellation = Effect::Cancel { id: "missing".into(), at_ms: 1 };
+    let cancellation = ReservationEffect::Cancel { id: "missing".into(), at_ms: 1 };
     let lost = keys.finalize(&stolen(&leased.lease), &response("y"), &cancellation, LONG_MS).await;
     assert_eq!(lost.unwrap(), Transition::NotApplied);
     let done = keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await;

@@ -7,12 +7,13 @@
 use std::sync::Arc;
 
 use crate::support::{
-    COMPLETED, Fresh, LONG_MS, booked, change_of, claim, confirmed, entry, lease, new_key, record,
-    response, stolen, to_version, unknown, until_one_waits,
+    COMPLETED, LONG_MS, TestDatabase, booked, change_of, claim, confirmed, entry, lease, new_key,
+    record, response, stolen, to_version, unknown, until_one_waits,
 };
 use entity::key::{KeyState, Operation, Record, State};
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, CommitDecision, Effect, KeyFilter, NewKey, Precondition, Transition,
+    ClaimMode, ClaimResult, CommitDecision, KeyFilter, NewKey, Precondition, ReservationEffect,
+    Transition,
 };
 use entity::tables::api_token::{self, Role};
 use entity::tables::attempt_journal;
@@ -44,11 +45,11 @@ crate::on_both_databases![
     an_unsettled_change_is_found_only_for_its_own_reservation,
     a_list_contains_only_what_its_filter_selects,
     a_revoked_token_authenticates_nobody,
-    the_journal_of_a_stored_key_is_kept,
+    the_call_log_of_a_stored_key_is_kept,
 ];
 
 /// A released key whose final check is due.
-async fn released(fresh: &Fresh, name: &str) -> Record {
+async fn released(fresh: &TestDatabase, name: &str) -> Record {
     let leased = lease(&fresh.keys, &new_key(name)).await;
     fresh.keys.release(&leased.lease, None, Some(0), LONG_MS).await.unwrap();
     record(fresh, &leased.record).await
@@ -56,7 +57,7 @@ async fn released(fresh: &Fresh, name: &str) -> Record {
 
 /// Claims `new` while another session runs `sql` between the claim's read and the statement that
 /// takes the key.
-async fn claim_interrupted(fresh: &Fresh, new: NewKey, sql: &str) -> ClaimResult {
+async fn claim_interrupted(fresh: &TestDatabase, new: NewKey, sql: &str) -> ClaimResult {
     let other = fresh.raw.begin().await.unwrap();
     other.execute_unprepared(sql).await.unwrap();
     let keys = fresh.keys.clone();
@@ -67,7 +68,7 @@ async fn claim_interrupted(fresh: &Fresh, new: NewKey, sql: &str) -> ClaimResult
     claiming.await.unwrap()
 }
 
-async fn a_claim_takes_only_the_life_that_it_has_read(fresh: Fresh) {
+async fn a_claim_takes_only_the_life_that_it_has_read(fresh: TestDatabase) {
     let seen = released(&fresh, "k").await;
     // The next life belongs to another request and has the same state and attempt.
     let next = "UPDATE idempotency_key SET reference = 'next', reservation_id = 'next', fingerprint = digest";
@@ -76,7 +77,7 @@ async fn a_claim_takes_only_the_life_that_it_has_read(fresh: Fresh) {
     assert_eq!(record(&fresh, &seen).await.attempt, 1);
 }
 
-async fn a_claim_takes_no_key_that_was_completed_meanwhile(fresh: Fresh) {
+async fn a_claim_takes_no_key_that_was_completed_meanwhile(fresh: TestDatabase) {
     let seen = released(&fresh, "k").await;
     // The final check found a late booking, which leaves the attempt as it is.
     let claimed =
@@ -86,14 +87,14 @@ async fn a_claim_takes_no_key_that_was_completed_meanwhile(fresh: Fresh) {
     assert_eq!(record(&fresh, &seen).await.attempt, 1);
 }
 
-async fn a_claim_takes_no_lease_that_was_renewed_meanwhile(fresh: Fresh) {
+async fn a_claim_takes_no_lease_that_was_renewed_meanwhile(fresh: TestDatabase) {
     lease(&fresh.keys, &NewKey { lease_ms: 0, ..new_key("k") }).await;
     let renewed = "UPDATE idempotency_key SET lease_until_ms = 9000000000000000";
     let claimed = claim_interrupted(&fresh, new_key("k"), renewed).await;
     assert!(matches!(claimed, ClaimResult::InProgress(_)), "{claimed:?}");
 }
 
-async fn a_claim_takes_no_key_that_expired_meanwhile(fresh: Fresh) {
+async fn a_claim_takes_no_key_that_expired_meanwhile(fresh: TestDatabase) {
     released(&fresh, "k").await;
     let expired = "UPDATE idempotency_key SET next_look_at_ms = NULL, expires_at_ms = 1";
     let claimed = claim_interrupted(&fresh, new_key("k"), expired).await;
@@ -104,14 +105,18 @@ async fn a_claim_takes_no_key_that_expired_meanwhile(fresh: Fresh) {
 }
 
 /// Nobody checked what a new change requires, because the key was there.
-async fn a_claim_of_an_existing_key_inserts_nothing_once_it_has_expired(fresh: Fresh) {
+async fn a_claim_of_an_existing_key_inserts_nothing_once_it_has_expired(fresh: TestDatabase) {
     let leased = lease(&fresh.keys, &new_key("k")).await;
-    fresh.keys.finalize(&leased.lease, &response("x"), &Effect::Refused, 0).await.unwrap();
+    fresh
+        .keys
+        .finalize(&leased.lease, &response("x"), &ReservationEffect::Refused, 0)
+        .await
+        .unwrap();
     let claimed = fresh.keys.claim(&Arc::new(new_key("k")), ClaimMode::Existing).await.unwrap();
     assert!(matches!(claimed, ClaimResult::NotFound), "{claimed:?}");
 }
 
-async fn an_account_cannot_change_the_reservations_of_another(fresh: Fresh) {
+async fn an_account_cannot_change_the_reservations_of_another(fresh: TestDatabase) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let before = confirmed(&fresh).await;
     for precondition in [to_version(1), Precondition::Cancel { version: None }] {
@@ -146,14 +151,14 @@ async fn an_account_cannot_change_the_reservations_of_another(fresh: Fresh) {
     );
 }
 
-async fn a_lease_that_its_worker_ended_is_not_renewed(fresh: Fresh) {
+async fn a_lease_that_its_worker_ended_is_not_renewed(fresh: TestDatabase) {
     let leased = lease(&fresh.keys, &new_key("k")).await;
     fresh.keys.end_lease(&leased.lease, None).await.unwrap();
     assert_eq!(fresh.keys.renew(&leased.lease, LONG_MS).await.unwrap(), Transition::NotApplied);
     assert_eq!(record(&fresh, &leased.record).await.lease_left_ms(), Some(0));
 }
 
-fn block_writes(fresh: &Fresh) -> &'static str {
+fn block_writes(fresh: &TestDatabase) -> &'static str {
     match fresh.raw.get_database_backend() {
         DatabaseBackend::Postgres => "LOCK TABLE idempotency_key IN SHARE MODE",
         _ => "UPDATE job_run SET worker = worker",
@@ -162,7 +167,7 @@ fn block_writes(fresh: &Fresh) -> &'static str {
 
 /// The last renewal of a worker arrives after the worker has marked the key unknown. A lease would
 /// keep rechecks and operators away.
-async fn a_late_renewal_leases_no_unknown_key_without_a_worker(fresh: Fresh) {
+async fn a_late_renewal_leases_no_unknown_key_without_a_worker(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let leased = lease(keys, &new_key("k")).await;
     keys.mark_unknown(&leased.lease, None, Some(0)).await.unwrap();
@@ -171,8 +176,9 @@ async fn a_late_renewal_leases_no_unknown_key_without_a_worker(fresh: Fresh) {
     assert_eq!(keys.renew(&rechecked.lease, LONG_MS).await.unwrap(), Transition::Applied);
 }
 
-/// The claims of a change, of a lapsed key, of a released key, and of a new key whose batch asks.
-async fn a_claim_whose_caller_was_refused_does_not_commit(fresh: Fresh) {
+/// The claims of a change, of a key with a stale lease, of a released key, and of a new key whose
+/// batch asks.
+async fn a_claim_whose_caller_was_refused_does_not_commit(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let before = confirmed(&fresh).await;
     lease(keys, &NewKey { lease_ms: 0, ..new_key("lapsed") }).await;
@@ -196,7 +202,7 @@ async fn a_claim_whose_caller_was_refused_does_not_commit(fresh: Fresh) {
             })
         };
         until_one_waits(&fresh).await;
-        // The statement is under way, and its caller waits no longer.
+        // The statement is in flight, and its caller waits no longer.
         assert!(verdict.refuse());
         other.rollback().await.unwrap();
         let claimed = claiming.await.unwrap();
@@ -212,7 +218,7 @@ async fn a_claim_whose_caller_was_refused_does_not_commit(fresh: Fresh) {
     }
 }
 
-async fn a_lost_lease_stores_no_reservation_and_no_change(fresh: Fresh) {
+async fn a_lost_lease_stores_no_reservation_and_no_change(fresh: TestDatabase) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let leased = lease(keys, &new_key("mine")).await;
     let lost = keys
@@ -224,8 +230,10 @@ async fn a_lost_lease_stores_no_reservation_and_no_change(fresh: Fresh) {
 
     let before = confirmed(&fresh).await;
     let change = lease(keys, &change_of(&before, "c", to_version(1))).await;
-    let effect =
-        Effect::Change { after: Reservation { version: 2, ..before.clone() }, busy_for_ms: None };
+    let effect = ReservationEffect::Change {
+        after: Reservation { version: 2, ..before.clone() },
+        busy_for_ms: None,
+    };
     let lost =
         keys.finalize(&stolen(&change.lease), &response("x"), &effect, LONG_MS).await.unwrap();
     assert_eq!(lost, Transition::NotApplied);
@@ -234,9 +242,9 @@ async fn a_lost_lease_stores_no_reservation_and_no_change(fresh: Fresh) {
 
 /// A claim reads an expired key. Before it deletes the key, another request has claimed it again
 /// and settled it.
-async fn an_expired_key_that_lives_again_meanwhile_is_not_deleted(fresh: Fresh) {
+async fn an_expired_key_that_lives_again_meanwhile_is_not_deleted(fresh: TestDatabase) {
     let old = lease(&fresh.keys, &new_key("k")).await;
-    fresh.keys.finalize(&old.lease, &response("x"), &Effect::Refused, 0).await.unwrap();
+    fresh.keys.finalize(&old.lease, &response("x"), &ReservationEffect::Refused, 0).await.unwrap();
     let other = fresh.raw.begin().await.unwrap();
     let anew = "UPDATE idempotency_key SET reference = 'next', reservation_id = 'next', \
          expires_at_ms = 9000000000000000";
@@ -254,13 +262,15 @@ async fn an_expired_key_that_lives_again_meanwhile_is_not_deleted(fresh: Fresh) 
 
 /// A unique index allows one unsettled change per reservation. This guard holds even if that index
 /// failed.
-async fn a_change_is_stored_only_over_the_version_that_its_claim_saw(fresh: Fresh) {
+async fn a_change_is_stored_only_over_the_version_that_its_claim_saw(fresh: TestDatabase) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let before = confirmed(&fresh).await;
     let leased = lease(keys, &change_of(&before, "c", to_version(1))).await;
     fresh.raw.execute_unprepared("UPDATE reservation SET version = 2, quantity = 7").await.unwrap();
-    let effect =
-        Effect::Change { after: Reservation { version: 2, ..before.clone() }, busy_for_ms: None };
+    let effect = ReservationEffect::Change {
+        after: Reservation { version: 2, ..before.clone() },
+        busy_for_ms: None,
+    };
     assert_eq!(
         keys.finalize(&leased.lease, &response("y"), &effect, LONG_MS).await.unwrap(),
         Transition::NotApplied
@@ -272,15 +282,15 @@ async fn a_change_is_stored_only_over_the_version_that_its_claim_saw(fresh: Fres
     assert_eq!(record(&fresh, &leased.record).await.key_state(), KeyState::InProgress);
 }
 
-async fn a_cancelled_reservation_is_neither_changed_nor_cancelled_again(fresh: Fresh) {
+async fn a_cancelled_reservation_is_neither_changed_nor_cancelled_again(fresh: TestDatabase) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let before = confirmed(&fresh).await;
     let change = lease(keys, &change_of(&before, "c", to_version(1))).await;
     fresh.raw.execute_unprepared("UPDATE reservation SET status = 'cancelled'").await.unwrap();
     let after = Reservation { version: 2, ..before.clone() };
     for effect in [
-        Effect::Change { after, busy_for_ms: None },
-        Effect::Cancel { id: before.id.clone(), at_ms: 1 },
+        ReservationEffect::Change { after, busy_for_ms: None },
+        ReservationEffect::Cancel { id: before.id.clone(), at_ms: 1 },
     ] {
         let stored = keys.finalize(&change.lease, &response("y"), &effect, LONG_MS).await.unwrap();
         assert_eq!(stored, Transition::NotApplied, "{effect:?}");
@@ -288,7 +298,7 @@ async fn a_cancelled_reservation_is_neither_changed_nor_cancelled_again(fresh: F
     assert_eq!(reservation::find(db, "local", &before.id).await.unwrap().unwrap().version, 1);
 }
 
-async fn a_final_check_moves_only_the_attempt_that_it_has_seen(fresh: Fresh) {
+async fn a_final_check_moves_only_the_attempt_that_it_has_seen(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let seen = released(&fresh, "k").await;
     let retry = lease(keys, &new_key("k")).await;
@@ -307,7 +317,7 @@ async fn a_final_check_moves_only_the_attempt_that_it_has_seen(fresh: Fresh) {
     assert_eq!((after.state, after.recheck_count), (now.state, 0));
 }
 
-async fn a_release_becomes_final_only_once(fresh: Fresh) {
+async fn a_release_becomes_final_only_once(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let seen = released(&fresh, "k").await;
     keys.postpone_final_check(&seen, LONG_MS).await.unwrap();
@@ -324,7 +334,7 @@ async fn a_release_becomes_final_only_once(fresh: Fresh) {
     assert_eq!(record(&fresh, &seen).await.state, is_final);
 }
 
-async fn only_one_process_runs_a_final_check_and_only_when_it_is_due(fresh: Fresh) {
+async fn only_one_process_runs_a_final_check_and_only_when_it_is_due(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let due = released(&fresh, "due").await;
     let later = lease(keys, &new_key("later")).await;
@@ -342,7 +352,7 @@ async fn only_one_process_runs_a_final_check_and_only_when_it_is_due(fresh: Fres
     assert_eq!(keys.take_final_checks(LONG_MS, 10).await.unwrap(), []);
 }
 
-async fn a_sweep_takes_no_live_lease(fresh: Fresh) {
+async fn a_sweep_takes_no_live_lease(fresh: TestDatabase) {
     let leased = lease(&fresh.keys, &new_key("k")).await;
     assert_eq!(fresh.keys.take_over_stale("t", LONG_MS, 10).await.unwrap(), []);
     fresh.keys.end_lease(&leased.lease, None).await.unwrap();
@@ -354,7 +364,7 @@ async fn a_sweep_takes_no_live_lease(fresh: Fresh) {
     assert_eq!(fresh.keys.take_over_stale("u", LONG_MS, 10).await.unwrap(), []);
 }
 
-async fn an_unknown_key_is_rechecked_by_one_worker_and_only_when_it_is_due(fresh: Fresh) {
+async fn an_unknown_key_is_rechecked_by_one_worker_and_only_when_it_is_due(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let due = unknown(&fresh, "due").await;
     let later = lease(keys, &new_key("later")).await;
@@ -371,7 +381,7 @@ async fn an_unknown_key_is_rechecked_by_one_worker_and_only_when_it_is_due(fresh
 
 /// An unknown key has a lease during a recheck, and the worker may die. The key stays unknown, and
 /// only the next recheck takes it.
-async fn a_key_under_recheck_is_not_taken_over(fresh: Fresh) {
+async fn a_key_under_recheck_is_not_taken_over(fresh: TestDatabase) {
     let keys = &fresh.keys;
     unknown(&fresh, "k").await;
     let taken = keys.take_for_recheck("t", 0, 10).await.unwrap().remove(0);
@@ -381,17 +391,19 @@ async fn a_key_under_recheck_is_not_taken_over(fresh: Fresh) {
     assert_eq!(again.record.attempt, taken.record.attempt + 1);
 }
 
-async fn only_expired_keys_are_deleted(fresh: Fresh) {
+async fn only_expired_keys_are_deleted(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let leased = lease(keys, &new_key("lasts")).await;
-    keys.finalize(&leased.lease, &response("x"), &Effect::Refused, LONG_MS).await.unwrap();
+    keys.finalize(&leased.lease, &response("x"), &ReservationEffect::Refused, LONG_MS)
+        .await
+        .unwrap();
     assert_eq!(keys.expire(10).await.unwrap(), 0);
     assert!(matches!(claim(keys, &new_key("lasts")).await, ClaimResult::Completed { .. }));
 
     // A claim deletes the expired key that it meets, and no other.
     for name in ["one", "two"] {
         let leased = lease(keys, &new_key(name)).await;
-        keys.finalize(&leased.lease, &response("x"), &Effect::Refused, 0).await.unwrap();
+        keys.finalize(&leased.lease, &response("x"), &ReservationEffect::Refused, 0).await.unwrap();
     }
     let (first, second) = (new_key("one"), new_key("two"));
     assert!(matches!(claim(keys, &first).await, ClaimResult::Leased(_)));
@@ -400,7 +412,7 @@ async fn only_expired_keys_are_deleted(fresh: Fresh) {
     assert!(keys.find(&leased.record.digest).await.unwrap().is_some());
 }
 
-async fn a_creation_is_found_only_by_its_own_account(fresh: Fresh) {
+async fn a_creation_is_found_only_by_its_own_account(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let leased = lease(keys, &new_key("mine")).await;
     let id = &leased.record.reservation_id;
@@ -411,7 +423,7 @@ async fn a_creation_is_found_only_by_its_own_account(fresh: Fresh) {
     assert_eq!(keys.find_creation("local", &change.record.reference).await.unwrap(), None);
 }
 
-async fn an_unsettled_change_is_found_only_for_its_own_reservation(fresh: Fresh) {
+async fn an_unsettled_change_is_found_only_for_its_own_reservation(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let before = confirmed(&fresh).await;
     assert_eq!(
@@ -423,11 +435,13 @@ async fn an_unsettled_change_is_found_only_for_its_own_reservation(fresh: Fresh)
     assert_eq!(keys.find_unsettled_change("another").await.unwrap(), None);
     let found = keys.find_unsettled_change(&before.id).await.unwrap().unwrap();
     assert_eq!(found.operation, Operation::Change);
-    keys.finalize(&leased.lease, &response("x"), &Effect::Refused, LONG_MS).await.unwrap();
+    keys.finalize(&leased.lease, &response("x"), &ReservationEffect::Refused, LONG_MS)
+        .await
+        .unwrap();
     assert_eq!(keys.find_unsettled_change(&before.id).await.unwrap(), None);
 }
 
-async fn a_list_contains_only_what_its_filter_selects(fresh: Fresh) {
+async fn a_list_contains_only_what_its_filter_selects(fresh: TestDatabase) {
     let keys = &fresh.keys;
     assert_eq!(keys.backlog().await.unwrap().outcome_unknown, 0);
     let (unknown, leased) = (unknown(&fresh, "k").await, lease(keys, &new_key("l")).await);
@@ -455,7 +469,7 @@ async fn a_list_contains_only_what_its_filter_selects(fresh: Fresh) {
     assert_eq!(keys.find_by_reference("another").await.unwrap(), None);
 }
 
-async fn a_revoked_token_authenticates_nobody(fresh: Fresh) {
+async fn a_revoked_token_authenticates_nobody(fresh: TestDatabase) {
     let db = &fresh.db;
     assert!(api_token::add(db, "secret", "hotel", Role::Client).await.unwrap());
     assert!(!api_token::add(db, "secret", "another", Role::Operator).await.unwrap());
@@ -474,7 +488,7 @@ async fn a_revoked_token_authenticates_nobody(fresh: Fresh) {
     assert_eq!(api_token::all(db).await.unwrap()[0].revoked_at_ms, since);
 }
 
-async fn the_journal_of_a_stored_key_is_kept(fresh: Fresh) {
+async fn the_call_log_of_a_stored_key_is_kept(fresh: TestDatabase) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let leased = lease(keys, &new_key("k")).await;
     let entries = [

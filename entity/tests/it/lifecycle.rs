@@ -4,11 +4,13 @@
 use std::sync::Arc;
 
 use crate::support::{
-    FINGERPRINT, Fresh, LONG_MS, booked, change_of, claim, confirmed, entry, lease, new_key,
+    FINGERPRINT, LONG_MS, TestDatabase, booked, change_of, claim, confirmed, entry, lease, new_key,
     response, stolen, to_version,
 };
 use entity::key::{Event, Fingerprint, KeyState, State, next};
-use entity::lifecycle::{ClaimMode, ClaimResult, Effect, LeasedKey, NewKey, Origin, Transition};
+use entity::lifecycle::{
+    ClaimMode, ClaimResult, LeaseOrigin, LeasedKey, NewKey, ReservationEffect, Transition,
+};
 use entity::tables::attempt_journal;
 use entity::tables::reservation::{self, Details, Filter};
 use sea_orm::{ConnectionTrait, DatabaseBackend};
@@ -29,14 +31,17 @@ crate::on_both_databases![
     no_sweep_takes_more_than_its_limit,
 ];
 
-async fn repeating_a_claim_has_no_further_effect(fresh: Fresh) {
+async fn repeating_a_claim_has_no_further_effect(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let (first, second) = (new_key("k"), new_key("k"));
     let leased = lease(keys, &first).await;
-    assert_eq!((leased.origin, leased.record.attempt), (Origin::First, 1));
+    assert_eq!((leased.origin, leased.record.attempt), (LeaseOrigin::First, 1));
     // The acknowledgement was lost: the same token finds its own claim.
     let again = lease(keys, &first).await;
-    assert_eq!((again.origin, &again.record.reference), (Origin::First, &leased.record.reference));
+    assert_eq!(
+        (again.origin, &again.record.reference),
+        (LeaseOrigin::First, &leased.record.reference)
+    );
     assert!(matches!(
         claim(keys, &second).await,
         ClaimResult::InProgress(r) if r.lease_left_ms().unwrap() > LONG_MS / 2
@@ -58,13 +63,13 @@ async fn repeating_a_claim_has_no_further_effect(fresh: Fresh) {
     keys.end_lease(&leased.lease, None).await.unwrap();
     for _ in 0..2 {
         let taken = lease(keys, &second).await;
-        assert_eq!((taken.origin, taken.record.attempt), (Origin::TakeOver, 2));
+        assert_eq!((taken.origin, taken.record.attempt), (LeaseOrigin::TakeOver, 2));
     }
 }
 
-/// The number of statements is a promise (`docs/reference/benchmarks.md`). It also tells the order
-/// in which a claim inserts and reads.
-async fn a_claim_and_a_finalize_send_no_needless_statement(fresh: Fresh) {
+/// The number of statements is a guarantee (`docs/reference/benchmarks.md`). It also tells the
+/// order in which a claim inserts and reads.
+async fn a_claim_and_a_finalize_send_no_needless_statement(fresh: TestDatabase) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let is_postgres = fresh.raw.get_database_backend() == DatabaseBackend::Postgres;
     let claimed = async |new: NewKey, mode| {
@@ -88,7 +93,9 @@ async fn a_claim_and_a_finalize_send_no_needless_statement(fresh: Fresh) {
     assert_eq!(db.statements() - before, 1);
     let before = db.statements();
     assert_eq!(
-        keys.finalize(&refused.lease, &response("x"), &Effect::Refused, LONG_MS).await.unwrap(),
+        keys.finalize(&refused.lease, &response("x"), &ReservationEffect::Refused, LONG_MS)
+            .await
+            .unwrap(),
         Transition::Applied
     );
     assert_eq!(db.statements() - before, 1);
@@ -112,7 +119,7 @@ async fn a_claim_and_a_finalize_send_no_needless_statement(fresh: Fresh) {
 }
 
 /// Brings a key into a state by its own transitions.
-async fn key_in(fresh: &Fresh, state: KeyState, name: &str) -> LeasedKey {
+async fn key_in(fresh: &TestDatabase, state: KeyState, name: &str) -> LeasedKey {
     let keys = &fresh.keys;
     let leased = lease(keys, &new_key(name)).await;
     match state {
@@ -130,7 +137,7 @@ async fn key_in(fresh: &Fresh, state: KeyState, name: &str) -> LeasedKey {
     leased
 }
 
-async fn every_event_is_possible_exactly_where_the_rules_say(fresh: Fresh) {
+async fn every_event_is_possible_exactly_where_the_rules_say(fresh: TestDatabase) {
     let keys = &fresh.keys;
     for state in KeyState::VARIANTS.iter().copied() {
         for event in Event::VARIANTS.iter().copied() {
@@ -165,9 +172,14 @@ async fn every_event_is_possible_exactly_where_the_rules_say(fresh: Fresh) {
                 Event::EndLease => keys.end_lease(held, None).await.unwrap() == Transition::Applied,
                 // Repeating a finalize is safe by design, so try with another worker's lease.
                 Event::Finalize if state == KeyState::Completed => {
-                    keys.finalize(&stolen(held), &response("y"), &Effect::Refused, LONG_MS)
-                        .await
-                        .unwrap()
+                    keys.finalize(
+                        &stolen(held),
+                        &response("y"),
+                        &ReservationEffect::Refused,
+                        LONG_MS,
+                    )
+                    .await
+                    .unwrap()
                         == Transition::Applied
                 }
                 Event::Finalize => {
@@ -212,12 +224,12 @@ async fn every_event_is_possible_exactly_where_the_rules_say(fresh: Fresh) {
     }
 }
 
-async fn a_worker_that_lost_its_lease_moves_nothing(fresh: Fresh) {
+async fn a_worker_that_lost_its_lease_moves_nothing(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let short = NewKey { lease_ms: 0, ..new_key("k") };
     let old = lease(keys, &short).await;
     let new = lease(keys, &new_key("k")).await;
-    assert_eq!((new.origin, new.record.attempt), (Origin::TakeOver, 2));
+    assert_eq!((new.origin, new.record.attempt), (LeaseOrigin::TakeOver, 2));
     assert_eq!(new.record.reference, old.record.reference);
     assert_eq!(keys.renew(&old.lease, 9 * LONG_MS).await.unwrap(), Transition::NotApplied);
     assert_eq!(keys.find(&new.lease.digest).await.unwrap().unwrap().state, new.record.state);
@@ -239,7 +251,7 @@ async fn a_worker_that_lost_its_lease_moves_nothing(fresh: Fresh) {
     ));
 }
 
-async fn a_takeover_knows_when_the_last_worker_may_have_sent(fresh: Fresh) {
+async fn a_takeover_knows_when_the_last_worker_may_have_sent(fresh: TestDatabase) {
     let keys = &fresh.keys;
     // A worker that vanished may have sent until the end of its lease.
     let vanished = lease(keys, &NewKey { lease_ms: 0, ..new_key("vanished") }).await;
@@ -270,7 +282,7 @@ async fn a_takeover_knows_when_the_last_worker_may_have_sent(fresh: Fresh) {
     assert_eq!(looked[0].record.maybe_sent_until_ms, Some(at));
 }
 
-async fn a_response_and_its_reservation_are_stored_together_and_unchanged(fresh: Fresh) {
+async fn a_response_and_its_reservation_are_stored_together_and_unchanged(fresh: TestDatabase) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let body = "{\"b\":1.10,\"a\":18446744073709551617,\"n\":\"窓側 \\/ \\\"\"}";
     let leased = lease(keys, &new_key("k")).await;
@@ -300,7 +312,9 @@ async fn a_response_and_its_reservation_are_stored_together_and_unchanged(fresh:
 
 /// Without the reference, a caller who looks for its order would not find the booking, and would
 /// book again.
-async fn a_reservation_that_the_release_before_stores_keeps_its_client_reference(fresh: Fresh) {
+async fn a_reservation_that_the_release_before_stores_keeps_its_client_reference(
+    fresh: TestDatabase,
+) {
     let with = |reference: Option<&str>| Details {
         client_reference: reference.map(str::to_owned),
         ..crate::support::details()
@@ -340,11 +354,11 @@ async fn a_reservation_that_the_release_before_stores_keeps_its_client_reference
     assert_eq!(list(None).await, [with(None), with(Some("order \"17\""))]);
 }
 
-async fn an_expired_key_behaves_like_a_new_one(fresh: Fresh) {
+async fn an_expired_key_behaves_like_a_new_one(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let old = lease(keys, &new_key("k")).await;
     keys.finalize(&old.lease, &response("x"), &booked(&old), 0).await.unwrap();
-    // Of two requests at once, one gets the key for a new life.
+    // Of two requests at the same time, one gets the key for a new life.
     let (a, b) = (new_key("k"), new_key("k"));
     let (a, b) = tokio::join!(claim(keys, &a), claim(keys, &b));
     let leased = [&a, &b].into_iter().filter(|c| matches!(c, ClaimResult::Leased(_))).count();
@@ -356,7 +370,7 @@ async fn an_expired_key_behaves_like_a_new_one(fresh: Fresh) {
 }
 
 /// The number of the attempt starts at 1 in every life, so the reference tells two lives apart.
-async fn a_check_of_an_earlier_life_moves_nothing_in_the_next(fresh: Fresh) {
+async fn a_check_of_an_earlier_life_moves_nothing_in_the_next(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let released = async || {
         let leased = lease(keys, &new_key("k")).await;
@@ -376,7 +390,7 @@ async fn a_check_of_an_earlier_life_moves_nothing_in_the_next(fresh: Fresh) {
     assert_eq!((after.state, after.recheck_count), (now.state, now.recheck_count));
 }
 
-async fn the_schema_refuses_impossible_states(fresh: Fresh) {
+async fn the_schema_refuses_impossible_states(fresh: TestDatabase) {
     confirmed(&fresh).await;
     let leased = lease(&fresh.keys, &new_key("l")).await;
     for change in [
@@ -422,7 +436,7 @@ async fn the_schema_refuses_impossible_states(fresh: Fresh) {
     }
 }
 
-async fn sweeps_share_the_work_and_skip_an_unreadable_row(fresh: Fresh) {
+async fn sweeps_share_the_work_and_skip_an_unreadable_row(fresh: TestDatabase) {
     let keys = &fresh.keys;
     for i in 0..20 {
         lease(keys, &NewKey { lease_ms: 0, ..new_key(&format!("k{i}")) }).await;
@@ -447,7 +461,7 @@ async fn sweeps_share_the_work_and_skip_an_unreadable_row(fresh: Fresh) {
 
 /// On a table without statistics PostgreSQL prefers a plan that runs a plain subquery once per row
 /// and so exceeds its LIMIT.
-async fn no_sweep_takes_more_than_its_limit(fresh: Fresh) {
+async fn no_sweep_takes_more_than_its_limit(fresh: TestDatabase) {
     const LIMIT: u64 = 4;
     let (db, keys) = (&fresh.db, &fresh.keys);
     for i in 0..20 {

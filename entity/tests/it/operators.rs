@@ -2,10 +2,11 @@
 //! time.
 
 use crate::support::{
-    COMPLETED, Fresh, LONG_MS, confirmed, details, entry, lease, new_key, record, response, unknown,
+    COMPLETED, LONG_MS, TestDatabase, confirmed, details, entry, lease, new_key, record, response,
+    unknown,
 };
 use entity::key::{KeyState, Record};
-use entity::lifecycle::{Effect, NewKey, Person, Transition};
+use entity::lifecycle::{NewKey, Person, ReservationEffect, Transition};
 use entity::tables::attempt_journal::{self, BATCH};
 use entity::tables::booking_reference;
 use entity::tables::operator_action::{self, OperatorAction};
@@ -24,8 +25,8 @@ crate::on_both_databases![
 /// Logical replication copies the rows, but not how far PostgreSQL has counted their ids.
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn journal_and_audit_go_on_in_a_copy_of_the_database() {
-    let fresh = Fresh::postgres().await;
+async fn call_log_and_audit_go_on_in_a_copy_of_the_database() {
+    let fresh = TestDatabase::postgres().await;
     let earlier = "INSERT INTO attempt_journal (reference, attempt, what, result, duration_ms, \
          at_ms, worker) VALUES ('r', 1, 'a', 'b', 1, 1, 'w'); INSERT INTO operator_action (at_ms, \
          reference, account, attempt, said, reason, operator) VALUES (1, 'r', 'a', 1, 's', \
@@ -56,8 +57,8 @@ fn action() -> OperatorAction {
     }
 }
 
-/// Neither of the operator's statements moves this key or writes an audit row.
-async fn no_operator_moves(fresh: &Fresh, seen: &Record) {
+/// Neither of the operator's statements moves this key or writes an audit entry.
+async fn no_operator_moves(fresh: &TestDatabase, seen: &Record) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let before = record(fresh, seen).await;
     assert_eq!(
@@ -65,7 +66,13 @@ async fn no_operator_moves(fresh: &Fresh, seen: &Record) {
         Transition::NotApplied
     );
     let stored = keys
-        .resolve_with_response(seen, &response("x"), &Effect::Refused, LONG_MS, &action())
+        .resolve_with_response(
+            seen,
+            &response("x"),
+            &ReservationEffect::Refused,
+            LONG_MS,
+            &action(),
+        )
         .await
         .unwrap();
     assert_eq!(stored, Transition::NotApplied);
@@ -77,7 +84,7 @@ async fn no_operator_moves(fresh: &Fresh, seen: &Record) {
     assert_eq!(operator_action::of_reference(db, &seen.reference).await.unwrap(), []);
 }
 
-async fn an_operator_moves_only_the_attempt_that_was_seen(fresh: Fresh) {
+async fn an_operator_moves_only_the_attempt_that_was_seen(fresh: TestDatabase) {
     let seen = unknown(&fresh, "k").await;
     fresh.raw.execute_unprepared("UPDATE idempotency_key SET attempt = 2").await.unwrap();
     no_operator_moves(&fresh, &seen).await;
@@ -100,7 +107,7 @@ async fn an_operator_moves_only_the_attempt_that_was_seen(fresh: Fresh) {
     assert_eq!(record(&fresh, &second).await.key_state(), KeyState::OutcomeUnknown);
 }
 
-async fn an_operator_moves_no_key_that_a_worker_holds(fresh: Fresh) {
+async fn an_operator_moves_no_key_that_a_worker_holds(fresh: TestDatabase) {
     unknown(&fresh, "k").await;
     // The operator reads the key just after the release job has taken it.
     let leased = fresh.keys.take_for_recheck("t", LONG_MS, 1).await.unwrap().remove(0);
@@ -108,13 +115,19 @@ async fn an_operator_moves_no_key_that_a_worker_holds(fresh: Fresh) {
     fresh.raw.execute_unprepared("UPDATE idempotency_key SET lease_until_ms = 1").await.unwrap();
     let stored = fresh
         .keys
-        .resolve_with_response(&leased.record, &response("x"), &Effect::Refused, LONG_MS, &action())
+        .resolve_with_response(
+            &leased.record,
+            &response("x"),
+            &ReservationEffect::Refused,
+            LONG_MS,
+            &action(),
+        )
         .await
         .unwrap();
     assert_eq!(stored, Transition::Applied);
 }
 
-async fn a_reservation_is_adopted_once(fresh: Fresh) {
+async fn a_reservation_is_adopted_once(fresh: TestDatabase) {
     let id = "01a2844c-c415-72ff-ac79-3d3a552dd1e2".to_owned();
     let new = Reservation::new(id.clone(), "local".into(), details(), "BK-1".into(), 1);
     assert!(fresh.keys.adopt(&new, Some("later"), &action()).await.unwrap());
@@ -127,7 +140,7 @@ async fn a_reservation_is_adopted_once(fresh: Fresh) {
     assert_eq!(operator_action::of_reference(&fresh.db, &id).await.unwrap().len(), 1);
 }
 
-async fn an_operator_moves_only_unknown_keys(fresh: Fresh) {
+async fn an_operator_moves_only_unknown_keys(fresh: TestDatabase) {
     let seen = unknown(&fresh, "k").await;
     for state in [
         "state = 'in_progress', lease_until_ms = 1, next_look_at_ms = NULL",
@@ -139,7 +152,7 @@ async fn an_operator_moves_only_unknown_keys(fresh: Fresh) {
     }
 }
 
-async fn a_person_is_erased_only_from_settled_keys(fresh: Fresh) {
+async fn a_person_is_erased_only_from_settled_keys(fresh: TestDatabase) {
     let request =
         serde_json::to_vec(&Details { note: Some("window".into()), ..details() }).unwrap();
     let key = async |name: &str| {
@@ -179,7 +192,7 @@ async fn a_person_is_erased_only_from_settled_keys(fresh: Fresh) {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn reservations_are_restored_without_a_search_path() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     confirmed(&fresh).await;
     let restore = "CREATE TEMP TABLE saved AS SELECT * FROM reservation; UPDATE saved \
          SET client_reference = ''; DELETE FROM reservation; SET LOCAL search_path = ''; \
@@ -187,13 +200,13 @@ async fn reservations_are_restored_without_a_search_path() {
     fresh.raw.execute_unprepared(restore).await.unwrap();
 }
 
-async fn nothing_is_adopted_if_the_key_was_claimed_meanwhile(fresh: Fresh) {
+async fn nothing_is_adopted_if_the_key_was_claimed_meanwhile(fresh: TestDatabase) {
     use crate::support::{LONG_MS, booked, lease, new_key, record, response};
     let first = lease(&fresh.keys, &new_key("k")).await;
     fresh.keys.release(&first.lease, None, None, LONG_MS).await.unwrap();
     let seen = record(&fresh, &first.record).await;
     lease(&fresh.keys, &new_key("k")).await;
-    let entity::lifecycle::Effect::Create(new) = booked(&first) else { unreachable!() };
+    let entity::lifecycle::ReservationEffect::Create(new) = booked(&first) else { unreachable!() };
     let response = response("x");
     let key = entity::lifecycle::ReleasedKey { seen: &seen, response: &response, retention_ms: 1 };
     assert!(!fresh.keys.adopt_with_key(&new, None, Some(key), &action()).await.unwrap());

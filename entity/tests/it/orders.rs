@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::on_both_databases;
-use crate::support::{Fresh, LONG_MS, claim, details, lease, new_key, response};
+use crate::support::{LONG_MS, TestDatabase, claim, details, lease, new_key, response};
 use entity::key::{Fingerprint, KeyDigest};
-use entity::lifecycle::{ClaimMode, ClaimResult, Effect, NewKey};
+use entity::lifecycle::{ClaimMode, ClaimResult, NewKey, ReservationEffect};
 use entity::tables::reservation::{Details, Reservation};
 use sea_orm::{ConnectionTrait as _, DatabaseBackend, Statement, TransactionTrait as _};
 
@@ -17,7 +17,7 @@ pub fn order(reference: &str) -> NewKey {
     NewKey { digest: KeyDigest::of_order("local", reference), request, ..new_key("") }
 }
 
-pub async fn book(fresh: &Fresh, reference: &str) {
+pub async fn book(fresh: &TestDatabase, reference: &str) {
     let leased = lease(&fresh.keys, &order(reference)).await;
     let details = Details { client_reference: Some(reference.into()), ..details() };
     let new = Reservation::new(
@@ -29,12 +29,12 @@ pub async fn book(fresh: &Fresh, reference: &str) {
     );
     fresh
         .keys
-        .finalize(&leased.lease, &response("x"), &Effect::Create(new), LONG_MS)
+        .finalize(&leased.lease, &response("x"), &ReservationEffect::Create(new), LONG_MS)
         .await
         .unwrap();
 }
 
-async fn orders_and_keys_share_a_batch(fresh: Fresh) {
+async fn orders_and_keys_share_a_batch(fresh: TestDatabase) {
     book(&fresh, "old").await;
     fresh.raw.execute_unprepared("DELETE FROM idempotency_key").await.unwrap();
     let keyed = NewKey { request: order("old").request, ..new_key("k") };
@@ -58,7 +58,7 @@ async fn orders_and_keys_share_a_batch(fresh: Fresh) {
 
 /// Commits `sql` while the claim runs: as soon as the claim waits for its rows, or else after the
 /// claim.
-pub async fn claim_during(fresh: &Fresh, sql: &str, new: NewKey) -> ClaimResult {
+pub async fn claim_during(fresh: &TestDatabase, sql: &str, new: NewKey) -> ClaimResult {
     let tx = fresh.raw.begin().await.unwrap();
     tx.execute_unprepared(sql).await.unwrap();
     let keys = fresh.keys.clone();
@@ -82,7 +82,7 @@ pub async fn claim_during(fresh: &Fresh, sql: &str, new: NewKey) -> ClaimResult 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_key_that_is_booked_and_deleted_during_a_claim_is_not_claimed_anew() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     lease(&fresh.keys, &order("o")).await;
     let book_and_delete = "DELETE FROM idempotency_key; INSERT INTO reservation (id, account, \
          status, item_code, quantity, reserved_by, booking_id, created_at_ms, updated_at_ms, \
@@ -96,7 +96,7 @@ async fn a_key_that_is_booked_and_deleted_during_a_claim_is_not_claimed_anew() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_key_that_was_claimed_again_does_not_give_way() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     let leased = lease(&fresh.keys, &order("o")).await;
     fresh.keys.release(&leased.lease, None, None, LONG_MS).await.unwrap();
     let again = "UPDATE idempotency_key SET attempt = 2, next_look_at_ms = expires_at_ms, expires_at_ms = NULL";

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use crate::support::{
-    Fresh, LONG_MS, change_of, confirmed, entry, lease, new_key, response, to_version, unknown,
+    LONG_MS, TestDatabase, change_of, confirmed, entry, lease, new_key, response, to_version,
+    unknown,
 };
 use entity::key::KeyState;
-use entity::lifecycle::{Effect, KeyFilter, NewKey, OrderId, Precondition, Transition};
+use entity::lifecycle::{KeyFilter, NewKey, OrderId, Precondition, ReservationEffect, Transition};
 use entity::tables::operator_action::OperatorAction;
-use entity::tables::reservation::{self, Filter, Reservation, Selection, Status};
+use entity::tables::reservation::{self, Filter, ListSelection, Reservation, Status};
 use entity::tables::{attempt_journal, booking_reference, standing_booking, webhook};
 use entity::timestamp::Timestamp;
 use sea_orm::{ConnectOptions, ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement};
@@ -49,8 +50,8 @@ async fn counted(url: &str, sql: &str) -> i64 {
 async fn a_list_reads_only_what_it_returns() {
     const READ: &str =
         "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes WHERE relname = 'reservation'";
-    let url = Fresh::postgres_database().await;
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let url = TestDatabase::postgres_database().await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     let many = "INSERT INTO reservation (id, account, status, item_code, quantity, \
          reserved_by, booking_id, created_at_ms, updated_at_ms, client_reference) \
          SELECT lpad(i::text, 9, '0'), CASE WHEN i <= 500 THEN 'small' ELSE 'large' END, CASE \
@@ -61,7 +62,7 @@ async fn a_list_reads_only_what_it_returns() {
     drop(fresh);
     let before = counted(&url, READ).await;
 
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     let ids = async |account, status, order: Option<&str>, before: Option<&str>| {
         let filter = Filter {
             status,
@@ -96,8 +97,8 @@ async fn a_list_reads_only_what_it_returns() {
 async fn a_list_by_start_reads_only_its_page_or_its_period() {
     const READ: &str =
         "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes WHERE relname = 'reservation'";
-    let url = Fresh::postgres_database().await;
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let url = TestDatabase::postgres_database().await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     let many = "INSERT INTO reservation (id, account, status, item_code, quantity, \
          reserved_by, booking_id, created_at_ms, updated_at_ms, client_reference, starts_at_us) \
          SELECT '00000000-0000-0000-0000-' || lpad(i::text, 12, '0'), 'shop-' || i % 2, \
@@ -107,24 +108,25 @@ async fn a_list_by_start_reads_only_its_page_or_its_period() {
     drop(fresh);
     let before = counted(&url, READ).await;
 
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     let at = |micros| Timestamp::from_micros(micros).ok();
     let numbers = async |selection| {
         let (page, _) = reservation::select(&fresh.db, selection, 2).await.unwrap();
         page.into_iter().map(|reservation| reservation.booking_id).collect::<Vec<_>>()
     };
-    let shop = Selection { account: Some("shop-1".into()), ..Selection::default() };
-    let from = Selection { starts_from: at(10000), ..shop.clone() };
+    let shop = ListSelection { account: Some("shop-1".into()), ..ListSelection::default() };
+    let from = ListSelection { starts_from: at(10000), ..shop.clone() };
     assert_eq!(numbers(from.clone()).await, ["1", "3"]);
     let after = "00000000-0000-0000-0000-000000009001_10000".parse().ok();
-    assert_eq!(numbers(Selection { after, ..from }).await, ["9003", "9005"]);
-    assert_eq!(numbers(Selection { starts_before: at(15000), ..shop }).await, ["1", "3"]);
-    let all = Selection { starts_from: at(15000), starts_before: at(15010), ..Default::default() };
+    assert_eq!(numbers(ListSelection { after, ..from }).await, ["9003", "9005"]);
+    assert_eq!(numbers(ListSelection { starts_before: at(15000), ..shop }).await, ["1", "3"]);
+    let all =
+        ListSelection { starts_from: at(15000), starts_before: at(15010), ..Default::default() };
     assert_eq!(numbers(all.clone()).await, ["15000", "15001"]);
-    let open = Selection { starts_before: None, status: Some(Status::Confirmed), ..all };
+    let open = ListSelection { starts_before: None, status: Some(Status::Confirmed), ..all };
     assert_eq!(numbers(open).await, ["15000", "15001"]);
     let order = Some("order".into());
-    let order = Selection { client_reference: order, starts_from: at(1), ..Default::default() };
+    let order = ListSelection { client_reference: order, starts_from: at(1), ..Default::default() };
     assert_eq!(numbers(order).await, [""; 0]);
     drop(fresh);
     let read = counted(&url, READ).await - before;
@@ -137,17 +139,18 @@ async fn a_list_by_start_reads_only_its_page_or_its_period() {
 async fn the_batches_of_a_list_read_each_row_once() {
     const READ: &str =
         "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes WHERE relname = 'reservation'";
-    let url = Fresh::postgres_database().await;
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let url = TestDatabase::postgres_database().await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     crate::search::fill(&fresh, 21_000).await;
     fresh.raw.execute_unprepared("ANALYZE reservation").await.unwrap();
     drop(fresh);
     for (account, rows) in [(Some("shop-1"), 6000), (None, 21_000)] {
         for starts_from in [None, Timestamp::from_micros(0).ok()] {
             let before = counted(&url, READ).await;
-            let fresh = Fresh::connect(url.clone(), None).await;
+            let fresh = TestDatabase::connect(url.clone(), None).await;
             let (account, item_code) = (account.map(Into::into), Some("NONE".into()));
-            let selection = Selection { account, item_code, starts_from, ..Selection::default() };
+            let selection =
+                ListSelection { account, item_code, starts_from, ..ListSelection::default() };
             assert_eq!(reservation::select(&fresh.db, selection.clone(), 2).await.unwrap().0, []);
             drop(fresh);
             // Once for the end of its batch, and once for the filter.
@@ -165,8 +168,8 @@ async fn the_desk_reads_no_key_that_has_booked_for_somebody_else() {
         "SELECT idx_tup_fetch FROM pg_stat_user_tables WHERE relname = 'idempotency_key'";
     const IDS: &str =
         "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes WHERE relname = 'reservation'";
-    let url = Fresh::postgres_database().await;
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let url = TestDatabase::postgres_database().await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     crate::search::fill(&fresh, 21_000).await;
     let old = NewKey { reference: "0".into(), reservation_id: "0".into(), ..new_key("old") };
     lease(&fresh.keys, &old).await;
@@ -181,14 +184,14 @@ async fn the_desk_reads_no_key_that_has_booked_for_somebody_else() {
     raw.execute_unprepared("VACUUM ANALYZE").await.unwrap();
     let before = [counted(&url, ROWS).await, counted(&url, IDS).await];
 
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     let id = "00000000-0000-0000-0000-100000020000";
     assert_eq!(fresh.keys.of_reservation(id).await.unwrap()[0].reference, id);
     drop(fresh);
     let ids = counted(&url, IDS).await - before[1];
     assert!(ids < 5000, "{ids} entries of indexes");
 
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     assert_eq!(entity::search::search(&fresh.db, "0", 1).await.unwrap(), ["0"]);
     drop(fresh);
     let rows = counted(&url, ROWS).await - before[0];
@@ -201,13 +204,13 @@ async fn an_exact_search_reads_only_its_matches() {
     const READ: &str = "SELECT ((SELECT sum(idx_tup_read) FROM pg_stat_user_indexes \
          WHERE relname = 'reservation') + (SELECT seq_tup_read FROM pg_stat_user_tables \
          WHERE relname = 'reservation'))::bigint";
-    let url = Fresh::postgres_database().await;
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let url = TestDatabase::postgres_database().await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     crate::search::fill(&fresh, 9000).await;
     fresh.raw.execute_unprepared("ANALYZE reservation").await.unwrap();
     drop(fresh);
     let before = counted(&url, READ).await;
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     let found = entity::search::exact(&fresh.db, "ORDER", 2).await.unwrap();
     assert_eq!(found.iter().map(|id| &id[32..]).collect::<Vec<_>>(), ["9000", "8100"]);
     drop(fresh);
@@ -222,8 +225,8 @@ async fn an_order_reads_no_other_reservation_of_its_account() {
     const READ: &str = "SELECT ((SELECT sum(idx_tup_read) FROM pg_stat_user_indexes \
          WHERE relname = 'reservation') + (SELECT seq_tup_read FROM pg_stat_user_tables \
          WHERE relname = 'reservation'))::bigint";
-    let url = Fresh::postgres_database().await;
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let url = TestDatabase::postgres_database().await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     for number in 0..200 {
         let order = format!("order-{number}");
         crate::orders::book(&fresh, &order).await;
@@ -240,8 +243,8 @@ async fn an_order_reads_no_other_reservation_of_its_account() {
 async fn the_checks_of_closed_orders_read_only_their_batch() {
     const READ: &str = "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes \
          WHERE relname = 'closed_order'";
-    let url = Fresh::postgres_database().await;
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let url = TestDatabase::postgres_database().await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     let many = "ALTER TABLE closed_order SET (autovacuum_enabled = off); INSERT INTO closed_order \
          (digest, account, client_reference, closed_at_ms) SELECT sha256(i::text::bytea), 'local', \
          i, 1 FROM generate_series(1, 5000) AS i; ANALYZE closed_order; \
@@ -259,8 +262,8 @@ async fn the_list_for_a_person_reads_no_finished_order() {
     const READ: &str = "SELECT ((SELECT sum(idx_tup_read) FROM pg_stat_user_indexes WHERE relname \
          IN ('closed_order', 'reservation')) + (SELECT sum(seq_tup_read) FROM pg_stat_user_tables \
          WHERE relname IN ('closed_order', 'reservation')))::bigint";
-    let url = Fresh::postgres_database().await;
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let url = TestDatabase::postgres_database().await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     let many = "INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, \
          reviewed_closings) SELECT sha256(i::text::bytea), 'local', i, i, (i < 2500)::int \
          FROM generate_series(1, 5000) AS i; INSERT INTO reservation (id, account, status, \
@@ -268,7 +271,7 @@ async fn the_list_for_a_person_reads_no_finished_order() {
          client_reference) SELECT i, 'local', CASE WHEN i = 2501 THEN 'confirmed' \
          ELSE 'cancelled' END, 'ROOM', 1, 'taro', i, 1, 1, i FROM generate_series(1, 5000) AS i";
     fresh.raw.execute_unprepared(many).await.unwrap();
-    assert_eq!(standing_booking::review(&fresh.db, 8).await.unwrap(), 8);
+    assert_eq!(standing_booking::review_closed_orders(&fresh.db, 8).await.unwrap(), 8);
     assert_eq!(standing_booking::count(&fresh.db).await.unwrap(), 1);
     assert_eq!(standing_booking::list(&fresh.db, 50).await.unwrap()[0].reservation_id, "2501");
     drop(fresh);
@@ -282,16 +285,16 @@ async fn the_list_for_a_person_reads_no_finished_order() {
 async fn postponing_events_reads_only_its_batch() {
     const READ: &str = "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes \
          WHERE relname = 'webhook_event'";
-    let url = Fresh::postgres_database().await;
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let url = TestDatabase::postgres_database().await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     let id = webhook::create(&fresh.db, "local", "https://shop.example/", "", false).await.unwrap();
     fresh.raw.execute_unprepared("VACUUM ANALYZE webhook_event").await.unwrap();
     let hook = webhook::all(&fresh.db).await.unwrap().remove(0);
     let event = webhook::test_event(&fresh.db, &hook).await.unwrap();
     let step = async || {
-        let answer = (event.clone(), String::new(), webhook::Next::Delivered);
+        let answer = (event.clone(), String::new(), webhook::DeliveryOutcome::Delivered);
         webhook::answered(&fresh.db, &[answer]).await.unwrap();
-        webhook::postpone_waiting(&fresh.db, id, 8, 0).await.unwrap()
+        webhook::postpone_blocked_events(&fresh.db, id, 8, 0).await.unwrap()
     };
     assert_eq!(step().await, 0);
     let many = format!(
@@ -310,11 +313,11 @@ async fn postponing_events_reads_only_its_batch() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn no_request_reads_a_whole_table() {
-    let url = Fresh::postgres_database().await;
-    drop(Fresh::connect(url.clone(), None).await);
+    let url = TestDatabase::postgres_database().await;
+    drop(TestDatabase::connect(url.clone(), None).await);
     let by_the_migrations = scans(&url).await;
 
-    let fresh = Fresh::connect(url.clone(), None).await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
     assert_eq!(
         value::<i64>(
             &fresh.raw,
@@ -334,7 +337,7 @@ async fn no_request_reads_a_whole_table() {
     keys.find_by_reference(&before.id).await.unwrap();
     keys.backlog().await.unwrap();
     let order = OrderId { account: "local".into(), number: "order-17".into() };
-    keys.unsettled_of_order(&order).await.unwrap();
+    keys.unsettled_keys_of_order(&order).await.unwrap();
     for state in [None, Some(KeyState::InProgress), Some(KeyState::OutcomeUnknown)] {
         keys.list(&KeyFilter { state, limit: 10, ..KeyFilter::default() }).await.unwrap();
     }
@@ -345,12 +348,12 @@ async fn no_request_reads_a_whole_table() {
     reservation::list(&fresh.db, "local", of_order).await.unwrap();
 
     let after = Reservation { version: 2, ..before.clone() };
-    let cancelled = Effect::Cancel { id: before.id.clone(), at_ms: 1 };
+    let cancelled = ReservationEffect::Cancel { id: before.id.clone(), at_ms: 1 };
     assert_eq!(
         keys.finalize(
             &change.lease,
             &response("x"),
-            &Effect::Change { after, busy_for_ms: None },
+            &ReservationEffect::Change { after, busy_for_ms: None },
             LONG_MS
         )
         .await
@@ -388,7 +391,9 @@ async fn no_request_reads_a_whole_table() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn no_statement_is_compiled_or_run_in_parallel() {
-    for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
+    for fresh in
+        [TestDatabase::postgres().await, TestDatabase::postgres_with_shared_sessions().await]
+    {
         let record = "CREATE TABLE seen (settings text); CREATE FUNCTION record_jit() RETURNS trigger \
              LANGUAGE plpgsql AS $$ BEGIN INSERT INTO seen \
              VALUES (current_setting('jit') || ' ' || \

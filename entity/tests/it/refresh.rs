@@ -3,18 +3,18 @@
 
 use std::sync::Arc;
 
-use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Precondition};
+use entity::lifecycle::{ClaimMode, ClaimResult, Precondition, ReservationEffect};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Reservation, Status};
 use entity::tables::webhook::{self, EventFilter};
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
 use crate::support::{
-    Fresh, LONG_MS, change_of, confirmed, lease, response, to_version, until_one_waits,
+    LONG_MS, TestDatabase, change_of, confirmed, lease, response, to_version, until_one_waits,
 };
 
 crate::on_both_databases![
-    a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_under_way,
+    a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_in_flight,
     a_cancellation_and_a_refresh_exclude_each_other
 ];
 
@@ -22,14 +22,16 @@ fn action() -> OperatorAction {
     OperatorAction { said: "refresh".into(), reason: "r".into(), operator: "o".into() }
 }
 
-async fn read(fresh: &Fresh, id: &str) -> Reservation {
+async fn read(fresh: &TestDatabase, id: &str) -> Reservation {
     reservation::find_any(&fresh.db, id).await.unwrap().unwrap()
 }
 
-async fn a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_under_way(fresh: Fresh) {
+async fn a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_in_flight(
+    fresh: TestDatabase,
+) {
     let keys = &fresh.keys;
     let follow = async |seen: &Reservation| {
-        keys.follow_change(seen, seen, &action()).await.unwrap()
+        keys.store_external_change(seen, seen, &action()).await.unwrap()
             || keys.follow_cancellation(seen, &action()).await.unwrap()
     };
     let first = confirmed(&fresh).await;
@@ -38,7 +40,7 @@ async fn a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_under
     keys.mark_unknown(&change.lease, None, Some(0)).await.unwrap();
     assert!(!follow(&first).await, "its outcome is unknown");
     let change = keys.take_for_recheck("again", LONG_MS, 1).await.unwrap().remove(0);
-    let effect = Effect::Change {
+    let effect = ReservationEffect::Change {
         after: Reservation { version: 2, ..first.clone() },
         busy_for_ms: Some(LONG_MS),
     };
@@ -64,7 +66,7 @@ async fn a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_under
     );
 }
 
-async fn a_cancellation_and_a_refresh_exclude_each_other(fresh: Fresh) {
+async fn a_cancellation_and_a_refresh_exclude_each_other(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let seen = confirmed(&fresh).await;
     let cancellation = || change_of(&seen, "cancel", Precondition::Cancel { version: None });
@@ -91,7 +93,7 @@ async fn a_cancellation_and_a_refresh_exclude_each_other(fresh: Fresh) {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_refresh_sees_the_claim_that_it_has_waited_for() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     let seen = confirmed(&fresh).await;
     let change = lease(&fresh.keys, &change_of(&seen, "change", to_version(1))).await;
     // Its key is put aside, and comes back as a claim inserts it: under the lock of the

@@ -9,11 +9,11 @@ use sea_orm::{
 };
 
 use crate::on_both_databases;
-use crate::support::Fresh;
+use crate::support::TestDatabase;
 
 on_both_databases!(every_table_has_an_entity_with_all_its_columns, the_stored_schema_is_up_to_date);
 
-async fn texts(fresh: &Fresh, postgres: &str, sqlite: &str) -> Vec<String> {
+async fn texts(fresh: &TestDatabase, postgres: &str, sqlite: &str) -> Vec<String> {
     let backend = fresh.raw.get_database_backend();
     let sql = if backend == DatabaseBackend::Postgres { postgres } else { sqlite };
     let rows = fresh.raw.query_all_raw(Statement::from_string(backend, sql)).await.unwrap();
@@ -41,7 +41,7 @@ fn columns_of<E: EntityTrait>(entity: E) -> Vec<String> {
     E::Column::iter().map(describe).collect()
 }
 
-async fn every_table_has_an_entity_with_all_its_columns(fresh: Fresh) {
+async fn every_table_has_an_entity_with_all_its_columns(fresh: TestDatabase) {
     let entities = [
         columns_of(api_token::Entity),
         columns_of(api_token_use::Entity),
@@ -91,7 +91,7 @@ async fn every_table_has_an_entity_with_all_its_columns(fresh: Fresh) {
 
 /// PostgreSQL's versions print expressions differently, so its file has only the names of
 /// constraints, triggers and functions. SQLite's file has their text.
-async fn the_stored_schema_is_up_to_date(fresh: Fresh) {
+async fn the_stored_schema_is_up_to_date(fresh: TestDatabase) {
     let postgres = "SELECT text FROM (SELECT relname::text AS name, 0 AS rank, \
          'CREATE TABLE ' || relname || E' (\\n' || (SELECT string_agg('    ' || attname || ' ' \
          || format_type(atttypid, atttypmod) || CASE WHEN attcollation > 100 THEN ' COLLATE ' \

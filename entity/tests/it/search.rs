@@ -1,13 +1,13 @@
 //! A reservation is found by what its guest knows.
 
 use entity::search::{exact, search};
-use entity::tables::reservation::{self, Details, Reservation, Selection, Status};
+use entity::tables::reservation::{self, Details, ListSelection, Reservation, Status};
 use entity::timestamp::Timestamp;
 use sea_orm::ConnectionTrait as _;
 use serde_json::json;
 
-use crate::support::{Fresh, LONG_MS, details, lease, new_key, response};
-use entity::lifecycle::{Effect, NewKey};
+use crate::support::{LONG_MS, TestDatabase, details, lease, new_key, response};
+use entity::lifecycle::{NewKey, ReservationEffect};
 
 crate::on_both_databases![
     a_guest_is_found_however_the_desk_spells_it,
@@ -16,7 +16,7 @@ crate::on_both_databases![
 ];
 
 /// Several batches of reservations. The number of each is its booking id, and the end of its id.
-pub async fn fill(fresh: &Fresh, count: u32) {
+pub async fn fill(fresh: &TestDatabase, count: u32) {
     let insert = format!(
         "WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers \
          WHERE n < {count}) INSERT INTO reservation (id, account, status, item_code, quantity, \
@@ -29,7 +29,7 @@ pub async fn fill(fresh: &Fresh, count: u32) {
     fresh.raw.execute_unprepared(&insert).await.unwrap();
 }
 
-async fn closer_matches_come_first_from_any_batch(fresh: Fresh) {
+async fn closer_matches_come_first_from_any_batch(fresh: TestDatabase) {
     fill(&fresh, 4001).await;
     // The first and the last rows of batches. One name has the separator of a batch in it.
     for (number, name) in [(1, "林"), (2, "林\u{1f}実"), (2001, "林田"), (2002, "林 花子")]
@@ -45,14 +45,14 @@ async fn closer_matches_come_first_from_any_batch(fresh: Fresh) {
 }
 
 /// Compares the pages of every combination of filters with a filtered list of everything.
-async fn a_list_has_full_pages_however_rare_its_filter(fresh: Fresh) {
+async fn a_list_has_full_pages_however_rare_its_filter(fresh: TestDatabase) {
     fill(&fresh, 4500).await;
-    let (all, _) = reservation::select(&fresh.db, Selection::default(), 5000).await.unwrap();
+    let (all, _) = reservation::select(&fresh.db, ListSelection::default(), 5000).await.unwrap();
     let at = |micros| Timestamp::from_micros(micros).ok();
     for choice in 0..64 {
         let has = |bit: u32| choice >> bit & 1 == 1;
         let status = has(1).then_some(if has(2) { Status::Confirmed } else { Status::Cancelled });
-        let mut selection = Selection {
+        let mut selection = ListSelection {
             account: has(0).then(|| "shop-0".into()),
             status,
             item_code: has(2).then(|| "RARE".into()),
@@ -84,7 +84,7 @@ async fn a_list_has_full_pages_however_rare_its_filter(fresh: Fresh) {
     }
 }
 
-async fn a_guest_is_found_however_the_desk_spells_it(fresh: Fresh) {
+async fn a_guest_is_found_however_the_desk_spells_it(fresh: TestDatabase) {
     let guests = [
         ("Jörg Müller", "A-17", json!({"email": "Joerg@Example.com", "phone": "+49 30 901820"})),
         ("佐藤　花子", "B-18", json!({"phone": "090-1234-5678"})),
@@ -107,7 +107,7 @@ async fn a_guest_is_found_however_the_desk_spells_it(fresh: Fresh) {
             ids.push(key.reference.clone());
             if is_booked {
                 let booking_id = format!("BK{number}");
-                let booked = Effect::Create(Reservation {
+                let booked = ReservationEffect::Create(Reservation {
                     extras: serde_json::from_value(request).unwrap(),
                     ..Reservation::new(key.reference, key.account, details, booking_id, 1)
                 });
@@ -161,7 +161,10 @@ fn the_keyboard_of_an_arabic_name_does_not_matter() {
     for (one, other) in [("محـــمد", "محمد"), ("کریمی", "كريمي"), ("فاطمة مصطفى", "فاطمه مصطفي")]
     {
         for (typed, stored) in [(one, other), (other, one)] {
-            assert!(entity::search::Wanted::new(typed).is_in(stored), "{typed} in {stored}");
+            assert!(
+                entity::search::SearchQuery::new(typed).occurs_in(stored),
+                "{typed} in {stored}"
+            );
         }
     }
 }

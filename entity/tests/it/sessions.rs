@@ -1,15 +1,16 @@
-//! Two sessions at once: one holds a lock that the other one needs. Most tests need PostgreSQL,
-//! because SQLite has one writer at a time.
+//! Two sessions at the same time: one holds a lock that the other one needs. Most tests need
+//! PostgreSQL, because SQLite has one writer at a time.
 
 use std::time::Duration;
 
 use crate::support::{
-    Fresh, LONG_MS, booked, change_of, claim, confirmed, details, lease, new_key, response,
+    LONG_MS, TestDatabase, booked, change_of, claim, confirmed, details, lease, new_key, response,
     to_version, until_one_waits,
 };
 use entity::database::StoreError;
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, Effect, Erased, NewKey, Person, Precondition, Transition,
+    ClaimMode, ClaimResult, ErasureCounts, NewKey, Person, Precondition, ReservationEffect,
+    Transition,
 };
 use entity::tables::booking_reference;
 use entity::tables::operator_action::OperatorAction;
@@ -30,7 +31,7 @@ async fn a_cancellation_finalized_meanwhile_is_seen_by_a_claim() {
 }
 
 async fn is_seen(becomes: &str, precondition: Precondition) {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     let before = confirmed(&fresh).await;
     let other = fresh.raw.begin().await.unwrap();
     other.execute_unprepared(&format!("UPDATE reservation SET {becomes}")).await.unwrap();
@@ -44,7 +45,7 @@ async fn is_seen(becomes: &str, precondition: Precondition) {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_sweep_passes_over_what_another_one_is_taking() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     let keys = &fresh.keys;
     let new = NewKey { lease_ms: 0, ..new_key("k") };
     lease(keys, &new).await;
@@ -64,7 +65,9 @@ async fn a_sweep_passes_over_what_another_one_is_taking() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_locked_row_does_not_hold_up_other_keys() {
-    for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
+    for fresh in
+        [TestDatabase::postgres().await, TestDatabase::postgres_with_shared_sessions().await]
+    {
         let (locked, free) = (
             lease(&fresh.keys, &new_key("locked")).await,
             lease(&fresh.keys, &new_key("free")).await,
@@ -86,17 +89,19 @@ async fn a_locked_row_does_not_hold_up_other_keys() {
     }
 }
 
-/// Somebody may have vanished with the lock, so nobody waits for it for ever, and PostgreSQL ends a
+/// Somebody may have vanished with the lock, so nobody waits for it forever, and PostgreSQL ends a
 /// transaction that does nothing.
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn nobody_waits_for_a_lock_without_a_limit() {
-    for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
-        let lapsed = NewKey { lease_ms: 0, ..new_key("k") };
-        lease(&fresh.keys, &lapsed).await;
+    for fresh in
+        [TestDatabase::postgres().await, TestDatabase::postgres_with_shared_sessions().await]
+    {
+        let stale = NewKey { lease_ms: 0, ..new_key("k") };
+        lease(&fresh.keys, &stale).await;
         let other = fresh.raw.begin().await.unwrap();
         other.execute_unprepared("UPDATE idempotency_key SET looks = looks").await.unwrap();
-        let take_over = NewKey { lease_token: "t".into(), ..lapsed };
+        let take_over = NewKey { lease_token: "t".into(), ..stale };
         let claimed = tokio::time::timeout(
             Duration::from_secs(60),
             fresh.keys.claim(&take_over.into(), ClaimMode::Existing),
@@ -128,7 +133,9 @@ async fn nobody_waits_for_a_lock_without_a_limit() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_statement_on_which_the_server_still_works_is_awaited() {
-    for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
+    for fresh in
+        [TestDatabase::postgres().await, TestDatabase::postgres_with_shared_sessions().await]
+    {
         let slow = "CREATE FUNCTION wait() RETURNS trigger \
              LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(7); RETURN NEW; END'; CREATE TRIGGER wait \
              BEFORE INSERT ON idempotency_key FOR EACH ROW EXECUTE FUNCTION wait()";
@@ -142,7 +149,7 @@ async fn a_statement_on_which_the_server_still_works_is_awaited() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_connection_is_not_given_up_because_one_question_about_it_fails() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     let slow = "CREATE FUNCTION wait() RETURNS trigger \
          LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(3); RETURN NEW; END'; CREATE TRIGGER wait \
          BEFORE INSERT ON idempotency_key FOR EACH ROW EXECUTE FUNCTION wait(); UPDATE pg_database \
@@ -156,7 +163,7 @@ async fn a_connection_is_not_given_up_because_one_question_about_it_fails() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn more_statements_than_connections_all_get_their_turn() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     let mut finding = tokio::task::JoinSet::new();
     for _ in 0..100 {
         let keys = fresh.keys.clone();
@@ -167,11 +174,11 @@ async fn more_statements_than_connections_all_get_their_turn() {
 }
 
 /// Each gets the next free number, which others may take first. After an outage, many holds have
-/// expired, and their workers come at once.
+/// expired, and their workers come at the same time.
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_worker_can_note_a_new_reference_while_others_do() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     let worker = lease(&fresh.keys, &new_key("k")).await;
     let mut others = Vec::new();
     for id in 1..=3 {
@@ -207,7 +214,7 @@ async fn a_worker_can_note_a_new_reference_while_others_do() {
 #[ignore = "needs PostgreSQL"]
 async fn a_migration_waits_for_the_keys_before_it_locks_the_reservations() {
     const BEFORE: u32 = 11;
-    let url = Fresh::postgres_database().await;
+    let url = TestDatabase::postgres_database().await;
     let [raw, upgrade] = [
         sea_orm::Database::connect(&url).await.unwrap(),
         sea_orm::Database::connect(&url).await.unwrap(),
@@ -241,7 +248,7 @@ async fn a_migration_waits_for_the_keys_before_it_locks_the_reservations() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_start_waits_for_a_lock_that_lasts() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     let (other, starting) = (fresh.raw.begin().await.unwrap(), fresh.raw.clone());
     other.execute_unprepared("LOCK TABLE idempotency_key IN ACCESS EXCLUSIVE MODE").await.unwrap();
     let starting = tokio::spawn(async move { migration::up(&starting, Sessions::Own).await });
@@ -255,7 +262,9 @@ async fn a_start_waits_for_a_lock_that_lasts() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn only_the_deletion_of_expired_keys_does_not_wait_for_the_disk() {
-    for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
+    for fresh in
+        [TestDatabase::postgres().await, TestDatabase::postgres_with_shared_sessions().await]
+    {
         let record_the_setting = "CREATE TABLE seen (operation text, \
              waits boolean); CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN \
              INSERT INTO seen VALUES (TG_OP, current_setting(''synchronous_commit'') <> ''off''); \
@@ -263,7 +272,11 @@ async fn only_the_deletion_of_expired_keys_does_not_wait_for_the_disk() {
              OR DELETE ON idempotency_key FOR EACH STATEMENT EXECUTE FUNCTION see()";
         fresh.raw.execute_unprepared(record_the_setting).await.unwrap();
         let leased = lease(&fresh.keys, &new_key("old")).await;
-        fresh.keys.finalize(&leased.lease, &response("x"), &Effect::Refused, 0).await.unwrap();
+        fresh
+            .keys
+            .finalize(&leased.lease, &response("x"), &ReservationEffect::Refused, 0)
+            .await
+            .unwrap();
         assert_eq!(fresh.keys.expire(10).await.unwrap(), 1);
         // More claims than the pool has sessions, so that each session is used again.
         for i in 0..8 {
@@ -283,13 +296,16 @@ async fn only_the_deletion_of_expired_keys_does_not_wait_for_the_disk() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_change_locks_its_reservation_before_its_key() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     let before = confirmed(&fresh).await;
     let leased = lease(&fresh.keys, &change_of(&before, "c", to_version(1))).await;
     let other = fresh.raw.begin().await.unwrap();
     other.execute_unprepared("UPDATE reservation SET version = version").await.unwrap();
     let keys = fresh.keys.clone();
-    let effect = Effect::Change { after: Reservation { version: 2, ..before }, busy_for_ms: None };
+    let effect = ReservationEffect::Change {
+        after: Reservation { version: 2, ..before },
+        busy_for_ms: None,
+    };
     let finalizing = tokio::spawn(async move {
         keys.finalize(&leased.lease, &response("x"), &effect, LONG_MS).await
     });
@@ -303,7 +319,7 @@ async fn a_change_locks_its_reservation_before_its_key() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn an_erasure_locks_reservations_before_keys() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     reserved(&fresh).await;
     let other = fresh.raw.begin().await.unwrap();
     other.execute_unprepared("UPDATE reservation SET version = version").await.unwrap();
@@ -311,13 +327,16 @@ async fn an_erasure_locks_reservations_before_keys() {
     until_one_waits(&fresh).await;
     other.execute_unprepared("UPDATE idempotency_key SET looks = looks").await.unwrap();
     other.commit().await.unwrap();
-    assert_eq!(erasing.await.unwrap().unwrap(), Erased { reservations: 1, keys: 1, unsettled: 0 });
+    assert_eq!(
+        erasing.await.unwrap().unwrap(),
+        ErasureCounts { reservations: 1, keys: 1, unsettled: 0 }
+    );
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn an_erasure_sees_a_reservation_that_was_stored_while_it_waited() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     reserved(&fresh).await;
     fresh.raw.execute_unprepared("UPDATE reservation SET reserved_by = ''").await.unwrap();
     let other = fresh.raw.begin().await.unwrap();
@@ -326,18 +345,21 @@ async fn an_erasure_sees_a_reservation_that_was_stored_while_it_waited() {
     let erasing = erase(&fresh);
     until_one_waits(&fresh).await;
     other.commit().await.unwrap();
-    assert_eq!(erasing.await.unwrap().unwrap(), Erased { reservations: 1, keys: 1, unsettled: 0 });
+    assert_eq!(
+        erasing.await.unwrap().unwrap(),
+        ErasureCounts { reservations: 1, keys: 1, unsettled: 0 }
+    );
 }
 
 /// A reservation for taro, and its key with the request.
-async fn reserved(fresh: &Fresh) {
+async fn reserved(fresh: &TestDatabase) {
     let request = serde_json::to_vec(&details()).unwrap();
     let leased =
         lease(&fresh.keys, &NewKey { request, ..new_key(&uuid::Uuid::new_v4().to_string()) }).await;
     fresh.keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await.unwrap();
 }
 
-fn erase(fresh: &Fresh) -> tokio::task::JoinHandle<Result<Erased, StoreError>> {
+fn erase(fresh: &TestDatabase) -> tokio::task::JoinHandle<Result<ErasureCounts, StoreError>> {
     let keys = fresh.keys.clone();
     let action = OperatorAction { said: "erased".into(), reason: "r".into(), operator: "o".into() };
     tokio::spawn(async move {
@@ -348,7 +370,7 @@ fn erase(fresh: &Fresh) -> tokio::task::JoinHandle<Result<Erased, StoreError>> {
 /// The other transaction stands for bookings that commit after the scan has passed their rows.
 #[tokio::test]
 async fn an_erasure_scans_sqlite_without_its_lock_and_sees_what_was_stored_meanwhile() {
-    let fresh = Fresh::sqlite().await;
+    let fresh = TestDatabase::sqlite().await;
     for _ in 0..3 {
         reserved(&fresh).await;
     }
@@ -365,11 +387,14 @@ async fn an_erasure_scans_sqlite_without_its_lock_and_sees_what_was_stored_meanw
 
     let before = fresh.db.statements();
     let counted = fresh.keys.erase(&Person::Name("taro".into()), &response("gone"), None).await;
-    assert_eq!(counted.unwrap(), Erased { reservations: 1, keys: 2, unsettled: 0 });
+    assert_eq!(counted.unwrap(), ErasureCounts { reservations: 1, keys: 2, unsettled: 0 });
     let (began, erasing) = (fresh.db.statements(), erase(&fresh));
     while fresh.db.statements() - began < began - before && !erasing.is_finished() {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     other.commit().await.unwrap();
-    assert_eq!(erasing.await.unwrap().unwrap(), Erased { reservations: 3, keys: 3, unsettled: 0 });
+    assert_eq!(
+        erasing.await.unwrap().unwrap(),
+        ErasureCounts { reservations: 3, keys: 3, unsettled: 0 }
+    );
 }

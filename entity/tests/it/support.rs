@@ -7,7 +7,7 @@ use std::time::Duration;
 use entity::database::{Database, DatabaseSettings};
 use entity::key::{Fingerprint, KeyDigest, Operation, Record, StoredResponse};
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, Effect, Keys, Lease, LeasedKey, NewKey, Precondition,
+    ClaimMode, ClaimResult, Keys, Lease, LeasedKey, NewKey, Precondition, ReservationEffect,
 };
 use entity::tables::attempt_journal;
 use entity::tables::reservation::{self, Details, Reservation};
@@ -17,14 +17,14 @@ use uuid::Uuid;
 pub const LONG_MS: i64 = 60_000;
 
 /// The database under test, and a second connection with which a test reads and changes anything.
-pub struct Fresh {
+pub struct TestDatabase {
     pub db: Database,
     pub keys: Keys,
     pub raw: DatabaseConnection,
     _folder: Option<tempfile::TempDir>,
 }
 
-impl Fresh {
+impl TestDatabase {
     pub async fn sqlite() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let url = format!("sqlite://{}?mode=rwc", folder.path().join("test.db").display());
@@ -87,7 +87,7 @@ macro_rules! on_both_databases {
         mod sqlite {
             $(
                 #[tokio::test(flavor = "multi_thread", worker_threads = 2)] async fn $name() {
-                    super::$name($crate::support::Fresh::sqlite().await).await;
+                    super::$name($crate::support::TestDatabase::sqlite().await).await;
                 }
             )*
         }
@@ -96,7 +96,7 @@ macro_rules! on_both_databases {
                 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
                 #[ignore = "needs PostgreSQL"]
                 async fn $name() {
-                    super::$name($crate::support::Fresh::postgres().await).await;
+                    super::$name($crate::support::TestDatabase::postgres().await).await;
                 }
             )*
         }
@@ -155,9 +155,9 @@ pub fn response(body: &str) -> Arc<StoredResponse> {
     })
 }
 
-pub fn booked(leased: &LeasedKey) -> Effect {
+pub fn booked(leased: &LeasedKey) -> ReservationEffect {
     let Record { reservation_id, account, created_at_ms, .. } = &*leased.record;
-    Effect::Create(Reservation::new(
+    ReservationEffect::Create(Reservation::new(
         reservation_id.clone(),
         account.clone(),
         details(),
@@ -186,7 +186,7 @@ pub fn to_version(version: i64) -> Precondition {
     Precondition::Change { version, change_to: b"{}".to_vec() }
 }
 
-pub async fn confirmed(fresh: &Fresh) -> Reservation {
+pub async fn confirmed(fresh: &TestDatabase) -> Reservation {
     let leased = lease(&fresh.keys, &new_key("k")).await;
     fresh.keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await.unwrap();
     reservation::find(&fresh.db, "local", &leased.record.reservation_id).await.unwrap().unwrap()
@@ -197,12 +197,12 @@ pub fn stolen(lease: &Lease) -> Lease {
     Lease { digest: lease.digest, token: Uuid::new_v4().to_string() }
 }
 
-pub async fn record(fresh: &Fresh, of: &Record) -> Record {
+pub async fn record(fresh: &TestDatabase, of: &Record) -> Record {
     fresh.keys.find(&of.digest).await.unwrap().unwrap()
 }
 
 /// An unknown key whose recheck is due.
-pub async fn unknown(fresh: &Fresh, name: &str) -> Record {
+pub async fn unknown(fresh: &TestDatabase, name: &str) -> Record {
     let leased = lease(&fresh.keys, &new_key(name)).await;
     fresh.keys.mark_unknown(&leased.lease, None, Some(0)).await.unwrap();
     record(fresh, &leased.record).await
@@ -215,7 +215,7 @@ pub const COMPLETED: &str = "state = 'completed', lease_until_ms = NULL, next_lo
 
 /// Returns when a session waits for another one's lock. SQLite does not show that, so there this
 /// sleeps. If that is too short, the statements do not meet, and a test shows less but passes.
-pub async fn until_one_waits(fresh: &Fresh) {
+pub async fn until_one_waits(fresh: &TestDatabase) {
     if fresh.raw.get_database_backend() == DatabaseBackend::Sqlite {
         return tokio::time::sleep(Duration::from_millis(500)).await;
     }
@@ -240,7 +240,7 @@ pub async fn until_a_session(raw: &DatabaseConnection, condition: &str) {
 /// in this order would wait for it, and it for that one.
 /// Each row is given as a table and a condition.
 pub async fn locks_in_this_order<T: Send + 'static>(
-    fresh: &Fresh,
+    fresh: &TestDatabase,
     rows: [&str; 2],
     change: impl Future<Output = T> + Send + 'static,
 ) -> T {
@@ -257,7 +257,7 @@ pub async fn locks_in_this_order<T: Send + 'static>(
     changing.await.unwrap()
 }
 
-/// An entry of the journal that ended so long ago.
+/// An entry of the call log that ended so long ago.
 pub fn entry(reference: &str, ended_ms_ago: i64) -> attempt_journal::Entry {
     attempt_journal::Entry {
         reference: reference.into(),

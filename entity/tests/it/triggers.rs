@@ -6,7 +6,7 @@ use entity::tables::webhook::{self, EventFilter};
 use migration::session::Sessions;
 use sea_orm::{ConnectionTrait as _, DatabaseBackend};
 
-use crate::support::{Fresh, LONG_MS, booked, lease, new_key, response};
+use crate::support::{LONG_MS, TestDatabase, booked, lease, new_key, response};
 
 crate::on_both_databases![the_write_check_fails_if_no_event_can_be_stored];
 
@@ -17,7 +17,7 @@ fn with(url: &str, setting: &str) -> String {
     format!("{url}{}options=-c%20{setting}", if url.contains('?') { '&' } else { '?' })
 }
 
-async fn events(fresh: &Fresh) -> usize {
+async fn events(fresh: &TestDatabase) -> usize {
     webhook::events(&fresh.db, &EventFilter { limit: 100, ..EventFilter::default() })
         .await
         .unwrap()
@@ -25,7 +25,7 @@ async fn events(fresh: &Fresh) -> usize {
 }
 
 /// Books, and returns the number of all events.
-async fn book(fresh: &Fresh, key: &str) -> usize {
+async fn book(fresh: &TestDatabase, key: &str) -> usize {
     let leased = lease(&fresh.keys, &new_key(key)).await;
     fresh.keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await.unwrap();
     events(fresh).await
@@ -33,7 +33,7 @@ async fn book(fresh: &Fresh, key: &str) -> usize {
 
 /// Runs the triggers of a new webhook, of a settled key, and of a reservation that release 0.2.0
 /// stores.
-async fn use_all_triggers(fresh: &Fresh) {
+async fn use_all_triggers(fresh: &TestDatabase) {
     let before = events(fresh).await;
     assert_eq!(book(fresh, "k").await, before + 1);
     let other = webhook::create(&fresh.db, "other", "", "", false).await.unwrap();
@@ -61,21 +61,22 @@ async fn use_all_triggers(fresh: &Fresh) {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn triggers_work_in_a_renamed_schema() {
-    let url = Fresh::postgres_database().await;
-    let before = Fresh::connect(url.clone(), None).await;
+    let url = TestDatabase::postgres_database().await;
+    let before = TestDatabase::connect(url.clone(), None).await;
     before
         .raw
         .execute_unprepared(&format!("{WEBHOOK}; ALTER SCHEMA public RENAME TO \"New\""))
         .await
         .unwrap();
-    use_all_triggers(&Fresh::connect(with(&url, "search_path%3D%22New%22"), None).await).await;
+    use_all_triggers(&TestDatabase::connect(with(&url, "search_path%3D%22New%22"), None).await)
+        .await;
 }
 
 /// The schema has the name of the role, so the default search path finds it.
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn triggers_work_after_their_owner_has_changed() {
-    let url = Fresh::postgres_database().await;
+    let url = TestDatabase::postgres_database().await;
     let (admin, app) = (
         sea_orm::Database::connect(&url).await.unwrap(),
         format!("app_{}", uuid::Uuid::new_v4().simple()),
@@ -84,7 +85,7 @@ async fn triggers_work_after_their_owner_has_changed() {
         .execute_unprepared(&format!("CREATE ROLE {app}; CREATE SCHEMA AUTHORIZATION {app}"))
         .await
         .unwrap();
-    let fresh = Fresh::connect(with(&url, &format!("role%3D{app}")), None).await;
+    let fresh = TestDatabase::connect(with(&url, &format!("role%3D{app}")), None).await;
     fresh.raw.execute_unprepared(WEBHOOK).await.unwrap();
     let reassign = format!(
         "REASSIGN OWNED BY {app} TO CURRENT_USER; GRANT USAGE ON SCHEMA {app} TO {app}; GRANT \
@@ -106,7 +107,7 @@ async fn triggers_work_after_their_owner_has_changed() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn no_function_keeps_the_search_path_of_its_migration() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     let frozen = "SELECT FROM pg_proc, unnest(proconfig) AS setting \
          WHERE pronamespace = 'public'::regnamespace AND setting LIKE 'search_path=%' \
          AND setting <> 'search_path=pg_catalog, pg_temp'";
@@ -124,7 +125,7 @@ async fn no_function_keeps_the_search_path_of_its_migration() {
 #[ignore = "needs PostgreSQL"]
 async fn a_start_makes_the_trigger_that_a_restore_has_left_out() {
     for migrations in [16, u32::MAX] {
-        let url = Fresh::postgres_database().await;
+        let url = TestDatabase::postgres_database().await;
         let raw = sea_orm::Database::connect(&url).await.unwrap();
         migration::up_to(&raw, migrations).await.unwrap();
         let restore = format!(
@@ -132,7 +133,7 @@ async fn a_start_makes_the_trigger_that_a_restore_has_left_out() {
              TRIGGER ALL"
         );
         raw.execute_unprepared(&restore).await.unwrap();
-        assert_eq!(book(&Fresh::connect(url, None).await, "k").await, 1);
+        assert_eq!(book(&TestDatabase::connect(url, None).await, "k").await, 1);
     }
 }
 
@@ -140,7 +141,7 @@ async fn a_start_makes_the_trigger_that_a_restore_has_left_out() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_start_that_cannot_repair_the_trigger_says_what_to_do() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     let off = format!(
         "{WEBHOOK}; ALTER TABLE webhook DISABLE TRIGGER ALL; ALTER TABLE idempotency_key DISABLE \
          TRIGGER ALL"
@@ -152,7 +153,7 @@ async fn a_start_that_cannot_repair_the_trigger_says_what_to_do() {
     assert_eq!(book(&fresh, "k").await, 1);
 }
 
-async fn the_write_check_fails_if_no_event_can_be_stored(fresh: Fresh) {
+async fn the_write_check_fails_if_no_event_can_be_stored(fresh: TestDatabase) {
     fresh.raw.execute_unprepared(WEBHOOK).await.unwrap();
     fresh.keys.check_writable().await.unwrap();
     assert_eq!(events(&fresh).await, 0);

@@ -7,7 +7,7 @@ use sea_orm::{
     ConnectionTrait as _, DatabaseBackend, DatabaseConnection, Statement, TransactionTrait as _,
 };
 
-use crate::support::Fresh;
+use crate::support::TestDatabase;
 
 /// The number of migrations in release 0.3.0.
 const RELEASED: u32 = 16;
@@ -27,7 +27,7 @@ async fn texts(raw: &DatabaseConnection, sql: &str) -> Vec<String> {
 #[ignore = "needs PostgreSQL"]
 async fn an_upgrade_waits_for_a_vacuum_with_a_lock_that_stops_no_request() {
     for table in ["idempotency_key", "reservation"] {
-        let url = Fresh::postgres_database().await;
+        let url = TestDatabase::postgres_database().await;
         let [raw, upgrade] = [
             sea_orm::Database::connect(&url).await.unwrap(),
             sea_orm::Database::connect(&url).await.unwrap(),
@@ -61,7 +61,7 @@ async fn an_upgrade_waits_for_a_vacuum_with_a_lock_that_stops_no_request() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn no_new_migration_builds_an_index_on_a_large_table() {
-    let raw = sea_orm::Database::connect(Fresh::postgres_database().await).await.unwrap();
+    let raw = sea_orm::Database::connect(TestDatabase::postgres_database().await).await.unwrap();
     let files = "SELECT relname || ' ' || relfilenode FROM pg_class JOIN pg_index \
          ON indexrelid = oid WHERE indrelid::regclass::text IN ('attempt_journal', \
          'booking_reference', 'idempotency_key', 'reservation', 'webhook_event')";
@@ -85,7 +85,7 @@ async fn no_new_migration_builds_an_index_on_a_large_table() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn an_index_is_built_beside_bookings_by_one_process_and_repaired_by_the_next() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     let raw = &fresh.raw;
     let valid = "SELECT indisvalid::text FROM pg_index \
          WHERE indexrelid = to_regclass('reservation_start_idx')";

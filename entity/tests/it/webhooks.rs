@@ -1,14 +1,14 @@
 //! The events of settled keys, and who sends them when.
 
-use entity::lifecycle::{Effect, NewKey, Precondition, Transition};
+use entity::lifecycle::{NewKey, Precondition, ReservationEffect, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Details;
-use entity::tables::webhook::{self, Again, Event, EventFilter, Next};
+use entity::tables::webhook::{self, DeliveryOutcome, Event, EventFilter, ResendSelection};
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
 use crate::support::{
-    Fresh, LONG_MS, booked, change_of, confirmed, details, lease, locks_in_this_order, new_key,
-    record, response, to_version, until_one_waits,
+    LONG_MS, TestDatabase, booked, change_of, confirmed, details, lease, locks_in_this_order,
+    new_key, record, response, to_version, until_one_waits,
 };
 
 crate::on_both_databases![
@@ -23,12 +23,12 @@ crate::on_both_databases![
     an_answer_that_comes_late_changes_nothing_that_was_decided_since,
 ];
 
-async fn hook(fresh: &Fresh, account: &str) -> i64 {
+async fn hook(fresh: &TestDatabase, account: &str) -> i64 {
     webhook::create(&fresh.db, account, "https://shop.example/", "whsec_", false).await.unwrap()
 }
 
 /// All events, oldest first.
-async fn events(fresh: &Fresh) -> Vec<Event> {
+async fn events(fresh: &TestDatabase) -> Vec<Event> {
     let mut events =
         webhook::events(&fresh.db, &EventFilter { limit: 100, ..EventFilter::default() })
             .await
@@ -37,7 +37,7 @@ async fn events(fresh: &Fresh) -> Vec<Event> {
     events
 }
 
-async fn types(fresh: &Fresh) -> Vec<String> {
+async fn types(fresh: &TestDatabase) -> Vec<String> {
     events(fresh)
         .await
         .into_iter()
@@ -45,7 +45,7 @@ async fn types(fresh: &Fresh) -> Vec<String> {
         .collect()
 }
 
-async fn every_settled_key_has_its_event(fresh: Fresh) {
+async fn every_settled_key_has_its_event(fresh: TestDatabase) {
     let keys = &fresh.keys;
     hook(&fresh, "local").await;
     // The other account's event belongs to its own webhook.
@@ -57,9 +57,11 @@ async fn every_settled_key_has_its_event(fresh: Fresh) {
     let created = lease(keys, &NewKey { request, ..new_key("created") }).await;
     keys.renew(&created.lease, LONG_MS).await.unwrap();
     assert_eq!(types(&fresh).await, [""; 0]);
-    let Effect::Create(mut new) = booked(&created) else { unreachable!() };
+    let ReservationEffect::Create(mut new) = booked(&created) else { unreachable!() };
     new.details.client_reference = Some("order \"17\"".into());
-    keys.finalize(&created.lease, &response("x"), &Effect::Create(new), LONG_MS).await.unwrap();
+    keys.finalize(&created.lease, &response("x"), &ReservationEffect::Create(new), LONG_MS)
+        .await
+        .unwrap();
     let reservation =
         entity::tables::reservation::find(&fresh.db, "local", &created.record.reservation_id)
             .await
@@ -73,7 +75,7 @@ async fn every_settled_key_has_its_event(fresh: Fresh) {
     keys.finalize(
         &changed.lease,
         &ok.clone().into(),
-        &Effect::Change { after, busy_for_ms: None },
+        &ReservationEffect::Change { after, busy_for_ms: None },
         LONG_MS,
     )
     .await
@@ -82,7 +84,7 @@ async fn every_settled_key_has_its_event(fresh: Fresh) {
         lease(keys, &change_of(&reservation, "cancelled", Precondition::Cancel { version: None }))
             .await;
     ok.status = 204;
-    let cancel = Effect::Cancel { id: reservation.id.clone(), at_ms: 1 };
+    let cancel = ReservationEffect::Cancel { id: reservation.id.clone(), at_ms: 1 };
     keys.finalize(&cancelled.lease, &ok.clone().into(), &cancel, LONG_MS).await.unwrap();
     assert_eq!(types(&fresh).await, ["confirmed", "changed", "cancelled"]);
     let all = events(&fresh).await;
@@ -101,7 +103,7 @@ async fn every_settled_key_has_its_event(fresh: Fresh) {
 
     let refused = lease(keys, &new_key("refused")).await;
     ok.status = 422;
-    keys.finalize(&refused.lease, &ok.into(), &Effect::Refused, LONG_MS).await.unwrap();
+    keys.finalize(&refused.lease, &ok.into(), &ReservationEffect::Refused, LONG_MS).await.unwrap();
     // Unknown once, however often it is rechecked; then the release counts only after the final
     // check.
     let unknown = lease(keys, &new_key("unknown")).await;
@@ -129,7 +131,7 @@ async fn every_settled_key_has_its_event(fresh: Fresh) {
     assert_eq!(types(&fresh).await.len(), 7);
 }
 
-async fn an_unclaimed_creation_is_not_booked_and_a_change_says_nothing(fresh: Fresh) {
+async fn an_unclaimed_creation_is_not_booked_and_a_change_says_nothing(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let reservation = confirmed(&fresh).await;
     hook(&fresh, "local").await;
@@ -164,7 +166,7 @@ async fn an_unclaimed_creation_is_not_booked_and_a_change_says_nothing(fresh: Fr
     assert_eq!(keys.unclaim(&unknown.lease).await.unwrap(), Transition::NotApplied);
 }
 
-async fn an_account_without_a_webhook_has_no_events(fresh: Fresh) {
+async fn an_account_without_a_webhook_has_no_events(fresh: TestDatabase) {
     let settle = async |name: &str| {
         let leased = lease(&fresh.keys, &new_key(name)).await;
         fresh
@@ -194,8 +196,8 @@ async fn an_account_without_a_webhook_has_no_events(fresh: Fresh) {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn two_accounts_that_get_their_webhooks_at_once_both_have_events() {
-    let fresh = Fresh::postgres().await;
+async fn two_accounts_that_get_their_webhooks_concurrently_both_have_events() {
+    let fresh = TestDatabase::postgres().await;
     fresh
         .raw
         .execute_unprepared("ALTER FUNCTION webhook_watch SET lock_timeout = '60s'")
@@ -222,7 +224,7 @@ async fn two_accounts_that_get_their_webhooks_at_once_both_have_events() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_webhook_that_is_made_while_the_last_one_is_deleted_has_events() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     fresh
         .raw
         .execute_unprepared("ALTER FUNCTION webhook_watch SET lock_timeout = '60s'")
@@ -261,7 +263,7 @@ async fn a_webhook_that_is_made_while_the_last_one_is_deleted_has_events() {
 #[ignore = "needs PostgreSQL"]
 async fn webhooks_go_on_after_an_upgrade() {
     const BEFORE: u32 = 14;
-    let url = Fresh::postgres_database().await;
+    let url = TestDatabase::postgres_database().await;
     let raw = sea_orm::Database::connect(&url).await.unwrap();
     migration::up_to(&raw, BEFORE).await.unwrap();
     let insert = |account| {
@@ -290,7 +292,7 @@ async fn webhooks_go_on_after_an_upgrade() {
     upgrading.await.unwrap().unwrap();
     making.await.unwrap().unwrap();
 
-    let fresh = Fresh::connect(url, None).await;
+    let fresh = TestDatabase::connect(url, None).await;
     for account in ["local", "other"] {
         let leased =
             lease(&fresh.keys, &NewKey { account: account.into(), ..new_key(account) }).await;
@@ -303,7 +305,7 @@ async fn webhooks_go_on_after_an_upgrade() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_copy_of_the_database_goes_on_with_webhooks_and_events() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     let replicated = "SET LOCAL session_replication_role = replica; INSERT INTO webhook (id, \
          account, url, secret, allows_private, created_at_ms) OVERRIDING SYSTEM VALUE \
          VALUES (1, 'local', '', '', 0, 0), (2, 'other', '', '', 0, 0)";
@@ -334,7 +336,7 @@ async fn a_copy_of_the_database_goes_on_with_webhooks_and_events() {
 }
 
 /// Two events of one reservation and one of another, as two processes see them.
-async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: Fresh) {
+async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: TestDatabase) {
     let id = hook(&fresh, "local").await;
     let first = lease(&fresh.keys, &new_key("a")).await;
     fresh.keys.mark_unknown(&first.lease, None, None).await.unwrap();
@@ -363,7 +365,7 @@ async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: Fresh) {
     assert_eq!(names(&taken), ["reservation.outcome_unknown", "reservation.not_booked"]);
     assert_ne!(taken[0].reservation_id, taken[1].reservation_id);
     assert_eq!(take().await, [], "the others hold them");
-    answer(&taken[0], "500", Next::Again { in_ms: 0 }).await;
+    answer(&taken[0], "500", DeliveryOutcome::Again { in_ms: 0 }).await;
     let again = take().await;
     assert_eq!(
         (again.len(), again[0].id, again[0].attempts),
@@ -372,20 +374,23 @@ async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: Fresh) {
     );
     assert_eq!(again[0].message_id(), taken[0].message_id());
     // The first attempt ends late. The second one counts.
-    answer(&taken[0], "200", Next::Delivered).await;
+    answer(&taken[0], "200", DeliveryOutcome::Delivered).await;
     assert_eq!(take().await, []);
-    answer(&again[0], "200", Next::Delivered).await;
+    answer(&again[0], "200", DeliveryOutcome::Delivered).await;
     let next = take().await;
     assert_eq!(names(&next), ["reservation.not_booked"]);
     assert_eq!(next[0].reservation_id, taken[0].reservation_id);
-    answer(&next[0], "500", Next::GiveUp).await;
+    answer(&next[0], "500", DeliveryOutcome::GiveUp).await;
 
     let undelivered = EventFilter { undelivered: true, limit: 10, ..EventFilter::default() };
     assert_eq!(webhook::events(&fresh.db, &undelivered).await.unwrap().len(), 2);
-    assert_eq!(webhook::send_again(&fresh.db, Again::One { id: next[0].id }).await.unwrap(), 1);
+    assert_eq!(
+        webhook::send_again(&fresh.db, ResendSelection::One { id: next[0].id }).await.unwrap(),
+        1
+    );
     assert_eq!(take().await.len(), 1);
     assert_eq!(
-        webhook::send_again(&fresh.db, Again::Since { webhook_id: id, ms_ago: LONG_MS })
+        webhook::send_again(&fresh.db, ResendSelection::Since { webhook_id: id, ms_ago: LONG_MS })
             .await
             .unwrap(),
         3
@@ -396,7 +401,7 @@ async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: Fresh) {
 }
 
 /// Each try of an order has its own reservation id.
-async fn events_of_one_order_are_sent_one_after_the_other(fresh: Fresh) {
+async fn events_of_one_order_are_sent_one_after_the_other(fresh: TestDatabase) {
     let id = hook(&fresh, "local").await;
     for (key, order) in [("a", "order-17"), ("b", "order-17"), ("c", "order-18")] {
         let details = Details { client_reference: Some(order.into()), ..details() };
@@ -418,14 +423,17 @@ async fn events_of_one_order_are_sent_one_after_the_other(fresh: Fresh) {
         ids.sort_unstable();
         ids
     };
-    assert_eq!(send(Next::Again { in_ms: LONG_MS }).await, [all[0], all[2]]);
-    assert_eq!(send(Next::Delivered).await, [0; 0]);
-    assert_eq!(webhook::send_again(&fresh.db, Again::One { id: all[1] }).await.unwrap(), 2);
-    assert_eq!(send(Next::Delivered).await, [all[0]]);
-    assert_eq!(send(Next::Delivered).await, [all[1]]);
+    assert_eq!(send(DeliveryOutcome::Again { in_ms: LONG_MS }).await, [all[0], all[2]]);
+    assert_eq!(send(DeliveryOutcome::Delivered).await, [0; 0]);
+    assert_eq!(
+        webhook::send_again(&fresh.db, ResendSelection::One { id: all[1] }).await.unwrap(),
+        2
+    );
+    assert_eq!(send(DeliveryOutcome::Delivered).await, [all[0]]);
+    assert_eq!(send(DeliveryOutcome::Delivered).await, [all[1]]);
 }
 
-async fn events_behind_one_that_failed_are_not_due_before_it(fresh: Fresh) {
+async fn events_behind_one_that_failed_are_not_due_before_it(fresh: TestDatabase) {
     const HOLD_MS: i64 = 30_000;
     let id = hook(&fresh, "local").await;
     for (reservation, order) in [("a", "'o'"), ("b", "NULL"), ("c", "'o'"), ("b", "NULL")] {
@@ -436,7 +444,8 @@ async fn events_behind_one_that_failed_are_not_due_before_it(fresh: Fresh) {
         );
         fresh.raw.execute_unprepared(&insert).await.unwrap();
     }
-    let postpone = async || webhook::postpone_waiting(&fresh.db, id, 10, HOLD_MS).await.unwrap();
+    let postpone =
+        async || webhook::postpone_blocked_events(&fresh.db, id, 10, HOLD_MS).await.unwrap();
     let take = async || webhook::take(&fresh.db, id, 10, HOLD_MS).await.unwrap();
     let answer = async |events: Vec<Event>, next| {
         let answers: Vec<_> = events.into_iter().map(|it| (it, String::new(), next)).collect();
@@ -444,22 +453,25 @@ async fn events_behind_one_that_failed_are_not_due_before_it(fresh: Fresh) {
     };
     let first = take().await;
     assert_eq!(postpone().await, 0, "the first ones may be delivered at any moment");
-    answer(first, Next::Again { in_ms: 10 * HOLD_MS }).await;
+    answer(first, DeliveryOutcome::Again { in_ms: 10 * HOLD_MS }).await;
     assert_eq!(postpone().await, 2);
     assert_eq!(webhook::due(&fresh.db).await.unwrap().len(), 0);
     let all = events(&fresh).await;
     for (first, behind) in [(&all[0], &all[2]), (&all[1], &all[3])] {
         assert_eq!(behind.next_attempt_at_ms, first.next_attempt_at_ms);
-        assert_eq!(webhook::send_again(&fresh.db, Again::One { id: first.id }).await.unwrap(), 1);
+        assert_eq!(
+            webhook::send_again(&fresh.db, ResendSelection::One { id: first.id }).await.unwrap(),
+            1
+        );
         for expected in [first, behind] {
             let taken = take().await;
             assert_eq!(taken.iter().map(|event| event.id).collect::<Vec<_>>(), [expected.id]);
-            answer(taken, Next::Delivered).await;
+            answer(taken, DeliveryOutcome::Delivered).await;
         }
     }
 }
 
-async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: Fresh) {
+async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: TestDatabase) {
     let id = hook(&fresh, "local").await;
     let settle = async |name: &str| {
         let leased = lease(&fresh.keys, &new_key(name)).await;
@@ -478,7 +490,7 @@ async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: Fresh) {
     assert_eq!((due().await, webhook::oldest_waiting_ms(&fresh.db).await.unwrap()), (0, None));
     assert_eq!(webhook::count_disabled(&fresh.db).await.unwrap(), 1);
     assert_eq!(
-        webhook::send_again(&fresh.db, Again::Since { webhook_id: id, ms_ago: LONG_MS })
+        webhook::send_again(&fresh.db, ResendSelection::Since { webhook_id: id, ms_ago: LONG_MS })
             .await
             .unwrap(),
         0
@@ -493,7 +505,7 @@ async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: Fresh) {
 }
 
 /// The receiver answered the first of two events with a long `Retry-After`, and is repaired now.
-async fn nothing_holds_back_an_event_that_is_sent_again(fresh: Fresh) {
+async fn nothing_holds_back_an_event_that_is_sent_again(fresh: TestDatabase) {
     let id = hook(&fresh, "local").await;
     let reservation = confirmed(&fresh).await;
     let change = lease(&fresh.keys, &change_of(&reservation, "b", to_version(1))).await;
@@ -507,13 +519,16 @@ async fn nothing_holds_back_an_event_that_is_sent_again(fresh: Fresh) {
         .unwrap();
     let mut first = webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap().remove(0);
     for again in [
-        Again::One { id: events(&fresh).await[1].id },
-        Again::Since { webhook_id: id, ms_ago: LONG_MS },
+        ResendSelection::One { id: events(&fresh).await[1].id },
+        ResendSelection::Since { webhook_id: id, ms_ago: LONG_MS },
     ] {
         webhook::pause(&fresh.db, id, LONG_MS).await.unwrap();
-        webhook::answered(&fresh.db, &[(first, "429".into(), Next::Again { in_ms: LONG_MS })])
-            .await
-            .unwrap();
+        webhook::answered(
+            &fresh.db,
+            &[(first, "429".into(), DeliveryOutcome::Again { in_ms: LONG_MS })],
+        )
+        .await
+        .unwrap();
         assert_eq!(webhook::send_again(&fresh.db, again).await.unwrap(), 2);
         assert_eq!(webhook::due(&fresh.db).await.unwrap().len(), 1, "the pause is over");
         first = webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap().remove(0);
@@ -522,8 +537,8 @@ async fn nothing_holds_back_an_event_that_is_sent_again(fresh: Fresh) {
 }
 
 /// An operator sends the event again, or a process of release 0.3.0 gives it up after a 410, while
-/// a call is under way.
-async fn an_answer_that_comes_late_changes_nothing_that_was_decided_since(fresh: Fresh) {
+/// a call is in flight.
+async fn an_answer_that_comes_late_changes_nothing_that_was_decided_since(fresh: TestDatabase) {
     let id = hook(&fresh, "local").await;
     fresh
         .keys
@@ -537,19 +552,19 @@ async fn an_answer_that_comes_late_changes_nothing_that_was_decided_since(fresh:
     };
     let state = async || events(&fresh).await[0].state();
     let first = take(LONG_MS).await;
-    webhook::send_again(&fresh.db, Again::One { id: first.id }).await.unwrap();
+    webhook::send_again(&fresh.db, ResendSelection::One { id: first.id }).await.unwrap();
     let second = take(2 * LONG_MS).await;
     assert_eq!((first.attempts, second.attempts), (1, 1));
-    answer(&first, Next::Delivered).await;
+    answer(&first, DeliveryOutcome::Delivered).await;
     assert_eq!(state().await, "waiting", "the second call may fail");
     fresh
         .raw
         .execute_unprepared("UPDATE webhook_event SET next_attempt_at_ms = NULL")
         .await
         .unwrap();
-    answer(&second, Next::Again { in_ms: 0 }).await;
+    answer(&second, DeliveryOutcome::Again { in_ms: 0 }).await;
     assert_eq!(state().await, "given up");
-    answer(&second, Next::Delivered).await;
+    answer(&second, DeliveryOutcome::Delivered).await;
     assert_eq!(state().await, "delivered");
 }
 
@@ -558,7 +573,7 @@ async fn an_answer_that_comes_late_changes_nothing_that_was_decided_since(fresh:
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn events_are_locked_in_the_order_of_their_ids() {
-    let fresh = Fresh::postgres().await;
+    let fresh = TestDatabase::postgres().await;
     let id = hook(&fresh, "local").await;
     for name in ["a", "b"] {
         fresh
@@ -571,13 +586,16 @@ async fn events_are_locked_in_the_order_of_their_ids() {
     taken.sort_by_key(|event| event.id);
     let rows = [&taken[0], &taken[1]].map(|event| format!("webhook_event WHERE id = {}", event.id));
     let rows = rows.each_ref().map(String::as_str);
-    // In the table, the first row now stands behind the second.
+    // In the table, the first row now appears behind the second.
     let later = format!(
         "UPDATE webhook_event SET next_attempt_at_ms = next_attempt_at_ms + 1 WHERE id = {}",
         taken[0].id
     );
-    let answers: Vec<_> =
-        taken.into_iter().rev().map(|event| (event, String::new(), Next::GiveUp)).collect();
+    let answers: Vec<_> = taken
+        .into_iter()
+        .rev()
+        .map(|event| (event, String::new(), DeliveryOutcome::GiveUp))
+        .collect();
 
     let db = fresh.db.clone();
     // It waits for a second at most, so it may fail.
@@ -585,7 +603,8 @@ async fn events_are_locked_in_the_order_of_their_ids() {
         locks_in_this_order(&fresh, rows, async move { webhook::answered(&db, &answers).await })
             .await;
     fresh.raw.execute_unprepared(&later).await.unwrap();
-    let (db, again) = (fresh.db.clone(), Again::Since { webhook_id: id, ms_ago: LONG_MS });
+    let (db, again) =
+        (fresh.db.clone(), ResendSelection::Since { webhook_id: id, ms_ago: LONG_MS });
     assert_eq!(
         locks_in_this_order(&fresh, rows, async move { webhook::send_again(&db, again).await })
             .await

@@ -4,10 +4,10 @@ use entity::key::KeyState;
 
 use crate::mutations::Mutation;
 use crate::settings::Settings;
-use crate::state::{Kind, Stage, State};
+use crate::state::{State, WorkerKind, WorkerStage};
 use crate::{closing, unsent};
 
-/// The booking system's response to a send, as its worker sees it.
+/// The booking system's response to a call, as its worker sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reply {
     Booked,
@@ -18,7 +18,7 @@ pub enum Reply {
     },
     /// No connection, or 401, 403, 404, 405 or 429.
     NoEffect,
-    /// A timeout, a broken connection or a 5xx response. The send takes effect later, or never.
+    /// A timeout, a broken connection or a 5xx response. The call takes effect later, or never.
     Unknown {
         takes_effect: bool,
     },
@@ -34,13 +34,13 @@ pub enum Action {
     Request,
     /// Only with a mutation: a request finds no reservation for its order.
     FindNoReservation,
-    /// A request with another body reads a key of the order that gives way.
+    /// A request with another body reads a key of the order that is replaceable.
     ReadForOtherBody,
     /// That request deletes the key. Its claim is a [`Action::Request`] like any other.
-    GiveWay,
-    Unsent(unsent::Step),
-    Closing(closing::Step),
-    /// The release job takes over a lapsed key.
+    ReplaceKey,
+    Unsent(unsent::UnsentStep),
+    Closing(closing::ClosingStep),
+    /// The release job takes over a key with a stale lease.
     TakeOver,
     /// The release job asks again about an unknown key.
     Recheck,
@@ -48,7 +48,7 @@ pub enum Action {
     FinalCheck,
     /// An operator resolves an unknown key and says what is true.
     Resolve,
-    /// A worker vanishes. The send that it was waiting for takes effect later, or never.
+    /// A worker vanishes. The call that it was waiting for takes effect later, or never.
     Crash {
         worker: usize,
         takes_effect: bool,
@@ -57,7 +57,7 @@ pub enum Action {
     Renew {
         worker: usize,
     },
-    /// The heartbeat finds that the lease is lost, and the worker stops at once.
+    /// The heartbeat finds that the lease is lost, and the worker stops immediately.
     NoticeLostLease {
         worker: usize,
         takes_effect: bool,
@@ -82,13 +82,13 @@ pub enum Action {
     Send {
         worker: usize,
     },
-    /// The worker gets the response to its send, or a timeout.
+    /// The worker gets the response to its call, or a timeout.
     SendReturns {
         worker: usize,
         reply: Reply,
         retries: bool,
     },
-    /// A send that no worker waits for takes effect.
+    /// A call that no worker waits for takes effect.
     TakeEffect {
         send: usize,
     },
@@ -99,30 +99,30 @@ pub enum Action {
 }
 
 /// Collects the steps that are possible in this state.
-pub fn possible(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
+pub fn push_enabled_actions(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
     if tick_may_pass(settings, state) {
         actions.push(Action::Tick);
     }
     if state.workers.len() < settings.workers {
-        new_workers(settings, state, actions);
+        push_worker_starts(settings, state, actions);
     }
     if settings.order {
-        steps_of_order(settings, state, actions);
+        push_order_actions(settings, state, actions);
     }
     if settings.marks {
-        unsent::possible(settings, state, actions);
+        unsent::push_enabled_actions(settings, state, actions);
     }
     if settings.closes {
-        closing::possible(settings, state, actions);
+        closing::push_enabled_actions(settings, state, actions);
     }
     if settings.operator && state.key.is_some_and(|k| k.state == KeyState::OutcomeUnknown) {
         actions.push(Action::Resolve);
     }
     for worker in 0..state.workers.len() {
-        steps_of_worker(settings, state, worker, actions);
+        push_worker_actions(settings, state, worker, actions);
     }
-    for send in 0..state.under_way.len() {
-        if send == 0 || state.under_way[send] != state.under_way[send - 1] {
+    for send in 0..state.in_flight.len() {
+        if send == 0 || state.in_flight[send] != state.in_flight[send - 1] {
             actions.push(Action::TakeEffect { send });
         }
     }
@@ -130,41 +130,41 @@ pub fn possible(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
 
 /// A tick may pass unless it would break an assumption.
 fn tick_may_pass(settings: &Settings, state: &State) -> bool {
-    state.under_way.iter().all(|s| s.left > 1)
+    state.in_flight.iter().all(|s| s.left > 1)
         && state.workers.iter().all(|w| match w.stage {
-            Stage::LeaseChecked { age, .. } => age < settings.pause_before_send,
-            Stage::Sent { left, .. } => left > 1,
-            Stage::LookingUp { .. }
-            | Stage::LookupRead { .. }
-            | Stage::ReadyToSend
-            | Stage::Ending(_) => true,
+            WorkerStage::LeaseChecked { age, .. } => age < settings.pause_before_send,
+            WorkerStage::Sent { left, .. } => left > 1,
+            WorkerStage::LookingUp { .. }
+            | WorkerStage::LookupRead { .. }
+            | WorkerStage::ReadyToSend
+            | WorkerStage::Ending(_) => true,
         })
 }
 
 /// The conditions of `entity/src/lifecycle/order.rs`.
-fn steps_of_order(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
+fn push_order_actions(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
     if settings.mutation == Some(Mutation::ReservationCheckedBeforeClaim)
         && !state.has_reservation()
         && !state.found_no_reservation
     {
         actions.push(Action::FindNoReservation);
     }
-    let gives_way = state.key.is_some_and(|key| match key.state {
+    let is_replaceable = state.key.is_some_and(|key| match key.state {
         KeyState::Completed => key.response.is_some_and(|response| !response.booked),
         KeyState::Released => {
             key.next_check.is_none()
-                || settings.mutation == Some(Mutation::GivesWayBeforeFinalCheck)
+                || settings.mutation == Some(Mutation::ReplacedBeforeFinalCheck)
         }
         KeyState::InProgress | KeyState::OutcomeUnknown => false,
     });
     match state.other_body {
-        Some(_) => actions.push(Action::GiveWay),
-        None if gives_way => actions.push(Action::ReadForOtherBody),
+        Some(_) => actions.push(Action::ReplaceKey),
+        None if is_replaceable => actions.push(Action::ReadForOtherBody),
         None => {}
     }
 }
 
-fn new_workers(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
+fn push_worker_starts(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
     let may_request = match &state.key {
         None => state.references.len() < settings.references,
         Some(key) => match key.state {
@@ -183,11 +183,11 @@ fn new_workers(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
         actions.push(Action::Request);
     }
     let Some(key) = &state.key else { return };
-    let lapsed = key.lease.is_none_or(|left| left <= 0);
+    let stale = key.lease.is_none_or(|left| left <= 0);
     let due = key.next_check == Some(0);
     match key.state {
-        KeyState::InProgress if lapsed => actions.push(Action::TakeOver),
-        KeyState::OutcomeUnknown if lapsed && due => actions.push(Action::Recheck),
+        KeyState::InProgress if stale => actions.push(Action::TakeOver),
+        KeyState::OutcomeUnknown if stale && due => actions.push(Action::Recheck),
         KeyState::Released if due && settings.capabilities.lookup => {
             actions.push(Action::FinalCheck)
         }
@@ -198,31 +198,36 @@ fn new_workers(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
     }
 }
 
-fn steps_of_worker(settings: &Settings, state: &State, worker: usize, actions: &mut Vec<Action>) {
+fn push_worker_actions(
+    settings: &Settings,
+    state: &State,
+    worker: usize,
+    actions: &mut Vec<Action>,
+) {
     let w = state.workers[worker];
     // The steps of two equal workers lead to equal states.
     if worker > 0 && state.workers[worker - 1] == w {
         return;
     }
     let faults = state.budget.faults > 0;
-    // Only the worker of a request tries again by itself, until `ANSWER_WITHIN`. One that keeps
-    // the promise of a 202 lines up again.
+    // Only the worker of a request tries again by itself, until `ANSWER_WITHIN`. One that sends an
+    // accepted request queues again.
     let retries: &[bool] =
-        if w.kind == Kind::Request || w.is_untouched { &[true, false] } else { &[false] };
-    let has_sent = matches!(w.stage, Stage::Sent { .. });
+        if w.kind == WorkerKind::Request || w.is_untouched { &[true, false] } else { &[false] };
+    let has_sent = matches!(w.stage, WorkerStage::Sent { .. });
     match w.stage {
-        Stage::LookingUp { .. } => actions.push(Action::ReadBooking { worker }),
-        Stage::LookupRead { .. } => {
+        WorkerStage::LookingUp { .. } => actions.push(Action::ReadBooking { worker }),
+        WorkerStage::LookupRead { .. } => {
             actions.push(Action::LookupReturns { worker });
             if faults {
                 actions
                     .extend(retries.iter().map(|&retries| Action::LookupFails { worker, retries }));
             }
         }
-        Stage::ReadyToSend if unsent::must_commit(settings, &w) => {}
-        Stage::ReadyToSend => actions.push(Action::CheckLease { worker }),
-        Stage::LeaseChecked { .. } => actions.push(Action::Send { worker }),
-        Stage::Sent { .. } => {
+        WorkerStage::ReadyToSend if unsent::must_clear_unsent_mark(settings, &w) => {}
+        WorkerStage::ReadyToSend => actions.push(Action::CheckLease { worker }),
+        WorkerStage::LeaseChecked { .. } => actions.push(Action::Send { worker }),
+        WorkerStage::Sent { .. } => {
             actions.push(Action::SendReturns { worker, reply: Reply::Booked, retries: false });
             if faults {
                 let reference = &state.references[usize::from(w.reference)];
@@ -258,14 +263,14 @@ fn steps_of_worker(settings: &Settings, state: &State, worker: usize, actions: &
                 }
             }
         }
-        Stage::Ending(_) => actions.push(Action::StoreOutcome { worker }),
+        WorkerStage::Ending(_) => actions.push(Action::StoreOutcome { worker }),
     }
-    let is_ending = matches!(w.stage, Stage::Ending(_));
+    let is_ending = matches!(w.stage, WorkerStage::Ending(_));
     let fates: &[bool] = if has_sent { &[true, false] } else { &[false] };
     if state.budget.crashes > 0 {
         actions.extend(fates.iter().map(|&takes_effect| Action::Crash { worker, takes_effect }));
     }
-    if w.kind != Kind::FinalCheck && !is_ending {
+    if w.kind != WorkerKind::FinalCheck && !is_ending {
         let renewable = state.key.is_some_and(|k| !k.ended_by_worker && k.lease.is_some());
         if !w.has_token || !renewable {
             actions.extend(

@@ -10,7 +10,7 @@ use crate::state::State;
 use crate::store::Store;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Order {
+pub enum OrderState {
     Open,
     /// The caller gets 503 `outcome-pending`.
     Closed,
@@ -20,14 +20,14 @@ pub enum Order {
     Cancelled,
 }
 
-impl Order {
+impl OrderState {
     pub fn is_closed(self) -> bool {
         self != Self::Open
     }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Step {
+pub enum ClosingStep {
     Close,
     /// The key is settled, or gets a refusal because it certainly has no booking.
     SettleKey,
@@ -36,38 +36,42 @@ pub enum Step {
     FindOpen,
 }
 
-pub fn possible(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
+pub fn push_enabled_actions(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
     let mut push = |step| actions.push(Action::Closing(step));
     let is_settled = state.key.is_none_or(|key| match key.state {
         KeyState::Completed => true,
         KeyState::InProgress => key.is_marked,
         KeyState::Released => {
-            key.next_check.is_none() || settings.breaks(Mutation::CancelledBeforeFinalCheck)
+            key.next_check.is_none() || settings.has_mutation(Mutation::CancelledBeforeFinalCheck)
         }
         KeyState::OutcomeUnknown => false,
     });
-    match (state.order, settings.breaks(Mutation::ReservationsReadBeforeKey)) {
-        (Order::Open, _) => {
-            push(Step::Close);
-            if settings.breaks(Mutation::ClosingCheckedBeforeClaim) && !state.found_open {
-                push(Step::FindOpen);
+    match (state.order, settings.has_mutation(Mutation::ReservationsReadBeforeKey)) {
+        (OrderState::Open, _) => {
+            push(ClosingStep::Close);
+            if settings.has_mutation(Mutation::ClosingCheckedBeforeClaim) && !state.found_open {
+                push(ClosingStep::FindOpen);
             }
         }
-        (Order::Closed, false) | (Order::HalfChecked, true) if is_settled => push(Step::SettleKey),
-        (Order::Closed, true) | (Order::HalfChecked, false) => push(Step::CancelReservations),
-        (Order::Closed | Order::HalfChecked | Order::Cancelled, _) => {}
+        (OrderState::Closed, false) | (OrderState::HalfChecked, true) if is_settled => {
+            push(ClosingStep::SettleKey)
+        }
+        (OrderState::Closed, true) | (OrderState::HalfChecked, false) => {
+            push(ClosingStep::CancelReservations)
+        }
+        (OrderState::Closed | OrderState::HalfChecked | OrderState::Cancelled, _) => {}
     }
 }
 
 impl Store<'_> {
-    pub fn closing_step(&self, state: &mut State, step: Step) {
+    pub fn apply_closing_step(&self, state: &mut State, step: ClosingStep) {
         match step {
-            Step::FindOpen => {
+            ClosingStep::FindOpen => {
                 state.found_open = true;
                 return;
             }
-            Step::Close => {}
-            Step::SettleKey => {
+            ClosingStep::Close => {}
+            ClosingStep::SettleKey => {
                 if state.key.is_some_and(|key| key.state == KeyState::Released) {
                     self.transition(state, Event::Claim);
                 }
@@ -75,16 +79,16 @@ impl Store<'_> {
                     self.refuse(state);
                 }
             }
-            Step::CancelReservations => {
+            ClosingStep::CancelReservations => {
                 for reference in &mut state.references {
                     reference.cancelled = reference.confirmed;
                 }
             }
         }
         state.order = match state.order {
-            Order::Open => Order::Closed,
-            Order::Closed => Order::HalfChecked,
-            Order::HalfChecked | Order::Cancelled => Order::Cancelled,
+            OrderState::Open => OrderState::Closed,
+            OrderState::Closed => OrderState::HalfChecked,
+            OrderState::HalfChecked | OrderState::Cancelled => OrderState::Cancelled,
         };
     }
 }

@@ -1,18 +1,18 @@
 //! A second, smaller model: a booking system that first holds and then waits for a confirmation.
-//! Its holds expire, and a late confirmation may revive one. Some suppliers confirm at once.
+//! Its holds expire, and a late confirmation may revive one. Some suppliers confirm immediately.
 //!
 //! One worker at a time has the lease. It may vanish between any two steps, and what it sent may
 //! take effect later. The production rules decide every step; the steps are written again here,
 //! after `jobs/src/engine/settle/create.rs`.
 
-use entity::lifecycle::Origin;
-use jobs::engine::settle::policy::{Capabilities, Situation, Step, Timing, Trigger};
+use entity::lifecycle::LeaseOrigin;
+use jobs::engine::settle::policy::{Capabilities, KeySituation, Step, Timing, Trigger};
 use stateright::{Checker, Model, Property};
 
-/// A send takes effect before this many ticks have passed, or never.
-const SETTLES: u8 = 2;
+/// A call takes effect before this many ticks have passed, or never.
+const IN_FLIGHT_TICKS: u8 = 2;
 /// Ages beyond this make no difference.
-const OLD: u8 = SETTLES + 1;
+const MAX_AGE_TICKS: u8 = IN_FLIGHT_TICKS + 1;
 const TICK_MS: i64 = 1000;
 const TIMING: Timing = Timing {
     booking_timeout_ms: TICK_MS,
@@ -22,7 +22,7 @@ const TIMING: Timing = Timing {
 const REFERENCES: usize = 3;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-enum Hold {
+enum HoldState {
     None,
     Held,
     Expired,
@@ -37,7 +37,7 @@ enum Request {
 
 /// A request that no worker waits for any more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-struct UnderWay {
+struct InFlightCall {
     request: Request,
     reference: usize,
     ticks_left: u8,
@@ -57,14 +57,14 @@ struct Worker {
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 struct State {
-    holds: [Hold; REFERENCES],
-    /// The latest reference that was noted.
+    holds: [HoldState; REFERENCES],
+    /// The latest reference that was recorded.
     reference: usize,
     /// The supplier answered a request for that reference with 5xx.
     is_doubted: bool,
-    under_way: Vec<UnderWay>,
+    in_flight: Vec<InFlightCall>,
     /// Ticks since a request that may still have an effect could have begun.
-    unknown_send_age: Option<u8>,
+    unknown_call_age: Option<u8>,
     key: Key,
     worker: Option<Worker>,
     faults_left: u8,
@@ -72,7 +72,7 @@ struct State {
 
 /// What becomes of a request and its response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Fate {
+enum CallFate {
     Answered,
     /// It takes effect, and the response is lost.
     ResponseLost,
@@ -94,31 +94,31 @@ enum Action {
     Vanish {
         sent: bool,
     },
-    Work(Fate),
+    Work(CallFate),
 }
 
 #[derive(Default)]
-struct Holds {
-    confirms_at_once: bool,
-    /// Takes a 5xx and an absent booking for a spent reference at once.
+struct HoldsModel {
+    confirms_immediately: bool,
+    /// Takes a 5xx and an absent booking for a spent reference immediately.
     trusts_5xx: bool,
     /// Leaves out the rule that a spent reference is replaced only once no confirmation can revive
     /// its hold.
     without_waiting: bool,
 }
 
-impl Holds {
-    fn situation(state: &State) -> Situation {
+impl HoldsModel {
+    fn situation(state: &State) -> KeySituation {
         let capabilities = Capabilities { idempotent: state.reference == 0, lookup: true };
-        Situation::new(
+        KeySituation::new(
             capabilities,
             &TIMING,
             0,
-            state.unknown_send_age.map(|age| i64::from(age) * TICK_MS),
+            state.unknown_call_age.map(|age| i64::from(age) * TICK_MS),
         )
     }
 
-    fn after_spent(&self, situation: &Situation) -> Step {
+    fn after_hold_expired(&self, situation: &KeySituation) -> Step {
         if self.without_waiting {
             Step::NewReference
         } else {
@@ -131,7 +131,7 @@ impl Holds {
         state: &mut State,
         worker: Worker,
         request: Request,
-        fate: Fate,
+        fate: CallFate,
     ) -> Option<Step> {
         let before = Self::situation(state);
         let reference = state.reference;
@@ -139,50 +139,65 @@ impl Holds {
             return None;
         }
         match fate {
-            Fate::Late | Fate::ServerError { takes_effect: true } => {
-                state.under_way.push(UnderWay { request, reference, ticks_left: SETTLES });
+            CallFate::Late | CallFate::ServerError { takes_effect: true } => {
+                state.in_flight.push(InFlightCall {
+                    request,
+                    reference,
+                    ticks_left: IN_FLIGHT_TICKS,
+                });
             }
-            Fate::ServerError { takes_effect: false } => {}
-            Fate::Answered | Fate::ResponseLost => self.take_effect(state, request, reference),
+            CallFate::ServerError { takes_effect: false } => {}
+            CallFate::Answered | CallFate::ResponseLost => {
+                self.take_effect(state, request, reference)
+            }
         }
-        if matches!(fate, Fate::ServerError { .. }) {
-            if self.trusts_5xx && state.holds[reference] == Hold::None {
-                return Some(self.after_spent(&before));
+        if matches!(fate, CallFate::ServerError { .. }) {
+            if self.trusts_5xx && state.holds[reference] == HoldState::None {
+                return Some(self.after_hold_expired(&before));
             }
             state.is_doubted = true;
         }
-        if fate != Fate::Answered {
-            state.unknown_send_age = Some(0);
+        if fate != CallFate::Answered {
+            state.unknown_call_age = Some(0);
             return Some(before.after_inconclusive(Trigger::Request));
         }
         match state.holds[reference] {
-            Hold::Held => Some(Step::Confirm),
-            Hold::Confirmed => {
+            HoldState::Held => Some(Step::Confirm),
+            HoldState::Confirmed => {
                 state.key = Key::Booked;
                 None
             }
-            Hold::None | Hold::Expired => Some(self.after_spent(&before)),
+            HoldState::None | HoldState::Expired => Some(self.after_hold_expired(&before)),
         }
     }
 
     /// The next step of the worker; `None` ends its attempt.
-    fn work(&self, state: &mut State, worker: &mut Worker, fate: Fate) -> Option<Step> {
+    fn run_worker_step(
+        &self,
+        state: &mut State,
+        worker: &mut Worker,
+        fate: CallFate,
+    ) -> Option<Step> {
         let before = Self::situation(state);
         let absent = std::mem::take(&mut worker.absent);
         match worker.step {
             Step::Send => self.send(state, Worker { absent, ..*worker }, Request::Create, fate),
             Step::Confirm => self.send(state, *worker, Request::Confirm, fate),
-            Step::LookUp if fate != Fate::Answered => {
+            Step::LookUp if fate != CallFate::Answered => {
                 Some(before.after_inconclusive(Trigger::Request))
             }
             Step::LookUp => match state.holds[state.reference] {
-                Hold::None => {
+                HoldState::None => {
                     worker.absent = before.absence_is_certain(&TIMING);
-                    Some(before.after_absent(state.is_doubted, Trigger::Request, &TIMING))
+                    Some(before.after_not_found_or_suspect(
+                        state.is_doubted,
+                        Trigger::Request,
+                        &TIMING,
+                    ))
                 }
-                Hold::Held => Some(Step::Confirm),
-                Hold::Expired => Some(self.after_spent(&before)),
-                Hold::Confirmed => {
+                HoldState::Held => Some(Step::Confirm),
+                HoldState::Expired => Some(self.after_hold_expired(&before)),
+                HoldState::Confirmed => {
                     state.key = Key::Booked;
                     None
                 }
@@ -200,31 +215,31 @@ impl Holds {
     fn take_effect(&self, state: &mut State, request: Request, reference: usize) {
         let hold = &mut state.holds[reference];
         *hold = match (request, *hold) {
-            (Request::Create, Hold::None) if self.confirms_at_once => Hold::Confirmed,
-            (Request::Create, Hold::None) => Hold::Held,
+            (Request::Create, HoldState::None) if self.confirms_immediately => HoldState::Confirmed,
+            (Request::Create, HoldState::None) => HoldState::Held,
             // Some suppliers revive an expired hold.
-            (Request::Confirm, Hold::Held | Hold::Expired) => Hold::Confirmed,
+            (Request::Confirm, HoldState::Held | HoldState::Expired) => HoldState::Confirmed,
             (_, hold) => hold,
         };
     }
 }
 
 fn bookings(state: &State) -> usize {
-    state.holds.iter().filter(|hold| **hold == Hold::Confirmed).count()
+    state.holds.iter().filter(|hold| **hold == HoldState::Confirmed).count()
 }
 
-impl Model for Holds {
+impl Model for HoldsModel {
     type State = State;
     type Action = Action;
 
     fn init_states(&self) -> Vec<State> {
         let worker = Some(Worker { step: Step::Send, absent: false });
         vec![State {
-            holds: [Hold::None; REFERENCES],
+            holds: [HoldState::None; REFERENCES],
             reference: 0,
             is_doubted: false,
-            under_way: Vec::new(),
-            unknown_send_age: None,
+            in_flight: Vec::new(),
+            unknown_call_age: None,
             key: Key::Open,
             worker,
             faults_left: 9,
@@ -232,24 +247,26 @@ impl Model for Holds {
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        if state.under_way.iter().all(|sent| sent.ticks_left > 1) {
+        if state.in_flight.iter().all(|sent| sent.ticks_left > 1) {
             actions.push(Action::Tick);
         }
-        actions
-            .extend((0..REFERENCES).filter(|r| state.holds[*r] == Hold::Held).map(Action::Expire));
-        actions.extend((0..state.under_way.len()).map(Action::TakeEffect));
+        actions.extend(
+            (0..REFERENCES).filter(|r| state.holds[*r] == HoldState::Held).map(Action::Expire),
+        );
+        actions.extend((0..state.in_flight.len()).map(Action::TakeEffect));
         match state.worker {
             None if state.key == Key::Open => actions.push(Action::Start),
             None => {}
             Some(worker) => {
-                actions.push(Action::Work(Fate::Answered));
+                actions.push(Action::Work(CallFate::Answered));
                 if state.faults_left > 0 && worker.step == Step::Send {
                     let fates =
-                        [true, false].map(|takes_effect| Fate::ServerError { takes_effect });
+                        [true, false].map(|takes_effect| CallFate::ServerError { takes_effect });
                     actions.extend(fates.map(Action::Work));
                 }
                 if state.faults_left > 0 {
-                    let faults = [Action::Work(Fate::ResponseLost), Action::Work(Fate::Late)];
+                    let faults =
+                        [Action::Work(CallFate::ResponseLost), Action::Work(CallFate::Late)];
                     actions.extend(
                         faults.into_iter().chain([true, false].map(|sent| Action::Vanish { sent })),
                     );
@@ -262,16 +279,17 @@ impl Model for Holds {
         let mut state = last.clone();
         match action {
             Action::Tick => {
-                state.under_way.iter_mut().for_each(|sent| sent.ticks_left -= 1);
-                state.unknown_send_age = state.unknown_send_age.map(|age| (age + 1).min(OLD));
+                state.in_flight.iter_mut().for_each(|sent| sent.ticks_left -= 1);
+                state.unknown_call_age =
+                    state.unknown_call_age.map(|age| (age + 1).min(MAX_AGE_TICKS));
             }
-            Action::Expire(reference) => state.holds[reference] = Hold::Expired,
+            Action::Expire(reference) => state.holds[reference] = HoldState::Expired,
             Action::TakeEffect(index) => {
-                let sent = state.under_way.remove(index);
+                let sent = state.in_flight.remove(index);
                 self.take_effect(&mut state, sent.request, sent.reference);
             }
             Action::Start => {
-                let step = Self::situation(&state).begin(Origin::TakeOver, Trigger::Request);
+                let step = Self::situation(&state).begin(LeaseOrigin::TakeOver, Trigger::Request);
                 state.worker = Some(Worker { step, absent: false });
             }
             Action::Vanish { sent } => {
@@ -284,21 +302,22 @@ impl Model for Holds {
                     _ => None,
                 };
                 if let Some(request) = request.filter(|_| sent) {
-                    state.under_way.push(UnderWay {
+                    state.in_flight.push(InFlightCall {
                         request,
                         reference: state.reference,
-                        ticks_left: SETTLES,
+                        ticks_left: IN_FLIGHT_TICKS,
                     });
                 }
                 // A worker that vanished counts as having sent.
-                state.unknown_send_age = Some(0);
+                state.unknown_call_age = Some(0);
                 state.faults_left -= 1;
             }
             Action::Work(fate) => {
                 let mut worker = state.worker?;
-                state.faults_left -= u8::from(fate != Fate::Answered);
-                state.worker =
-                    self.work(&mut state, &mut worker, fate).map(|step| Worker { step, ..worker });
+                state.faults_left -= u8::from(fate != CallFate::Answered);
+                state.worker = self
+                    .run_worker_step(&mut state, &mut worker, fate)
+                    .map(|step| Worker { step, ..worker });
             }
         }
         Some(state)
@@ -315,7 +334,7 @@ impl Model for Holds {
             }),
             Property::sometimes(
                 "a key gets past a reference that only got 5xx",
-                |_, state: &State| state.key == Key::Booked && state.holds[0] == Hold::None,
+                |_, state: &State| state.key == Key::Booked && state.holds[0] == HoldState::None,
             ),
         ]
     }
@@ -323,21 +342,22 @@ impl Model for Holds {
 
 #[test]
 fn a_hold_and_its_confirmation_book_once_whatever_is_lost() {
-    let checker = Holds::default().checker().spawn_bfs().join();
+    let checker = HoldsModel::default().checker().spawn_bfs().join();
     checker.assert_properties();
     assert!(checker.unique_state_count() > 5_000, "only {} states", checker.unique_state_count());
 }
 
 #[test]
 fn without_waiting_for_a_late_confirmation_it_books_twice() {
-    let checker = Holds { without_waiting: true, ..Holds::default() }.checker().spawn_bfs().join();
+    let checker =
+        HoldsModel { without_waiting: true, ..HoldsModel::default() }.checker().spawn_bfs().join();
     assert!(checker.discovery("at most one booking").is_some());
 }
 
 #[test]
-fn a_supplier_that_confirms_at_once_books_once_unless_its_5xx_is_trusted() {
-    let supplier = || Holds { confirms_at_once: true, ..Holds::default() };
+fn a_supplier_that_confirms_immediately_books_once_unless_its_5xx_is_trusted() {
+    let supplier = || HoldsModel { confirms_immediately: true, ..HoldsModel::default() };
     supplier().checker().spawn_bfs().join().assert_properties();
-    let checker = Holds { trusts_5xx: true, ..supplier() }.checker().spawn_bfs().join();
+    let checker = HoldsModel { trusts_5xx: true, ..supplier() }.checker().spawn_bfs().join();
     assert!(checker.discovery("at most one booking").is_some());
 }

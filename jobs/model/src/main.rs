@@ -1,4 +1,4 @@
-//! Checks the promises of the service for every order of events within small bounds.
+//! Checks the guarantees of the service for every order of events within small bounds.
 //!
 //! `docs/develop/testing.md` says how to run it. `runs.rs` contains the tests.
 //!
@@ -31,25 +31,29 @@ mod waiting;
 mod worker;
 
 use entity::key::Event;
-use entity::lifecycle::Origin;
+use entity::lifecycle::LeaseOrigin;
 use stateright::{Model, Property};
 
-use actions::{Action, possible};
+use actions::{Action, push_enabled_actions};
 use settings::Settings;
-use state::{Kind, Stage, State};
+use state::{State, WorkerKind, WorkerStage};
 use store::{SeenEvents, Store};
 
 /// One run of the model checker.
 #[derive(Debug)]
-pub struct Check {
+pub struct ModelCheck {
     settings: Settings,
     seen: SeenEvents,
-    verdicts: properties::Verdicts,
+    verdicts: properties::VerdictCache,
 }
 
-impl Check {
+impl ModelCheck {
     fn new(settings: Settings) -> Self {
-        Self { settings, seen: SeenEvents::default(), verdicts: properties::Verdicts::default() }
+        Self {
+            settings,
+            seen: SeenEvents::default(),
+            verdicts: properties::VerdictCache::default(),
+        }
     }
 
     /// Applies the action to the state. Returns false if it changes nothing.
@@ -63,7 +67,7 @@ impl Check {
             }
             Action::Request => {
                 state.budget.requests -= 1;
-                store.request(state)
+                store.claim_or_take_over(state)
             }
             Action::FindNoReservation => {
                 state.found_no_reservation = true;
@@ -73,20 +77,30 @@ impl Check {
                 state.other_body = Some(true);
                 true
             }
-            Action::GiveWay => {
-                store.give_way(state);
+            Action::ReplaceKey => {
+                store.delete_replaceable_key(state);
                 true
             }
             Action::Unsent(step) => {
-                store.unsent_step(state, step);
+                store.apply_unsent_step(state, step);
                 true
             }
             Action::Closing(step) => {
-                store.closing_step(state, step);
+                store.apply_closing_step(state, step);
                 true
             }
-            Action::TakeOver => store.take(state, Event::TakeOver, Origin::TakeOver, Kind::Job),
-            Action::Recheck => store.take(state, Event::Recheck, Origin::Recheck, Kind::Job),
+            Action::TakeOver => store.lease_and_start_worker(
+                state,
+                Event::TakeOver,
+                LeaseOrigin::TakeOver,
+                WorkerKind::Job,
+            ),
+            Action::Recheck => store.lease_and_start_worker(
+                state,
+                Event::Recheck,
+                LeaseOrigin::Recheck,
+                WorkerKind::Job,
+            ),
             Action::FinalCheck => store.take_final_check(state),
             Action::Resolve => store.resolve(state),
             Action::Crash { worker, takes_effect } => {
@@ -136,8 +150,8 @@ impl Check {
             }
             Action::StoreOutcome { worker } => {
                 let worker = state.workers.remove(worker);
-                let Stage::Ending(outcome) = worker.stage else { return false };
-                store.end(state, worker, outcome);
+                let WorkerStage::Ending(outcome) = worker.stage else { return false };
+                store.store_outcome(state, worker, outcome);
                 true
             }
         };
@@ -154,22 +168,22 @@ impl Check {
         for worker in &mut state.workers {
             worker::tick(worker);
         }
-        for send in &mut state.under_way {
+        for send in &mut state.in_flight {
             send.left = (send.left - 1).max(0);
         }
         Store { settings: &self.settings, seen: &self.seen }.tick(state);
     }
 }
 
-/// Removes a worker. `takes_effect`: the send that it was waiting for takes effect later.
+/// Removes a worker. `takes_effect`: the call that it was waiting for takes effect later.
 fn remove_worker(state: &mut State, worker: usize, takes_effect: bool) {
     let gone = state.workers.remove(worker);
-    if let (Stage::Sent { left, .. }, true) = (gone.stage, takes_effect) {
-        booking::leave_under_way(state, gone.reference, left);
+    if let (WorkerStage::Sent { left, .. }, true) = (gone.stage, takes_effect) {
+        booking::leave_in_flight(state, gone.reference, left);
     }
 }
 
-impl Model for Check {
+impl Model for ModelCheck {
     type State = State;
     type Action = Action;
 
@@ -178,7 +192,7 @@ impl Model for Check {
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        possible(&self.settings, state, actions);
+        push_enabled_actions(&self.settings, state, actions);
     }
 
     fn next_state(&self, last: &State, action: Action) -> Option<State> {

@@ -1,45 +1,45 @@
-//! Broken rules, to show that the model check can fail. [`Rules`] calls the production rules and
+//! Broken rules, to show that the model checker can fail. [`Rules`] calls the production rules and
 //! breaks at most one.
 
-use entity::lifecycle::Origin;
-use jobs::engine::settle::policy::{Capabilities, Situation, Step, Timing, Trigger};
+use entity::lifecycle::LeaseOrigin;
+use jobs::engine::settle::policy::{Capabilities, KeySituation, Step, Timing, Trigger};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mutation {
     /// The finalize compares only the state, not the lease token.
     FinalizeWithoutToken,
-    /// A response that proves no effect unclaims the key even after an unknown send.
-    UnclaimAfterUnknownSend,
-    /// "No such booking" is believed at once, even without deduplication.
-    AbsenceBelievedAtOnce,
+    /// A response that proves no effect unclaims the key even after a call with an unknown outcome.
+    UnclaimAfterUnknownCall,
+    /// "No such booking" is believed immediately, even without deduplication.
+    AbsenceBelievedImmediately,
     /// The release job takes a key over and releases it without a lookup.
     ReleaseWithoutLookup,
     /// The retention counts from the claim.
     RetentionFromClaim,
-    /// A takeover sends at once, without a lookup and without the check before a send.
+    /// A takeover sends immediately, without a lookup and without the check before a call.
     TakeoverSendsBlindly,
-    /// The refusal of a later send is believed at once.
-    RefusalBelievedAtOnce,
-    /// The worker does not check its lease before a send.
+    /// The refusal of a later call is believed immediately.
+    RefusalBelievedImmediately,
+    /// The worker does not check its lease before a call.
     NoLeaseCheck,
     /// A worker that vanished does not count as having sent.
     VanishedWorkerNotCounted,
-    /// A release is final at once.
+    /// A release is final immediately.
     NoFinalCheck,
     /// The final check compares only the state, not the attempt number.
     FinalCheckWithoutAttempt,
     /// An operator resolves a key while the release job works on it.
     ResolveUnderLease,
-    /// The worker does not ask again before a send whether the booking system still deduplicates.
+    /// The worker does not ask again before a call whether the booking system still deduplicates.
     DeduplicationNotRechecked,
     /// A refusal is stored without a lookup.
     RefusalStoredWithoutLookup,
     /// A request checks that its order has no reservation before its claim, and not in it.
     ReservationCheckedBeforeClaim,
-    /// The released key of an order gives way before its final check.
-    GivesWayBeforeFinalCheck,
+    /// The released key of an order is replaced before its final check.
+    ReplacedBeforeFinalCheck,
     /// The statement that deletes the key of an order for another body compares only the state.
-    GivesWayWithoutAttempt,
+    ReplacedWithoutAttempt,
     /// A worker sends while its key is still marked.
     SendingNotCommitted,
     /// "Sending" does not compare the lease token.
@@ -48,11 +48,12 @@ pub enum Mutation {
     MarkWithoutVersion,
     /// The mark still counts after a takeover by 0.4.0.
     MarkOutlivesItsAttempt,
-    /// A worker writes the mark after a send with an unknown outcome.
-    MarkAfterUnknownSend,
+    /// A worker writes the mark after a call with an unknown outcome.
+    MarkAfterUnknownCall,
     /// The release job treats a marked key as `ON_ABSENT` says.
     MarkedKeyReleased,
-    /// The release job treats a key with a 202 and an unknown send as `ON_ABSENT` says.
+    /// The release job treats a key with a 202 and a call with an unknown outcome as `ON_ABSENT`
+    /// says.
     SentKeyReleased,
     /// `DELETE` stores a refusal for any key in progress.
     WithdrawWithoutMark,
@@ -72,46 +73,46 @@ pub struct Rules {
 }
 
 impl Rules {
-    pub fn begin(&self, situation: &Situation, origin: Origin, trigger: Trigger) -> Step {
+    pub fn begin(&self, situation: &KeySituation, origin: LeaseOrigin, trigger: Trigger) -> Step {
         match (self.mutation, origin, trigger) {
-            (Some(Mutation::TakeoverSendsBlindly), Origin::TakeOver, _) => Step::Send,
+            (Some(Mutation::TakeoverSendsBlindly), LeaseOrigin::TakeOver, _) => Step::Send,
             (
                 Some(Mutation::ReleaseWithoutLookup),
-                Origin::TakeOver | Origin::Recheck,
+                LeaseOrigin::TakeOver | LeaseOrigin::Recheck,
                 Trigger::Recovery { .. },
             ) => Step::Release,
             _ => situation.begin(origin, trigger),
         }
     }
 
-    pub fn after_not_found(&self, situation: &Situation, trigger: Trigger) -> Step {
-        self.as_believed(situation).after_not_found(trigger, &self.timing)
+    pub fn after_not_found(&self, situation: &KeySituation, trigger: Trigger) -> Step {
+        self.mutated_situation(situation).after_not_found(trigger, &self.timing)
     }
 
-    pub fn absence_is_certain(&self, situation: &Situation) -> bool {
-        self.as_believed(situation).absence_is_certain(&self.timing)
+    pub fn absence_is_certain(&self, situation: &KeySituation) -> bool {
+        self.mutated_situation(situation).absence_is_certain(&self.timing)
     }
 
-    pub fn may_send(&self, situation: &Situation, absent: bool) -> bool {
+    pub fn may_send(&self, situation: &KeySituation, absent: bool) -> bool {
         let checks = !matches!(
             self.mutation,
             Some(Mutation::TakeoverSendsBlindly | Mutation::DeduplicationNotRechecked)
         );
-        !checks || self.as_believed(situation).may_send(absent)
+        !checks || self.mutated_situation(situation).may_send(absent)
     }
 
-    /// A worker that believes absence at once acts as if nothing had ever been sent.
-    fn as_believed(&self, situation: &Situation) -> Situation {
+    /// A worker that believes absence immediately acts as if nothing had ever been sent.
+    fn mutated_situation(&self, situation: &KeySituation) -> KeySituation {
         match self.mutation {
-            Some(Mutation::AbsenceBelievedAtOnce) => {
-                Situation { unknown_send_age_ms: None, ..*situation }
+            Some(Mutation::AbsenceBelievedImmediately) => {
+                KeySituation { unknown_send_age_ms: None, ..*situation }
             }
             _ => *situation,
         }
     }
 
-    pub fn refusal_is_trusted(&self, situation: &Situation) -> bool {
-        self.mutation == Some(Mutation::RefusalBelievedAtOnce)
+    pub fn refusal_is_trusted(&self, situation: &KeySituation) -> bool {
+        self.mutation == Some(Mutation::RefusalBelievedImmediately)
             || situation.refusal_is_trusted(&self.timing)
     }
 
@@ -119,8 +120,8 @@ impl Rules {
         capabilities.lookup && self.mutation != Some(Mutation::RefusalStoredWithoutLookup)
     }
 
-    pub fn may_unclaim(&self, situation: &Situation) -> bool {
-        self.mutation == Some(Mutation::UnclaimAfterUnknownSend) || situation.may_unclaim()
+    pub fn no_call_in_doubt(&self, situation: &KeySituation) -> bool {
+        self.mutation == Some(Mutation::UnclaimAfterUnknownCall) || situation.no_call_in_doubt()
     }
 
     pub fn sends_without_lease(&self) -> bool {

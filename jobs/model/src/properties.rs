@@ -1,8 +1,8 @@
 //! The guarantees of `docs/start/guarantees.md` as properties of states.
 //!
-//! Promises 3 and 4 are about the future. So the checker removes the workers from each state and
-//! continues from there, once for each [`Future`]. The release job then runs once per tick, and
-//! nothing more goes wrong.
+//! Guarantees 3 and 4 are about the future. So the checker removes the workers from each state and
+//! continues from there, once for each [`Continuation`]. The release job then runs once per tick,
+//! and nothing more goes wrong.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
@@ -10,34 +10,34 @@ use std::sync::{Mutex, PoisonError};
 use entity::key::KeyState;
 use stateright::Property;
 
-use crate::actions::{Action, Reply, possible};
-use crate::closing::Order;
-use crate::settings::{Budget, LEASE};
-use crate::state::{Stage, State};
-use crate::{Check, closing, unsent};
+use crate::actions::{Action, Reply, push_enabled_actions};
+use crate::closing::OrderState;
+use crate::settings::{FaultBudget, LEASE};
+use crate::state::{State, WorkerStage};
+use crate::{ModelCheck, closing, unsent};
 
-/// Promise 1.
+/// Guarantee 1.
 pub const ONE_BOOKING: &str = "at most one booking";
-/// Promise 2.
+/// Guarantee 2.
 pub const ONE_RESPONSE: &str = "one final response";
-/// Promise 3.
+/// Guarantee 3.
 pub const NOT_STUCK: &str = "no key stays stuck";
-/// Promise 4.
+/// Guarantee 4.
 pub const NO_ORPHAN: &str = "no booking is orphaned";
 pub const ACCEPTED_IS_BOOKED: &str = "a request with a 202 is booked";
-pub const CANCELLED_FOR_GOOD: &str = "no booking of a cancelled order stands";
+pub const CANCELLED_PERMANENTLY: &str = "no booking of a cancelled order stands";
 
 /// The duration of two runs of the release job, in ticks.
-const TWO_RUNS: u32 = 2;
-/// By then, time has settled everything that it can settle: sends under way, rechecks, final checks
+const TWO_JOB_RUNS_TICKS: u32 = 2;
+/// By then, time has settled everything that it can settle: sends in flight, rechecks, final checks
 /// and the retention.
 const MAX_TICKS: u32 = 100;
 
-pub fn all() -> Vec<Property<Check>> {
+pub fn all() -> Vec<Property<ModelCheck>> {
     vec![
-        Property::always(ONE_BOOKING, |check: &Check, state: &State| {
+        Property::always(ONE_BOOKING, |check: &ModelCheck, state: &State| {
             let each = state.references.iter().all(|r| r.bookings <= 1);
-            // The promise for an order covers all lives of its key.
+            // The guarantee for an order covers all lives of its key.
             let first = if check.settings.order { 0 } else { usize::from(state.life) };
             each && state.references[first.min(state.references.len())..]
                 .iter()
@@ -46,41 +46,45 @@ pub fn all() -> Vec<Property<Check>> {
                 <= 1
         }),
         Property::always(ONE_RESPONSE, |_, state: &State| !state.contradicted),
-        Property::always(NOT_STUCK, |check: &Check, state: &State| check.verdict(state).not_stuck),
-        Property::always(NO_ORPHAN, |check: &Check, state: &State| check.verdict(state).no_orphan),
-        Property::always(ACCEPTED_IS_BOOKED, |check: &Check, state: &State| {
+        Property::always(NOT_STUCK, |check: &ModelCheck, state: &State| {
+            check.verdict(state).not_stuck
+        }),
+        Property::always(NO_ORPHAN, |check: &ModelCheck, state: &State| {
+            check.verdict(state).no_orphan
+        }),
+        Property::always(ACCEPTED_IS_BOOKED, |check: &ModelCheck, state: &State| {
             check.verdict(state).accepted_is_booked
         }),
-        Property::always(CANCELLED_FOR_GOOD, |_, state: &State| {
-            state.order != Order::Cancelled
+        Property::always(CANCELLED_PERMANENTLY, |_, state: &State| {
+            state.order != OrderState::Cancelled
                 || state.references.iter().all(|r| r.bookings <= u8::from(r.cancelled))
         }),
     ]
 }
 
-/// Whether promises 3 and 4 hold in the future of a state.
+/// Whether guarantees 3 and 4 hold in the future of a state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Verdict {
+pub struct LivenessVerdict {
     pub not_stuck: bool,
     pub no_orphan: bool,
     pub accepted_is_booked: bool,
 }
 
-impl Verdict {
+impl LivenessVerdict {
     const GOOD: Self = Self { not_stuck: true, no_orphan: true, accepted_is_booked: true };
 }
 
 /// The verdicts by state without workers. Many states differ only in their workers, so this saves
 /// most of the time.
-pub type Verdicts = Mutex<HashMap<State, Verdict>>;
+pub type VerdictCache = Mutex<HashMap<State, LivenessVerdict>>;
 
 /// Records the path, if someone is going to read it.
-type Steps<'a> = Option<&'a mut Vec<(State, Option<Action>)>>;
+type PathRecorder<'a> = Option<&'a mut Vec<(State, Option<Action>)>>;
 
 /// One way in which a state without workers may continue.
 #[derive(Debug, Clone, Copy)]
-struct Future {
-    /// Sends that are under way take effect at the last moment. Otherwise, they never do.
+struct Continuation {
+    /// Calls that are in flight take effect at the last moment. Otherwise, they never do.
     takes_effect: bool,
     /// The booking system accepts new sends. Otherwise, it refuses them.
     accepts: bool,
@@ -88,7 +92,7 @@ struct Future {
     retries: bool,
 }
 
-impl Future {
+impl Continuation {
     const ALL: [Self; 8] = {
         let mut all = [Self { takes_effect: false, accepts: false, retries: false }; 8];
         let mut i = 0;
@@ -113,7 +117,7 @@ impl Future {
             }
             Action::ReadBooking { .. }
             | Action::LookupReturns { .. }
-            | Action::Unsent(unsent::Step::Sending { .. })
+            | Action::Unsent(unsent::UnsentStep::Sending { .. })
             | Action::CheckLease { .. }
             | Action::Send { .. }
             | Action::StoreOutcome { .. } => true,
@@ -121,19 +125,19 @@ impl Future {
         };
         let booked =
             |action: &&Action| matches!(action, Action::SendReturns { reply: Reply::Booked, .. });
-        // A send cannot be refused if the booking exists and the booking system deduplicates.
+        // A call cannot be refused if the booking exists and the booking system deduplicates.
         actions.iter().find(of_worker).or_else(|| actions.iter().find(booked)).copied()
     }
 }
 
-impl Check {
-    /// The path from a state that breaks promise 3 or 4 to the point where this shows.
-    pub fn path_to_breach(&self, state: &State) -> Vec<(State, Option<Action>)> {
+impl ModelCheck {
+    /// The path from a state that breaks guarantee 3 or 4 to the point where this shows.
+    pub fn path_to_violation(&self, state: &State) -> Vec<(State, Option<Action>)> {
         let start = Self::without_workers(state);
-        for future in Future::ALL {
+        for future in Continuation::ALL {
             let mut steps = Vec::new();
-            let verdict = self.run_on(start.clone(), future, Some(&mut steps));
-            if verdict != Verdict::GOOD {
+            let verdict = self.run_until_stable(start.clone(), future, Some(&mut steps));
+            if verdict != LivenessVerdict::GOOD {
                 return steps;
             }
         }
@@ -143,13 +147,13 @@ impl Check {
     fn without_workers(state: &State) -> State {
         let mut start = state.clone();
         for worker in std::mem::take(&mut start.workers) {
-            if let Stage::Sent { left, .. } = worker.stage {
-                crate::booking::leave_under_way(&mut start, worker.reference, left);
+            if let WorkerStage::Sent { left, .. } = worker.stage {
+                crate::booking::leave_in_flight(&mut start, worker.reference, left);
             }
         }
-        // Refusals count as faults, so a future needs a budget for them. `Future::choose` never
-        // picks any other fault.
-        start.budget = Budget { requests: u8::MAX, crashes: 0, faults: u8::MAX };
+        // Refusals count as faults, so a future needs a budget for them. `Continuation::choose`
+        // never picks any other fault.
+        start.budget = FaultBudget { requests: u8::MAX, crashes: 0, faults: u8::MAX };
         start.final_response = None;
         start.other_body = None;
         start.late_mark = false;
@@ -157,17 +161,17 @@ impl Check {
         start
     }
 
-    fn verdict(&self, state: &State) -> Verdict {
+    fn verdict(&self, state: &State) -> LivenessVerdict {
         let start = Self::without_workers(state);
         if let Some(verdict) =
             self.verdicts.lock().unwrap_or_else(PoisonError::into_inner).get(&start)
         {
             return *verdict;
         }
-        let mut verdict = Verdict::GOOD;
-        for future in Future::ALL {
-            let one = self.run_on(start.clone(), future, None);
-            verdict = Verdict {
+        let mut verdict = LivenessVerdict::GOOD;
+        for future in Continuation::ALL {
+            let one = self.run_until_stable(start.clone(), future, None);
+            verdict = LivenessVerdict {
                 not_stuck: verdict.not_stuck && one.not_stuck,
                 no_orphan: verdict.no_orphan && one.no_orphan,
                 accepted_is_booked: verdict.accepted_is_booked && one.accepted_is_booked,
@@ -178,30 +182,35 @@ impl Check {
     }
 
     /// Continues from a state without workers until nothing changes any more.
-    fn run_on(&self, mut state: State, future: Future, mut steps: Steps<'_>) -> Verdict {
-        let mut verdict = Verdict::GOOD;
+    fn run_until_stable(
+        &self,
+        mut state: State,
+        future: Continuation,
+        mut steps: PathRecorder<'_>,
+    ) -> LivenessVerdict {
+        let mut verdict = LivenessVerdict::GOOD;
         if !future.takes_effect {
-            state.under_way.clear();
+            state.in_flight.clear();
         }
         let accepted = state.key.filter(|key| {
             (key.is_marked || key.is_accepted) && future.accepts && !state.order.is_closed()
         });
-        let deadline = u32::from(LEASE.unsigned_abs()) + TWO_RUNS;
+        let deadline = u32::from(LEASE.unsigned_abs()) + TWO_JOB_RUNS_TICKS;
         for tick in 0..MAX_TICKS {
-            while let Some(send) = state.under_way.iter().position(|s| s.left <= 1) {
-                self.one_step(&mut state, Action::TakeEffect { send }, &mut steps);
+            while let Some(send) = state.in_flight.iter().position(|s| s.left <= 1) {
+                self.apply_and_record(&mut state, Action::TakeEffect { send }, &mut steps);
             }
-            self.run_job(&mut state, future, &mut steps);
+            self.run_job_and_retry(&mut state, future, &mut steps);
             let in_progress = state.key.is_some_and(|k| k.state == KeyState::InProgress);
             if in_progress && tick >= deadline && !future.retries {
                 verdict.not_stuck = false;
             }
-            if state.under_way.is_empty() && (is_settled(&state) || self.needs_operator(&state)) {
+            if state.in_flight.is_empty() && (is_settled(&state) || self.needs_operator(&state)) {
                 break;
             }
-            self.one_step(&mut state, Action::Tick, &mut steps);
+            self.apply_and_record(&mut state, Action::Tick, &mut steps);
         }
-        let is_pending = matches!(state.order, Order::Closed | Order::HalfChecked);
+        let is_pending = matches!(state.order, OrderState::Closed | OrderState::HalfChecked);
         verdict.not_stuck &= (is_settled(&state) && !is_pending) || self.needs_operator(&state);
         verdict.accepted_is_booked = accepted.is_none_or(|key| {
             state.references[usize::from(key.reference)].confirmed
@@ -219,7 +228,12 @@ impl Check {
         verdict
     }
 
-    fn one_step(&self, state: &mut State, action: Action, steps: &mut Steps<'_>) -> bool {
+    fn apply_and_record(
+        &self,
+        state: &mut State,
+        action: Action,
+        steps: &mut PathRecorder<'_>,
+    ) -> bool {
         if let Some(steps) = steps {
             steps.push((state.clone(), Some(action)));
         }
@@ -228,17 +242,25 @@ impl Check {
 
     /// One run of the release job and one retry of the client, with everything that their workers
     /// do before the next tick.
-    fn run_job(&self, state: &mut State, future: Future, steps: &mut Steps<'_>) {
+    fn run_job_and_retry(
+        &self,
+        state: &mut State,
+        future: Continuation,
+        steps: &mut PathRecorder<'_>,
+    ) {
         let mut actions = Vec::new();
         let mut retry = future.retries;
         loop {
             actions.clear();
-            possible(&self.settings, state, &mut actions);
+            push_enabled_actions(&self.settings, state, &mut actions);
             let starts_worker = |action: &&Action| match action {
                 Action::Request => retry && state.key.is_some(),
                 Action::TakeOver | Action::Recheck | Action::FinalCheck => true,
                 Action::Closing(step) => {
-                    matches!(step, closing::Step::SettleKey | closing::Step::CancelReservations)
+                    matches!(
+                        step,
+                        closing::ClosingStep::SettleKey | closing::ClosingStep::CancelReservations
+                    )
                 }
                 _ => false,
             };
@@ -248,7 +270,7 @@ impl Check {
                 return;
             };
             retry &= action != Action::Request;
-            if !self.one_step(state, action, steps) {
+            if !self.apply_and_record(state, action, steps) {
                 return;
             }
         }

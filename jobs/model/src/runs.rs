@@ -1,4 +1,4 @@
-//! The tests. The promises hold, every broken rule is found, and every assumption is needed.
+//! The tests. The guarantees hold, every broken rule is found, and every assumption is needed.
 //!
 //! This command prints the number of states and the counter-examples:
 //! `cargo test -p model -- --nocapture --test-threads=1`.
@@ -10,9 +10,9 @@ use entity::key::Event;
 use stateright::{Checker, HasDiscoveries, Model};
 
 use crate::mutations::Mutation;
-use crate::properties::{ACCEPTED_IS_BOOKED, CANCELLED_FOR_GOOD, NO_ORPHAN, ONE_BOOKING};
-use crate::settings::{ABSENT_AFTER, Budget, LEASE, Settings, TIMEOUT};
-use crate::{Check, trace};
+use crate::properties::{ACCEPTED_IS_BOOKED, CANCELLED_PERMANENTLY, NO_ORPHAN, ONE_BOOKING};
+use crate::settings::{ABSENT_AFTER, FaultBudget, LEASE, Settings, TIMEOUT};
+use crate::{ModelCheck, trace};
 
 const BOTH: Settings = Settings::new(true, true);
 const DEDUPLICATION: Settings = Settings::new(true, false);
@@ -21,14 +21,14 @@ const NEITHER: Settings = Settings::new(false, false);
 
 /// The booking system forgets a key after this many ticks. That is late enough to send again once,
 /// and early enough for paths on which the key is forgotten.
-const FORGETS: Settings =
+const EXPIRING_DEDUPLICATION: Settings =
     Settings { booking_key_retention: Some(LEASE + TIMEOUT + ABSENT_AFTER), ..BOTH };
 
 fn with_bounds(settings: Settings) -> Settings {
     let large = std::env::var_os("MODEL_BOUNDS").is_some_and(|bounds| bounds == "large");
     if large {
         Settings {
-            budget: Budget { requests: 3, crashes: 1, faults: 2 },
+            budget: FaultBudget { requests: 3, crashes: 1, faults: 2 },
             references: 2,
             ..settings
         }
@@ -37,11 +37,11 @@ fn with_bounds(settings: Settings) -> Settings {
     }
 }
 
-/// Visits every state and checks every promise in it. Returns the events that never happened.
-fn assert_promises_hold(settings: Settings) -> Vec<Event> {
+/// Visits every state and checks every guarantee in it. Returns the events that never happened.
+fn assert_guarantees_hold(settings: Settings) -> Vec<Event> {
     let settings = with_bounds(settings);
     let began = Instant::now();
-    let checker = Check::new(settings)
+    let checker = ModelCheck::new(settings)
         .checker()
         .threads(2)
         .finish_when(HasDiscoveries::AnyFailures)
@@ -58,149 +58,153 @@ fn assert_promises_hold(settings: Settings) -> Vec<Event> {
     let broken: Vec<_> = checker
         .discoveries()
         .into_iter()
-        .map(|(name, path)| format!("{name}:\n{}", trace::of_path(path.into_vec())))
+        .map(|(name, path)| format!("{name}:\n{}", trace::describe_path(path.into_vec())))
         .collect();
     assert!(broken.is_empty(), "{} breaks a promise: {}", settings.name(), broken.join("\n"));
     checker.model().seen.missing()
 }
 
-/// Checks that there is a counter-example to `promise`, and prints it. `reason`: what is wrong in
+/// Checks that there is a counter-example to `guarantee`, and prints it. `reason`: what is wrong in
 /// this run.
-fn assert_promise_breaks(settings: Settings, reason: &str, promise: &'static str) {
-    let stop = HasDiscoveries::AnyOf(std::iter::once(promise).collect());
+fn assert_guarantee_violated(settings: Settings, reason: &str, guarantee: &'static str) {
+    let stop = HasDiscoveries::AnyOf(std::iter::once(guarantee).collect());
     // Some counter-examples need two faults.
-    let settings = Settings { budget: Budget { faults: 2, ..settings.budget }, ..settings };
+    let settings = Settings { budget: FaultBudget { faults: 2, ..settings.budget }, ..settings };
     // With one thread, every run finds the same counter-example, and no shorter one exists.
-    let checker = Check::new(settings).checker().threads(1).finish_when(stop).spawn_bfs().join();
-    let path = checker.assert_any_discovery(promise);
+    let checker =
+        ModelCheck::new(settings).checker().threads(1).finish_when(stop).spawn_bfs().join();
+    let path = checker.assert_any_discovery(guarantee);
     let states = checker.unique_state_count();
-    let continuation = if [NO_ORPHAN, ACCEPTED_IS_BOOKED].contains(&promise) {
-        checker.model().path_to_breach(path.last_state())
+    let continuation = if [NO_ORPHAN, ACCEPTED_IS_BOOKED].contains(&guarantee) {
+        checker.model().path_to_violation(path.last_state())
     } else {
         Vec::new()
     };
     println!(
-        "{reason}, {}: breaks \"{promise}\" ({states} states)\n{}",
+        "{reason}, {}: breaks \"{guarantee}\" ({states} states)\n{}",
         settings.name(),
-        trace::of_path(path.into_vec())
+        trace::describe_path(path.into_vec())
     );
     if !continuation.is_empty() {
         println!(
             "  If all workers vanish now, it continues like this:\n{}",
-            trace::of_path(continuation)
+            trace::describe_path(continuation)
         );
     }
 }
 
-fn assert_mutation_breaks(mutation: Mutation, settings: Settings, promise: &'static str) {
-    assert_promise_breaks(
+fn assert_mutation_breaks(mutation: Mutation, settings: Settings, guarantee: &'static str) {
+    assert_guarantee_violated(
         Settings { mutation: Some(mutation), ..settings },
         &format!("{mutation:?}"),
-        promise,
+        guarantee,
     );
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_promises_hold_with_deduplication_and_lookup() {
-    let missing = assert_promises_hold(Settings { operator: true, ..BOTH });
+fn the_guarantees_hold_with_deduplication_and_lookup() {
+    let missing = assert_guarantees_hold(Settings { operator: true, ..BOTH });
     assert_eq!(missing, [], "these events never happened in the model");
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_promises_hold_with_deduplication_alone() {
-    assert_promises_hold(Settings { operator: true, ..DEDUPLICATION });
+fn the_guarantees_hold_with_deduplication_alone() {
+    assert_guarantees_hold(Settings { operator: true, ..DEDUPLICATION });
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_promises_hold_with_lookup_alone() {
-    assert_promises_hold(Settings { operator: true, ..LOOKUP });
+fn the_guarantees_hold_with_lookup_alone() {
+    assert_guarantees_hold(Settings { operator: true, ..LOOKUP });
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_promises_hold_with_neither() {
-    assert_promises_hold(Settings { operator: true, ..NEITHER });
+fn the_guarantees_hold_with_neither() {
+    assert_guarantees_hold(Settings { operator: true, ..NEITHER });
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_promises_hold_if_the_release_job_rebooks() {
+fn the_guarantees_hold_if_the_release_job_rebooks() {
     for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
-        assert_promises_hold(Settings { rebook: true, ..settings });
+        assert_guarantees_hold(Settings { rebook: true, ..settings });
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_promises_hold_if_the_booking_system_forgets_keys() {
-    assert_promises_hold(Settings { capabilities: DEDUPLICATION.capabilities, ..FORGETS });
-    assert_promises_hold(FORGETS);
+fn the_guarantees_hold_if_the_booking_system_forgets_keys() {
+    assert_guarantees_hold(Settings {
+        capabilities: DEDUPLICATION.capabilities,
+        ..EXPIRING_DEDUPLICATION
+    });
+    assert_guarantees_hold(EXPIRING_DEDUPLICATION);
 }
 
 #[test]
 #[ignore = "slow"]
 fn an_order_has_one_booking_in_all_lives_of_its_key() {
     for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
-        assert_promises_hold(Settings { order: true, operator: true, ..settings });
+        assert_guarantees_hold(Settings { order: true, operator: true, ..settings });
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn every_broken_rule_of_an_order_breaks_a_promise() {
+fn every_broken_rule_of_an_order_breaks_a_guarantee() {
     let order = Settings { order: true, ..BOTH };
     assert_mutation_breaks(Mutation::ReservationCheckedBeforeClaim, order, ONE_BOOKING);
-    assert_mutation_breaks(Mutation::GivesWayBeforeFinalCheck, order, ONE_BOOKING);
-    assert_mutation_breaks(Mutation::GivesWayWithoutAttempt, order, NO_ORPHAN);
+    assert_mutation_breaks(Mutation::ReplacedBeforeFinalCheck, order, ONE_BOOKING);
+    assert_mutation_breaks(Mutation::ReplacedWithoutAttempt, order, NO_ORPHAN);
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_request_that_got_202_is_booked_once_also_beside_the_version_before() {
     for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
-        assert_promises_hold(Settings { marks: true, operator: true, ..settings });
+        assert_guarantees_hold(Settings { marks: true, operator: true, ..settings });
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn every_broken_rule_of_the_mark_breaks_a_promise() {
-    for (mutation, settings, promise) in [
+fn every_broken_rule_of_the_mark_breaks_a_guarantee() {
+    for (mutation, settings, guarantee) in [
         (Mutation::SendingNotCommitted, NEITHER, ONE_BOOKING),
         (Mutation::SendingWithoutToken, NEITHER, NO_ORPHAN),
         (Mutation::MarkWithoutVersion, NEITHER, ONE_BOOKING),
         (Mutation::MarkOutlivesItsAttempt, NEITHER, ONE_BOOKING),
-        (Mutation::MarkAfterUnknownSend, DEDUPLICATION, NO_ORPHAN),
+        (Mutation::MarkAfterUnknownCall, DEDUPLICATION, NO_ORPHAN),
         (Mutation::MarkedKeyReleased, BOTH, ACCEPTED_IS_BOOKED),
         (Mutation::WithdrawWithoutMark, BOTH, NO_ORPHAN),
     ] {
-        assert_mutation_breaks(mutation, Settings { marks: true, ..settings }, promise);
+        assert_mutation_breaks(mutation, Settings { marks: true, ..settings }, guarantee);
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_202_is_booked_once_after_an_unknown_send() {
+fn a_202_is_booked_once_after_an_unknown_call() {
     let resent = |settings| Settings { marks: true, resends: true, references: 1, ..settings };
     for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
-        assert_promises_hold(resent(settings));
+        assert_guarantees_hold(resent(settings));
     }
     assert_mutation_breaks(Mutation::SentKeyReleased, resent(LOOKUP), ACCEPTED_IS_BOOKED);
 }
 
 /// With one life of the key, because a second one multiplies the states.
-const fn cancelled(settings: Settings) -> Settings {
+const fn with_order_cancellation(settings: Settings) -> Settings {
     Settings { order: true, closes: true, marks: true, references: 1, ..settings }
 }
 
 #[test]
 #[ignore = "slow"]
-fn no_booking_of_a_cancelled_order_stands() {
+fn no_booking_of_a_cancelled_order_is_active() {
     for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
-        assert_promises_hold(Settings { operator: true, ..cancelled(settings) });
+        assert_guarantees_hold(Settings { operator: true, ..with_order_cancellation(settings) });
     }
 }
 
@@ -208,32 +212,36 @@ fn no_booking_of_a_cancelled_order_stands() {
 #[ignore = "slow"]
 fn a_202_that_is_sent_again_leaves_no_booking_of_a_cancelled_order() {
     for settings in [LOOKUP, DEDUPLICATION] {
-        assert_promises_hold(Settings { resends: true, operator: true, ..cancelled(settings) });
+        assert_guarantees_hold(Settings {
+            resends: true,
+            operator: true,
+            ..with_order_cancellation(settings)
+        });
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn every_broken_rule_of_a_cancelled_order_breaks_its_promise() {
+fn every_broken_rule_of_a_cancelled_order_breaks_its_guarantee() {
     for mutation in [
         Mutation::ClosingCheckedBeforeClaim,
         Mutation::CancelledBeforeFinalCheck,
         Mutation::ReservationsReadBeforeKey,
     ] {
-        assert_mutation_breaks(mutation, cancelled(BOTH), CANCELLED_FOR_GOOD);
+        assert_mutation_breaks(mutation, with_order_cancellation(BOTH), CANCELLED_PERMANENTLY);
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn every_broken_rule_breaks_a_promise() {
+fn every_broken_rule_breaks_a_guarantee() {
     assert_mutation_breaks(Mutation::FinalizeWithoutToken, LOOKUP, NO_ORPHAN);
-    assert_mutation_breaks(Mutation::UnclaimAfterUnknownSend, BOTH, NO_ORPHAN);
-    assert_mutation_breaks(Mutation::AbsenceBelievedAtOnce, LOOKUP, ONE_BOOKING);
+    assert_mutation_breaks(Mutation::UnclaimAfterUnknownCall, BOTH, NO_ORPHAN);
+    assert_mutation_breaks(Mutation::AbsenceBelievedImmediately, LOOKUP, ONE_BOOKING);
     assert_mutation_breaks(Mutation::ReleaseWithoutLookup, DEDUPLICATION, NO_ORPHAN);
     assert_mutation_breaks(Mutation::RetentionFromClaim, BOTH, ONE_BOOKING);
     assert_mutation_breaks(Mutation::TakeoverSendsBlindly, LOOKUP, ONE_BOOKING);
-    assert_mutation_breaks(Mutation::RefusalBelievedAtOnce, BOTH, NO_ORPHAN);
+    assert_mutation_breaks(Mutation::RefusalBelievedImmediately, BOTH, NO_ORPHAN);
     assert_mutation_breaks(Mutation::NoLeaseCheck, LOOKUP, ONE_BOOKING);
     assert_mutation_breaks(Mutation::VanishedWorkerNotCounted, LOOKUP, ONE_BOOKING);
     assert_mutation_breaks(Mutation::NoFinalCheck, BOTH, NO_ORPHAN);
@@ -243,20 +251,24 @@ fn every_broken_rule_breaks_a_promise() {
         Settings { operator: true, ..DEDUPLICATION },
         NO_ORPHAN,
     );
-    assert_mutation_breaks(Mutation::DeduplicationNotRechecked, FORGETS, ONE_BOOKING);
+    assert_mutation_breaks(
+        Mutation::DeduplicationNotRechecked,
+        EXPIRING_DEDUPLICATION,
+        ONE_BOOKING,
+    );
     assert_mutation_breaks(Mutation::RefusalStoredWithoutLookup, BOTH, NO_ORPHAN);
 }
 
 #[test]
 #[ignore = "slow"]
-fn every_broken_assumption_breaks_a_promise() {
+fn every_broken_assumption_breaks_a_guarantee() {
     let paused = |settings| Settings { pause_before_send: i8::MAX, ..settings };
-    assert_promise_breaks(
+    assert_guarantee_violated(
         paused(LOOKUP),
         "a pause of any length between check and send",
         ONE_BOOKING,
     );
-    assert_promise_breaks(
+    assert_guarantee_violated(
         paused(DEDUPLICATION),
         "a pause of any length between check and send",
         NO_ORPHAN,
@@ -265,10 +277,10 @@ fn every_broken_assumption_breaks_a_promise() {
         takes_effect_within: settings.takes_effect_within + 1,
         ..settings
     };
-    assert_promise_breaks(late(LOOKUP), "a send takes effect later than assumed", ONE_BOOKING);
-    assert_promise_breaks(late(BOTH), "a send takes effect later than assumed", NO_ORPHAN);
+    assert_guarantee_violated(late(LOOKUP), "a send takes effect later than assumed", ONE_BOOKING);
+    assert_guarantee_violated(late(BOTH), "a send takes effect later than assumed", NO_ORPHAN);
     let copied = |settings| Settings { hidden_copies: true, ..settings };
-    assert_promise_breaks(
+    assert_guarantee_violated(
         copied(DEDUPLICATION),
         "one copy of a send books, and another is refused",
         NO_ORPHAN,

@@ -9,10 +9,10 @@ use crate::mutations::Mutation;
 /// The length of a tick, equal to the first pause of `backoff_ms`.
 pub const TICK_MS: i64 = 1000;
 
-/// `LEASE`, in ticks. The service refuses to start if it is less than twice [`CONNECT`].
+/// `LEASE`, in ticks. The service refuses to start if it is less than twice [`CONNECT_TIMEOUT`].
 pub const LEASE: i8 = 2;
 /// `BOOKING_CONNECT_TIMEOUT`, in ticks.
-pub const CONNECT: i8 = 1;
+pub const CONNECT_TIMEOUT: i8 = 1;
 /// `BOOKING_TIMEOUT`, in ticks.
 pub const TIMEOUT: i8 = 1;
 /// `ABSENT_AFTER`, in ticks.
@@ -28,7 +28,7 @@ pub const MAX_RECHECK_COUNT: u8 = 2;
 
 /// Limits what may go wrong on one path. The order and the duration of all steps are free.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Budget {
+pub struct FaultBudget {
     /// Requests that start a worker. Other requests only read the key, so the model leaves them
     /// out.
     pub requests: u8,
@@ -54,16 +54,17 @@ pub struct Settings {
     pub closes: bool,
     /// Requests may get a 202 before they are sent (`unsent.rs`).
     pub marks: bool,
-    /// Their keys also store the 202, so the release job sends them again after an unknown send.
+    /// Their keys also store the 202, so the release job sends them again after a call with an
+    /// unknown outcome.
     pub resends: bool,
-    /// Number of workers at once, of all kinds and in all processes.
+    /// Number of workers at the same time, of all kinds and in all processes.
     pub workers: usize,
     /// Number of references. Each belongs to one life of the key.
     pub references: usize,
-    pub budget: Budget,
-    /// Assumption: at most this many ticks pass between the check of the lease and the send.
+    pub budget: FaultBudget,
+    /// Assumption: at most this many ticks pass between the check of the lease and the call.
     pub pause_before_send: i8,
-    /// Assumption: a send takes effect less than this many ticks after that check, or never.
+    /// Assumption: a call takes effect less than this many ticks after that check, or never.
     pub takes_effect_within: i8,
     /// Breaks an assumption: even without lookups, a proxy may send our request twice. One copy
     /// books, and the other is refused.
@@ -86,8 +87,8 @@ impl Settings {
             resends: false,
             workers: 2,
             references: 2,
-            budget: Budget { requests: 2, crashes: 1, faults: 1 },
-            pause_before_send: CONNECT,
+            budget: FaultBudget { requests: 2, crashes: 1, faults: 1 },
+            pause_before_send: CONNECT_TIMEOUT,
             // The service waits this long before it trusts "no such booking".
             takes_effect_within: TIMEOUT + ABSENT_AFTER,
             hidden_copies: false,
@@ -95,7 +96,7 @@ impl Settings {
         }
     }
 
-    pub fn breaks(&self, mutation: Mutation) -> bool {
+    pub fn has_mutation(&self, mutation: Mutation) -> bool {
         self.mutation == Some(mutation)
     }
 

@@ -5,16 +5,16 @@
 
 use entity::key::KeyState;
 
-use crate::closing::Order;
-use crate::settings::{Budget, MAX_AGE, MAX_RECHECK_COUNT};
+use crate::closing::OrderState;
+use crate::settings::{FaultBudget, MAX_AGE, MAX_RECHECK_COUNT};
 
 /// Index of a reference in [`State::references`].
-pub type Ref = u8;
+pub type ReferenceIndex = u8;
 
-/// A stored final response. Its bytes follow from these two members, so the model needs no more.
+/// A stored final response. Its bytes follow from these two fields, so the model needs no more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct FinalResponse {
-    pub reference: Ref,
+    pub reference: ReferenceIndex,
     /// True for 201, false for the booking system's final refusal.
     pub booked: bool,
 }
@@ -23,8 +23,8 @@ pub struct FinalResponse {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Key {
     pub state: KeyState,
-    pub reference: Ref,
-    /// `lease_until_ms`, as the ticks that are left. The lease has lapsed at 0; below that, this
+    pub reference: ReferenceIndex,
+    /// `lease_until_ms`, as the ticks that are left. The lease has expired at 0; below that, this
     /// counts the ticks since.
     pub lease: Option<i8>,
     /// Whether `lease_ended_at_ms` is set.
@@ -35,7 +35,7 @@ pub struct Key {
     pub recheck_count: u8,
     /// Ticks until the next recheck or final check, which is due at 0.
     pub next_check: Option<i16>,
-    /// `expires_at_ms`, as the ticks that are left. The model deletes an expired key at once,
+    /// `expires_at_ms`, as the ticks that are left. The model deletes an expired key immediately,
     /// because the service treats it like no key.
     pub expires: Option<i8>,
     pub response: Option<FinalResponse>,
@@ -58,18 +58,18 @@ pub struct Reference {
     pub age: i8,
 }
 
-/// A send that takes effect although no worker waits for it any more. Sends that never take effect
+/// A call that takes effect although no worker waits for it any more. Sends that never take effect
 /// are not kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct UnderWay {
-    pub reference: Ref,
-    /// The send takes effect before this many ticks have passed.
+pub struct InFlightCall {
+    pub reference: ReferenceIndex,
+    /// The call takes effect before this many ticks have passed.
     pub left: i8,
 }
 
 /// Why a worker works on the key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Kind {
+pub enum WorkerKind {
     /// A caller sent a request.
     Request,
     /// The release job took the key over or rechecks it.
@@ -78,44 +78,44 @@ pub enum Kind {
     FinalCheck,
 }
 
-/// The last send that may have had an effect.
+/// The last call that may have had an effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct MaybeSent {
     /// Ticks since the latest moment at which it could have begun.
     pub age: i8,
-    /// This attempt made the send, and stores its time when it ends.
+    /// This attempt made the call, and stores its time when it ends.
     pub own: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Worker {
-    pub kind: Kind,
+    pub kind: WorkerKind,
     /// Whether the key still has this worker's lease token. A final check has no token and compares
     /// the attempt number instead. Both change with every claim and takeover, and never return to
     /// an old value.
     pub has_token: bool,
     /// Ticks left of the lease, by the worker's own clock.
     pub lease_left: i8,
-    pub reference: Ref,
+    pub reference: ReferenceIndex,
     pub recheck_count: u8,
     pub maybe_sent: Option<MaybeSent>,
     /// `Attempt::absent`: a lookup found no booking, and that result is certain.
     pub absent: bool,
     /// The worker may write the mark: it claimed a new key or took over a marked one, and none of
-    /// its sends can have had an effect.
+    /// its calls can have had an effect.
     pub is_untouched: bool,
     /// The worker has written the mark or taken it over, and has not committed "sending" since.
     pub may_be_marked: bool,
     /// The worker claimed a new key. Only runs with 202s note this.
     pub is_first: bool,
-    /// The worker found a promise when it took the key, and sends where it would release.
-    pub is_promised: bool,
-    pub stage: Stage,
+    /// The worker found an accepted request when it took the key, and sends where it would release.
+    pub may_send_unattended: bool,
+    pub stage: WorkerStage,
 }
 
 /// How far a worker has come. It may pause or vanish at every stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Stage {
+pub enum WorkerStage {
     /// The worker has started a lookup. The meaning of "not found" is already fixed.
     LookingUp { if_not_found: IfNotFound },
     /// The booking system has read the booking, and its response is on the way back.
@@ -124,9 +124,10 @@ pub enum Stage {
     ReadyToSend,
     /// The lease was good, but nothing is sent yet. The state of knowledge at the check decides
     /// what the response will prove.
-    LeaseChecked { age: i8, believes_refusal: bool, may_unclaim: bool },
-    /// The worker has sent the booking and waits for the response. `left` is as in [`UnderWay`].
-    Sent { left: i8, believes_refusal: bool, may_unclaim: bool },
+    LeaseChecked { age: i8, believes_refusal: bool, no_call_in_doubt: bool },
+    /// The worker has sent the booking and waits for the response. `left` is as in
+    /// [`InFlightCall`].
+    Sent { left: i8, believes_refusal: bool, no_call_in_doubt: bool },
     /// The next step stores the outcome.
     Ending(Outcome),
 }
@@ -134,14 +135,14 @@ pub enum Stage {
 /// What the worker makes of "no such booking".
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct IfNotFound {
-    /// The result holds forever, because no earlier send can take effect any more.
+    /// The result holds forever, because no earlier call can take effect any more.
     pub certain: bool,
-    pub then: Then,
+    pub then: StepAfterNotFound,
 }
 
 /// The step after a lookup that finds nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Then {
+pub enum StepAfterNotFound {
     Send,
     Release,
     Stop,
@@ -178,41 +179,41 @@ pub struct State {
     /// over.
     pub life: u8,
     pub workers: Vec<Worker>,
-    pub under_way: Vec<UnderWay>,
+    pub in_flight: Vec<InFlightCall>,
     /// The latest final response that was stored in this life of the key.
     pub final_response: Option<FinalResponse>,
     /// Two different final responses were stored in one life of the key.
     pub contradicted: bool,
-    /// A request with another body has read a key of the order that gives way. True while the key
-    /// still has that reference and attempt.
+    /// A request with another body has read a key of the order that is replaceable. True while the
+    /// key still has that reference and attempt.
     pub other_body: Option<bool>,
     /// Only with a mutation: a request has found no reservation for the order, and has not claimed
     /// its key yet.
     pub found_no_reservation: bool,
     /// The same for a request that has found its order open.
     pub found_open: bool,
-    pub order: Order,
+    pub order: OrderState,
     /// A statement that writes the mark is on its way, and would still change the key.
     pub late_mark: bool,
     /// What may still go wrong.
-    pub budget: Budget,
+    pub budget: FaultBudget,
 }
 
 impl State {
     /// The state before the first request.
-    pub fn new(budget: Budget) -> Self {
+    pub fn new(budget: FaultBudget) -> Self {
         Self {
             key: None,
             references: Vec::new(),
             life: 0,
             workers: Vec::new(),
-            under_way: Vec::new(),
+            in_flight: Vec::new(),
             final_response: None,
             contradicted: false,
             other_body: None,
             found_no_reservation: false,
             found_open: false,
-            order: Order::Open,
+            order: OrderState::Open,
             late_mark: false,
             budget,
         }
@@ -225,16 +226,16 @@ impl State {
     /// Makes states equal that differ only in the order of their lists.
     pub fn sort(&mut self) {
         self.workers.sort_unstable();
-        self.under_way.sort_unstable();
+        self.in_flight.sort_unstable();
     }
 }
 
 /// The recheck count after one more inconclusive check.
-pub fn count_recheck(recheck_count: u8) -> u8 {
+pub fn next_recheck_count(recheck_count: u8) -> u8 {
     (recheck_count + 1).min(MAX_RECHECK_COUNT)
 }
 
 /// The age one tick later.
-pub fn older(age: i8) -> i8 {
+pub fn age_after_tick(age: i8) -> i8 {
     age.saturating_add(1).min(MAX_AGE)
 }

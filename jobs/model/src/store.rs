@@ -6,14 +6,14 @@
 use std::sync::atomic::{AtomicU16, Ordering};
 
 use entity::key::{Event, KeyState, next};
-use entity::lifecycle::Origin;
+use entity::lifecycle::LeaseOrigin;
 use strum::VariantArray as _;
 
 use crate::mutations::Mutation;
 use crate::settings::{ABSENT_AFTER, LEASE, RETENTION, Settings, TIMEOUT};
 use crate::state::{
-    FinalResponse, IfNotFound, Key, Kind, MaybeSent, Outcome, Reference, Stage, State, Then,
-    Worker, count_recheck, older,
+    FinalResponse, IfNotFound, Key, MaybeSent, Outcome, Reference, State, StepAfterNotFound,
+    Worker, WorkerKind, WorkerStage, age_after_tick, next_recheck_count,
 };
 use crate::worker::{backoff_ticks, begin};
 
@@ -66,8 +66,8 @@ impl Store<'_> {
         true
     }
 
-    /// A request claims a new or released key, or takes over a lapsed one (`claim.rs`).
-    pub fn request(&self, state: &mut State) -> bool {
+    /// A request claims a new or released key, or takes over a stale lease (`claim.rs`).
+    pub fn claim_or_take_over(&self, state: &mut State) -> bool {
         let (event, origin) = match state.key.map(|k| k.state) {
             None => {
                 if !self.claim_new_key(state) {
@@ -77,13 +77,13 @@ impl Store<'_> {
                 let worker = Worker {
                     is_first,
                     is_untouched: is_first,
-                    ..self.leased(state, Kind::Request)
+                    ..self.new_lease_holder(state, WorkerKind::Request)
                 };
-                state.workers.push(begin(self.settings, worker, Origin::First, state));
+                state.workers.push(begin(self.settings, worker, LeaseOrigin::First, state));
                 return true;
             }
-            Some(KeyState::InProgress) => (Event::TakeOver, Origin::TakeOver),
-            Some(KeyState::Released) => (Event::Claim, Origin::AfterRelease),
+            Some(KeyState::InProgress) => (Event::TakeOver, LeaseOrigin::TakeOver),
+            Some(KeyState::Released) => (Event::Claim, LeaseOrigin::AfterRelease),
             Some(KeyState::Completed | KeyState::OutcomeUnknown) => return false,
         };
         if !self.transition(state, event) {
@@ -94,7 +94,7 @@ impl Store<'_> {
             key.expires = None;
             key.next_check = None;
         }
-        let worker = self.leased(state, Kind::Request);
+        let worker = self.new_lease_holder(state, WorkerKind::Request);
         state.workers.push(begin(self.settings, worker, origin, state));
         true
     }
@@ -121,13 +121,19 @@ impl Store<'_> {
         true
     }
 
-    /// A worker takes over a lapsed key or rechecks an unknown one (`lease.rs`).
-    pub fn take(&self, state: &mut State, event: Event, origin: Origin, kind: Kind) -> bool {
+    /// A worker takes over a key with a stale lease or rechecks an unknown one (`lease.rs`).
+    pub fn lease_and_start_worker(
+        &self,
+        state: &mut State,
+        event: Event,
+        origin: LeaseOrigin,
+        kind: WorkerKind,
+    ) -> bool {
         if !self.transition(state, event) {
             return false;
         }
         self.new_attempt(state);
-        let worker = self.leased(state, kind);
+        let worker = self.new_lease_holder(state, kind);
         state.workers.push(begin(self.settings, worker, origin, state));
         true
     }
@@ -142,31 +148,31 @@ impl Store<'_> {
             && !key.is_marked
             && self.settings.mutation != Some(Mutation::VanishedWorkerNotCounted)
         {
-            let lapsed_for = left.saturating_neg().max(0);
-            key.maybe_sent = later_of(key.maybe_sent, Some(lapsed_for));
+            let stale_for = left.saturating_neg().max(0);
+            key.maybe_sent = later_of(key.maybe_sent, Some(stale_for));
         }
         key.ended_by_worker = false;
         key.lease = Some(LEASE);
     }
 
     /// The worker that has just got the lease of the key.
-    fn leased(&self, state: &State, kind: Kind) -> Worker {
+    fn new_lease_holder(&self, state: &State, kind: WorkerKind) -> Worker {
         let key = state.key.unwrap_or_else(|| unreachable!("the key was just leased"));
-        let has_202 = key.is_accepted && !self.settings.breaks(Mutation::SentKeyReleased);
+        let has_202 = key.is_accepted && !self.settings.has_mutation(Mutation::SentKeyReleased);
         Worker {
             kind,
             has_token: true,
             lease_left: LEASE,
             reference: key.reference,
             // Only the release job reads the count. For a request, it would multiply the states.
-            recheck_count: if kind == Kind::Job { key.recheck_count } else { 0 },
+            recheck_count: if kind == WorkerKind::Job { key.recheck_count } else { 0 },
             maybe_sent: key.maybe_sent.map(|age| MaybeSent { age, own: false }),
             absent: false,
             is_untouched: key.is_marked,
             may_be_marked: key.is_marked,
-            is_promised: key.is_marked || has_202,
+            may_send_unattended: key.is_marked || has_202,
             is_first: false,
-            stage: Stage::ReadyToSend,
+            stage: WorkerStage::ReadyToSend,
         }
     }
 
@@ -176,7 +182,7 @@ impl Store<'_> {
         let Some(key) = &mut state.key else { return false };
         key.next_check = Some(i16::from(LEASE));
         state.workers.push(Worker {
-            kind: Kind::FinalCheck,
+            kind: WorkerKind::FinalCheck,
             has_token: true,
             lease_left: 0,
             reference: key.reference,
@@ -185,11 +191,11 @@ impl Store<'_> {
             absent: false,
             is_untouched: false,
             may_be_marked: false,
-            is_promised: false,
+            may_send_unattended: false,
             is_first: false,
             // A final check ignores `if_not_found`: only the lookup itself counts.
-            stage: Stage::LookingUp {
-                if_not_found: IfNotFound { certain: true, then: Then::Stop },
+            stage: WorkerStage::LookingUp {
+                if_not_found: IfNotFound { certain: true, then: StepAfterNotFound::Stop },
             },
         });
         true
@@ -211,7 +217,7 @@ impl Store<'_> {
     }
 
     /// Stores the outcome of a worker. If the worker has lost its lease, nothing changes.
-    pub fn end(&self, state: &mut State, worker: Worker, outcome: Outcome) {
+    pub fn store_outcome(&self, state: &mut State, worker: Worker, outcome: Outcome) {
         let has_token = worker.has_token;
         let own_sent = worker.maybe_sent.filter(|m| m.own).map(|m| m.age);
         let ignores_token = self.settings.mutation == Some(Mutation::FinalizeWithoutToken);
@@ -232,7 +238,7 @@ impl Store<'_> {
             }
             Outcome::Release => {
                 if has_token && self.transition(state, Event::Release) {
-                    self.released(state, own_sent);
+                    self.set_released_columns(state, own_sent);
                 }
             }
             Outcome::MarkUnknown { next_check } => {
@@ -242,7 +248,7 @@ impl Store<'_> {
                 {
                     key.lease = None;
                     key.ended_by_worker = false;
-                    key.recheck_count = count_recheck(key.recheck_count);
+                    key.recheck_count = next_recheck_count(key.recheck_count);
                     key.next_check = next_check;
                     key.maybe_sent = later_of(key.maybe_sent, own_sent);
                 }
@@ -265,7 +271,7 @@ impl Store<'_> {
     }
 
     /// Sets the columns of a key that was just released.
-    fn released(&self, state: &mut State, own_sent: Option<i8>) {
+    fn set_released_columns(&self, state: &mut State, own_sent: Option<i8>) {
         let final_check = self.settings.capabilities.lookup
             && self.settings.mutation != Some(Mutation::NoFinalCheck);
         if let Some(key) = &mut state.key {
@@ -302,7 +308,7 @@ impl Store<'_> {
                 key.expires = Some(RETENTION);
             } else {
                 key.next_check = Some(backoff_ticks(worker.recheck_count));
-                key.recheck_count = count_recheck(key.recheck_count);
+                key.recheck_count = next_recheck_count(key.recheck_count);
             }
         }
     }
@@ -333,7 +339,7 @@ impl Store<'_> {
     }
 
     /// An operator resolves an unknown key and says what is true (`resolve.rs`). "Not booked" has
-    /// to wait until no send is under way.
+    /// to wait until no call is in flight.
     pub fn resolve(&self, state: &mut State) -> bool {
         let Some(key) = state.key else { return false };
         if key.lease.is_some_and(|left| left > 0)
@@ -349,15 +355,15 @@ impl Store<'_> {
             );
             return true;
         }
-        let under_way = state.under_way.iter().any(|s| s.reference == key.reference);
+        let in_flight = state.in_flight.iter().any(|s| s.reference == key.reference);
         let waited_for = state
             .workers
             .iter()
-            .any(|w| w.reference == key.reference && matches!(w.stage, Stage::Sent { .. }));
-        if under_way || waited_for || !self.transition(state, Event::Release) {
+            .any(|w| w.reference == key.reference && matches!(w.stage, WorkerStage::Sent { .. }));
+        if in_flight || waited_for || !self.transition(state, Event::Release) {
             return false;
         }
-        self.released(state, None);
+        self.set_released_columns(state, None);
         if let Some(key) = &mut state.key {
             key.maybe_sent = None;
         }
@@ -368,7 +374,7 @@ impl Store<'_> {
     pub fn tick(&self, state: &mut State) {
         let Some(key) = &mut state.key else { return };
         key.lease = key.lease.map(|left| (left - 1).max(-crate::settings::MAX_AGE));
-        key.maybe_sent = key.maybe_sent.map(older);
+        key.maybe_sent = key.maybe_sent.map(age_after_tick);
         key.next_check = key.next_check.map(|left| (left - 1).max(0));
         key.expires = key.expires.map(|left| left - 1);
         if key.expires.is_none_or(|left| left > 0) {
@@ -386,9 +392,9 @@ impl Store<'_> {
 
     /// Deletes the key of an order for another body, if it is still as that request read it
     /// (`order.rs`).
-    pub fn give_way(&self, state: &mut State) {
+    pub fn delete_replaceable_key(&self, state: &mut State) {
         if state.other_body.take() == Some(true)
-            || self.settings.mutation == Some(Mutation::GivesWayWithoutAttempt)
+            || self.settings.mutation == Some(Mutation::ReplacedWithoutAttempt)
         {
             self.expire(state);
         }
@@ -396,7 +402,7 @@ impl Store<'_> {
 
     fn expire(&self, state: &mut State) {
         if self.transition(state, Event::Expire) {
-            // The promises hold for as long as the key is stored. The next request begins a new
+            // The guarantees hold for as long as the key is stored. The next request begins a new
             // life of the key.
             state.life = u8::try_from(state.references.len()).unwrap_or(u8::MAX);
             state.final_response = None;

@@ -3,22 +3,26 @@
 use entity::key::KeyState;
 
 use crate::actions::{Action, Reply};
-use crate::state::{Key, Kind, Outcome, Stage, State, Worker};
+use crate::state::{Key, Outcome, State, Worker, WorkerKind, WorkerStage};
 use crate::{closing, unsent};
 
 /// Writes one line per step, with the state of the key after it.
-pub fn of_path(path: Vec<(State, Option<Action>)>) -> String {
+pub fn describe_path(path: Vec<(State, Option<Action>)>) -> String {
     let mut text = String::new();
     let states: Vec<_> = path.iter().map(|(state, _)| state.clone()).collect();
     for (n, (before, action)) in path.into_iter().enumerate() {
         let Some(action) = action else { continue };
-        let after = states.get(n + 1).map_or_else(String::new, key);
-        text.push_str(&format!("  {:>2}. {:<66} {after}\n", n + 1, step(&before, action)));
+        let after = states.get(n + 1).map_or_else(String::new, describe_key);
+        text.push_str(&format!(
+            "  {:>2}. {:<66} {after}\n",
+            n + 1,
+            describe_action(&before, action)
+        ));
     }
     text
 }
 
-fn key(state: &State) -> String {
+fn describe_key(state: &State) -> String {
     let bookings: Vec<_> = state.references.iter().map(|r| r.bookings.to_string()).collect();
     let name = match state.key {
         None => String::from("(none)"),
@@ -34,19 +38,20 @@ fn key(state: &State) -> String {
     )
 }
 
-fn name(worker: &Worker) -> &'static str {
+fn worker_label(worker: &Worker) -> &'static str {
     match (worker.kind, worker.has_token) {
-        (Kind::Request, true) => "request",
-        (Kind::Request, false) => "request (lost its lease)",
-        (Kind::Job, true) => "release job",
-        (Kind::Job, false) => "release job (lost its lease)",
-        (Kind::FinalCheck, true) => "final check",
-        (Kind::FinalCheck, false) => "final check (outdated)",
+        (WorkerKind::Request, true) => "request",
+        (WorkerKind::Request, false) => "request (lost its lease)",
+        (WorkerKind::Job, true) => "release job",
+        (WorkerKind::Job, false) => "release job (lost its lease)",
+        (WorkerKind::FinalCheck, true) => "final check",
+        (WorkerKind::FinalCheck, false) => "final check (outdated)",
     }
 }
 
-fn step(state: &State, action: Action) -> String {
-    let by = |worker: usize, text: &str| format!("{}: {text}", name(&state.workers[worker]));
+fn describe_action(state: &State, action: Action) -> String {
+    let by =
+        |worker: usize, text: &str| format!("{}: {text}", worker_label(&state.workers[worker]));
     match action {
         Action::Tick => String::from("a tick passes"),
         Action::Request => match state.key {
@@ -57,25 +62,33 @@ fn step(state: &State, action: Action) -> String {
         },
         Action::FindNoReservation => String::from("a request finds no reservation for its order"),
         Action::ReadForOtherBody => String::from("a request with another body reads the key"),
-        Action::GiveWay => String::from("the request with another body tries to delete the key"),
+        Action::ReplaceKey => String::from("the request with another body tries to delete the key"),
         Action::Unsent(step) => match step {
-            unsent::Step::Mark { worker, is_late: false } => by(worker, "writes the mark"),
-            unsent::Step::Mark { worker, .. } => by(worker, "writes the mark; that is delayed"),
-            unsent::Step::LateMark => String::from("the delayed mark arrives"),
-            unsent::Step::Sending { worker } => by(worker, r#"tries to commit "sending""#),
-            unsent::Step::Stop { worker, is_overdue: false } => {
+            unsent::UnsentStep::Mark { worker, is_late: false } => by(worker, "writes the mark"),
+            unsent::UnsentStep::Mark { worker, .. } => {
+                by(worker, "writes the mark; that is delayed")
+            }
+            unsent::UnsentStep::LateMark => String::from("the delayed mark arrives"),
+            unsent::UnsentStep::Sending { worker } => by(worker, r#"tries to commit "sending""#),
+            unsent::UnsentStep::Stop { worker, is_overdue: false } => {
                 by(worker, "stops with its process")
             }
-            unsent::Step::Stop { worker, .. } => by(worker, "has waited for too long"),
-            unsent::Step::RunOut => String::from("the time of the promise ends"),
-            unsent::Step::Withdraw => String::from("a DELETE stores a refusal"),
-            unsent::Step::OldTakeOver(_) => String::from("a worker of 0.4.0 takes over the key"),
+            unsent::UnsentStep::Stop { worker, .. } => by(worker, "has waited for too long"),
+            unsent::UnsentStep::RunOut => String::from("the time of the promise ends"),
+            unsent::UnsentStep::Withdraw => String::from("a DELETE stores a refusal"),
+            unsent::UnsentStep::OldTakeOver(_) => {
+                String::from("a worker of 0.4.0 takes over the key")
+            }
         },
         Action::Closing(step) => String::from(match step {
-            closing::Step::Close => "the order is closed",
-            closing::Step::SettleKey => "the key of the closed order is found settled, or refused",
-            closing::Step::CancelReservations => "the reservations of the order are cancelled",
-            closing::Step::FindOpen => "a request finds its order open",
+            closing::ClosingStep::Close => "the order is closed",
+            closing::ClosingStep::SettleKey => {
+                "the key of the closed order is found settled, or refused"
+            }
+            closing::ClosingStep::CancelReservations => {
+                "the reservations of the order are cancelled"
+            }
+            closing::ClosingStep::FindOpen => "a request finds its order open",
         }),
         Action::TakeOver => String::from("the release job takes over the key"),
         Action::Recheck => String::from("the release job rechecks the key"),
@@ -92,7 +105,7 @@ fn step(state: &State, action: Action) -> String {
         Action::ReadBooking { worker } => by(worker, "looks up; the booking system reads"),
         Action::LookupReturns { worker } => {
             let found =
-                matches!(state.workers[worker].stage, Stage::LookupRead { found: true, .. });
+                matches!(state.workers[worker].stage, WorkerStage::LookupRead { found: true, .. });
             by(worker, if found { r#"gets "found""# } else { r#"gets "not found""# })
         }
         Action::LookupFails { worker, .. } => by(worker, "gets no response to its lookup"),
@@ -111,7 +124,9 @@ fn step(state: &State, action: Action) -> String {
         ),
         Action::TakeEffect { .. } => String::from("a send that no worker waits for takes effect"),
         Action::StoreOutcome { worker } => {
-            let Stage::Ending(outcome) = state.workers[worker].stage else { return String::new() };
+            let WorkerStage::Ending(outcome) = state.workers[worker].stage else {
+                return String::new();
+            };
             by(
                 worker,
                 match outcome {

@@ -1,116 +1,117 @@
-//! The mark *not sent*, which keeps the promise of a 202 when its worker vanishes.
+//! The mark *not sent*, which saves an accepted request when its worker vanishes.
 //!
-//! In these runs, the caller of each new key has a 202. Any worker that may write the mark may do so
-//! before each send, or not.
+//! In these runs, the caller of each new key has a 202. Any worker that may write the mark may do
+//! so before each call, or not.
 
 use entity::key::{Event, KeyState};
-use entity::lifecycle::Origin;
+use entity::lifecycle::LeaseOrigin;
 
 use crate::actions::Action;
 use crate::mutations::Mutation;
 use crate::settings::Settings;
-use crate::state::{FinalResponse, Kind, Outcome, Stage, State, Worker};
+use crate::state::{FinalResponse, Outcome, State, Worker, WorkerKind, WorkerStage};
 use crate::store::{Store, invalidate_tokens};
 use crate::worker::stop;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Step {
+pub enum UnsentStep {
     /// The worker writes the mark. `is_late`: its statement arrives later, or never.
     Mark { worker: usize, is_late: bool },
     /// That statement arrives.
     LateMark,
     /// The worker commits "sending", which clears the mark.
     Sending { worker: usize },
-    /// The worker stops waiting: its process stops, or the promise `is_overdue`.
+    /// The worker stops waiting: its process stops, or the accepted request `is_overdue`.
     Stop { worker: usize, is_overdue: bool },
     /// A `DELETE` of the reservation stores a refusal.
     Withdraw,
-    /// `RETRY_ACCEPTED_FOR` ends. To a process of 0.5.0, every key without the mark looks like this.
+    /// `RETRY_ACCEPTED_FOR` ends. To a process of 0.5.0, every key without the mark looks like
+    /// this.
     RunOut,
     /// A process of 0.4.0 takes the key over. It knows nothing of the mark.
-    OldTakeOver(Kind),
+    OldTakeOver(WorkerKind),
 }
 
 /// Whether the worker must commit "sending" before it checks its lease.
-pub fn must_commit(settings: &Settings, worker: &Worker) -> bool {
-    worker.may_be_marked && !settings.breaks(Mutation::SendingNotCommitted)
+pub fn must_clear_unsent_mark(settings: &Settings, worker: &Worker) -> bool {
+    worker.may_be_marked && !settings.has_mutation(Mutation::SendingNotCommitted)
 }
 
-pub fn possible(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
+pub fn push_enabled_actions(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
     let mut push = |step| actions.push(Action::Unsent(step));
     for (worker, w) in state.workers.iter().enumerate() {
-        if w.stage != Stage::ReadyToSend {
+        if w.stage != WorkerStage::ReadyToSend {
             continue;
         }
         if w.may_be_marked {
-            push(Step::Sending { worker });
-            push(Step::Stop { worker, is_overdue: false });
-            push(Step::Stop { worker, is_overdue: true });
+            push(UnsentStep::Sending { worker });
+            push(UnsentStep::Stop { worker, is_overdue: false });
+            push(UnsentStep::Stop { worker, is_overdue: true });
         } else if w.is_untouched && w.has_token {
-            push(Step::Mark { worker, is_late: false });
-            push(Step::Mark { worker, is_late: true });
+            push(UnsentStep::Mark { worker, is_late: false });
+            push(UnsentStep::Mark { worker, is_late: true });
         }
     }
     if state.late_mark {
-        push(Step::LateMark);
+        push(UnsentStep::LateMark);
     }
     if state.key.is_some_and(|key| key.is_accepted && !key.is_marked) {
-        push(Step::RunOut);
+        push(UnsentStep::RunOut);
     }
     let Some(key) = state.key.filter(|key| key.state == KeyState::InProgress) else { return };
-    if key.is_marked || settings.breaks(Mutation::WithdrawWithoutMark) {
-        push(Step::Withdraw);
+    if key.is_marked || settings.has_mutation(Mutation::WithdrawWithoutMark) {
+        push(UnsentStep::Withdraw);
     }
-    let has_lapsed = key.lease.is_some_and(|left| left <= 0);
+    let is_stale = key.lease.is_some_and(|left| left <= 0);
     // It would also claim a closed order, which the contract says.
-    if key.is_marked && has_lapsed && !settings.closes && state.workers.len() < settings.workers {
-        push(Step::OldTakeOver(Kind::Job));
+    if key.is_marked && is_stale && !settings.closes && state.workers.len() < settings.workers {
+        push(UnsentStep::OldTakeOver(WorkerKind::Job));
         if state.budget.requests > 0 {
-            push(Step::OldTakeOver(Kind::Request));
+            push(UnsentStep::OldTakeOver(WorkerKind::Request));
         }
     }
 }
 
 impl Store<'_> {
-    pub fn unsent_step(&self, state: &mut State, step: Step) {
-        let breaks = |mutation| self.settings.breaks(mutation);
+    pub fn apply_unsent_step(&self, state: &mut State, step: UnsentStep) {
+        let breaks = |mutation| self.settings.has_mutation(mutation);
         match step {
-            Step::Mark { worker, is_late } => {
+            UnsentStep::Mark { worker, is_late } => {
                 state.workers[worker].may_be_marked = true;
                 if is_late {
                     state.late_mark = true;
                 } else {
-                    write_mark(state, true);
+                    set_unsent_mark(state, true);
                 }
             }
-            Step::LateMark => {
+            UnsentStep::LateMark => {
                 state.late_mark = false;
-                write_mark(state, true);
+                set_unsent_mark(state, true);
             }
-            Step::Sending { worker } => {
+            UnsentStep::Sending { worker } => {
                 let has_token = state.workers[worker].has_token;
                 if !has_token && !breaks(Mutation::SendingWithoutToken) {
                     state.workers.remove(worker);
                 } else if state.order.is_closed() {
-                    state.workers[worker].stage = Stage::Ending(Outcome::Rejected);
+                    state.workers[worker].stage = WorkerStage::Ending(Outcome::Rejected);
                 } else {
                     state.workers[worker].may_be_marked = false;
-                    write_mark(state, false);
+                    set_unsent_mark(state, false);
                     // Its version is higher than that of the statement which is still on its way.
                     state.late_mark &= breaks(Mutation::MarkWithoutVersion);
                 }
             }
-            Step::Stop { worker, is_overdue } => {
+            UnsentStep::Stop { worker, is_overdue } => {
                 let outcome = stop(self.settings, &state.workers[worker], state, is_overdue);
-                state.workers[worker].stage = Stage::Ending(outcome);
+                state.workers[worker].stage = WorkerStage::Ending(outcome);
             }
-            Step::RunOut => state.key.iter_mut().for_each(|key| key.is_accepted = false),
-            Step::Withdraw => self.refuse(state),
-            Step::OldTakeOver(kind) => {
-                state.budget.requests -= u8::from(kind == Kind::Request);
-                write_mark(state, false);
-                self.take(state, Event::TakeOver, Origin::TakeOver, kind);
-                write_mark(state, breaks(Mutation::MarkOutlivesItsAttempt));
+            UnsentStep::RunOut => state.key.iter_mut().for_each(|key| key.is_accepted = false),
+            UnsentStep::Withdraw => self.refuse(state),
+            UnsentStep::OldTakeOver(kind) => {
+                state.budget.requests -= u8::from(kind == WorkerKind::Request);
+                set_unsent_mark(state, false);
+                self.lease_and_start_worker(state, Event::TakeOver, LeaseOrigin::TakeOver, kind);
+                set_unsent_mark(state, breaks(Mutation::MarkOutlivesItsAttempt));
             }
         }
     }
@@ -124,7 +125,7 @@ impl Store<'_> {
     }
 }
 
-fn write_mark(state: &mut State, is_marked: bool) {
+fn set_unsent_mark(state: &mut State, is_marked: bool) {
     if let Some(key) = &mut state.key
         && key.state == KeyState::InProgress
     {

@@ -5,17 +5,17 @@
 //! `freshness.rs` and `approval_policy.rs` decide every step. The steps are written again, after
 //! `jobs/src/engine/settle/approval.rs`. A worker may vanish after any call.
 
-use jobs::booking::freshness::{Stamp, Writes};
-use jobs::engine::settle::approval_policy::{Next, Seen, Waiting};
+use jobs::booking::freshness::{LookupStamp, WriteHistory};
+use jobs::engine::settle::approval_policy::{ApprovalFacts, ApprovalStep, ObservedBooking};
 use stateright::{Checker, Model, Property};
 
 /// Time passes in steps of one in-flight window.
 const WINDOW_MS: i64 = 70_000;
-const LAST_MS: i64 = 3 * WINDOW_MS;
+const MAX_TIME_MS: i64 = 3 * WINDOW_MS;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-enum Row {
-    /// Its send is under way.
+enum BookingRow {
+    /// Its call is in flight.
     Coming,
     Pending,
     Booked,
@@ -26,57 +26,57 @@ enum Row {
     Gone,
 }
 
-impl Row {
-    const fn stands(self) -> bool {
+impl BookingRow {
+    const fn is_active(self) -> bool {
         matches!(self, Self::Pending | Self::Booked | Self::BookedOtherwise)
     }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 struct State {
-    /// The row that a response has named, and that of an earlier send without a response.
-    rows: [Row; 2],
+    /// The row that a response has named, and that of an earlier call without a response.
+    rows: [BookingRow; 2],
     /// Staff have moved the first row out of the search.
     is_hidden: bool,
     /// The rows as a search that lags still shows them.
-    replica: [Row; 2],
+    replica: [BookingRow; 2],
     /// A search that a cache has kept, and its time.
-    cache: Option<((Seen, usize), i64)>,
+    cache: Option<((ObservedBooking, usize), i64)>,
     now_ms: i64,
-    writes: Writes,
+    writes: WriteHistory,
     is_unwanted: bool,
     /// The row whose id the key has stored.
     named: usize,
     /// A lookup: the facts at its beginning, what it saw, and the row.
-    lookup: Option<(Waiting, Seen, usize)>,
-    end: Option<Next>,
+    lookup: Option<(ApprovalFacts, ObservedBooking, usize)>,
+    end: Option<ApprovalStep>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Action {
-    Set(usize, Row),
+    Set(usize, BookingRow),
     Hide,
     WaitPasses,
-    Wish,
+    RequestWithdrawal,
     Replicate,
-    LookUp(Source),
+    LookUp(LookupSource),
     /// A cancellation leaves the row like this or is lost, and its worker `survives` it or not.
     Act {
-        leaves: Option<Row>,
+        leaves: Option<BookingRow>,
         survives: bool,
     },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Source {
+enum LookupSource {
     Primary,
     Replica,
     Cache,
 }
 
 #[derive(Default)]
-struct Rooms {
-    /// Takes any response for proof that every send was answered.
+struct ApprovalsModel {
+    /// Takes any response for proof that every call was answered.
     trusts_one_response: bool,
     /// Takes a booking that has vanished for one that has ended.
     trusts_absence: bool,
@@ -86,69 +86,75 @@ struct Rooms {
     marks_afterwards: bool,
 }
 
-impl Rooms {
-    fn look_up(&self, state: &State, rows: [Row; 2]) -> (Seen, usize) {
+impl ApprovalsModel {
+    fn look_up(&self, state: &State, rows: [BookingRow; 2]) -> (ObservedBooking, usize) {
         let shown = |at: &usize| !(state.is_hidden && *at == 0);
-        let standing = Vec::from_iter((0..2).filter(shown).filter(|at| rows[*at].stands()));
+        let standing = Vec::from_iter((0..2).filter(shown).filter(|at| rows[*at].is_active()));
         match (standing.first().map(|at| (rows[*at], *at)), rows[state.named]) {
-            (Some((Row::Pending, at)), _) => (Seen::Pending, at),
-            (Some((Row::Booked, at)), _) => (Seen::Booked, at),
-            (Some((_, at)), _) => (Seen::BookedOtherwise, at),
-            (None, Row::Ended) if !state.is_hidden => (Seen::Ended, state.named),
-            (None, _) if self.trusts_absence => (Seen::Ended, state.named),
-            (None, _) => (Seen::Absent, state.named),
+            (Some((BookingRow::Pending, at)), _) => (ObservedBooking::Pending, at),
+            (Some((BookingRow::Booked, at)), _) => (ObservedBooking::Booked, at),
+            (Some((_, at)), _) => (ObservedBooking::BookedWithOtherValues, at),
+            (None, BookingRow::Ended) if !state.is_hidden => (ObservedBooking::Ended, state.named),
+            (None, _) if self.trusts_absence => (ObservedBooking::Ended, state.named),
+            (None, _) => (ObservedBooking::Absent, state.named),
         }
     }
 }
 
-impl Model for Rooms {
+impl Model for ApprovalsModel {
     type State = State;
     type Action = Action;
 
     fn init_states(&self) -> Vec<State> {
         let state = |other| State {
-            rows: [Row::Pending, other],
+            rows: [BookingRow::Pending, other],
             is_hidden: false,
-            replica: [Row::Gone; 2],
+            replica: [BookingRow::Gone; 2],
             cache: None,
             now_ms: 0,
-            writes: Writes {
+            writes: WriteHistory {
                 window_ms: WINDOW_MS,
                 called_at_ms: Some(0),
-                answered_at_ms: (other == Row::Gone || self.trusts_one_response).then_some(0),
-                ..Writes::default()
+                answered_at_ms: (other == BookingRow::Gone || self.trusts_one_response)
+                    .then_some(0),
+                ..WriteHistory::default()
             },
             is_unwanted: false,
             named: 0,
             lookup: None,
             end: None,
         };
-        vec![state(Row::Gone), state(Row::Coming)]
+        vec![state(BookingRow::Gone), state(BookingRow::Coming)]
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {
         for (at, row) in state.rows.into_iter().enumerate() {
-            let next: &[Row] = match row {
-                // A system that makes a second row beside a standing one books twice by itself.
-                Row::Coming if state.rows[0].stands() => &[Row::Gone],
-                Row::Coming => &[Row::Pending, Row::Gone],
-                Row::Pending => &[Row::Booked, Row::BookedOtherwise, Row::Ended],
+            let next: &[BookingRow] = match row {
+                // A system that makes a second row beside an active one books twice by itself.
+                BookingRow::Coming if state.rows[0].is_active() => &[BookingRow::Gone],
+                BookingRow::Coming => &[BookingRow::Pending, BookingRow::Gone],
+                BookingRow::Pending => {
+                    &[BookingRow::Booked, BookingRow::BookedOtherwise, BookingRow::Ended]
+                }
                 _ => &[],
             };
             actions.extend(next.iter().map(|row| Action::Set(at, *row)));
         }
-        actions.push(Action::Wish);
-        if state.rows[0] == Row::Pending && state.writes.withdrawn_at_ms.is_none() {
+        actions.push(Action::RequestWithdrawal);
+        if state.rows[0] == BookingRow::Pending && state.writes.withdrawn_at_ms.is_none() {
             actions.push(Action::Hide);
         }
         actions.push(Action::Replicate);
-        if state.rows[1] != Row::Coming && state.now_ms < LAST_MS {
+        if state.rows[1] != BookingRow::Coming && state.now_ms < MAX_TIME_MS {
             actions.push(Action::WaitPasses);
         }
         if state.end.is_none() {
-            actions.extend([Source::Primary, Source::Replica, Source::Cache].map(Action::LookUp));
+            actions.extend(
+                [LookupSource::Primary, LookupSource::Replica, LookupSource::Cache]
+                    .map(Action::LookUp),
+            );
             actions.push(Action::Act { leaves: None, survives: false });
-            for leaves in [Some(Row::Ended), Some(Row::Gone)] {
+            for leaves in [Some(BookingRow::Ended), Some(BookingRow::Gone)] {
                 actions.extend([true, false].map(|survives| Action::Act { leaves, survives }));
             }
         }
@@ -163,34 +169,42 @@ impl Model for Rooms {
             Action::WaitPasses => {
                 (state.now_ms, state.replica) = (state.now_ms + WINDOW_MS, state.rows)
             }
-            Action::Wish => state.is_unwanted = true,
+            Action::RequestWithdrawal => state.is_unwanted = true,
             Action::LookUp(source) => {
                 let ((seen, at), made_ms) = match source {
-                    Source::Primary => (self.look_up(&state, state.rows), state.now_ms),
-                    Source::Replica => (self.look_up(&state, state.replica), state.now_ms),
-                    Source::Cache => state.cache?,
+                    LookupSource::Primary => (self.look_up(&state, state.rows), state.now_ms),
+                    LookupSource::Replica => (self.look_up(&state, state.replica), state.now_ms),
+                    LookupSource::Cache => state.cache?,
                 };
                 state.cache = Some(((seen, at), made_ms));
                 // No response has named this row.
-                if at != state.named && !matches!(seen, Seen::Ended | Seen::Absent) {
+                if at != state.named
+                    && !matches!(seen, ObservedBooking::Ended | ObservedBooking::Absent)
+                {
                     state.writes.answered_at_ms = None;
                     state.named = at;
                 }
                 let age_s = u32::try_from((state.now_ms - made_ms) / 1000).ok();
-                let stamp =
-                    Stamp { age_s: age_s.filter(|_| !self.ignores_age), ..Stamp::at(state.now_ms) };
+                let stamp = LookupStamp {
+                    age_s: age_s.filter(|_| !self.ignores_age),
+                    ..LookupStamp::at(state.now_ms)
+                };
                 let State { writes, is_unwanted, .. } = state;
-                state.lookup =
-                    Some((Waiting { is_change: false, is_unwanted, writes, stamp }, seen, at));
+                state.lookup = Some((
+                    ApprovalFacts { is_change: false, is_unwanted, writes, stamp },
+                    seen,
+                    at,
+                ));
             }
             Action::Act { leaves, survives } => {
                 let (facts, seen, at) = state.lookup.take()?;
-                let mut next = facts.after(seen);
+                let mut next = facts.next_step(seen);
                 if facts.disproves_withdrawal(seen) {
                     state.writes.withdrawn_at_ms = None;
                 }
-                if next == Next::Withdraw && state.rows[at].stands() {
-                    // A booking that vanishes after a lost withdrawal looks cancelled: a stated risk.
+                if next == ApprovalStep::Withdraw && state.rows[at].is_active() {
+                    // A booking that vanishes after a lost withdrawal looks cancelled: a stated
+                    // risk.
                     if leaves.is_none() && state.is_hidden {
                         return None;
                     }
@@ -205,7 +219,10 @@ impl Model for Rooms {
                         state.writes.answered_at_ms = None;
                     }
                 }
-                let is_end = matches!(next, Next::Confirm | Next::Refuse | Next::EndWithdrawn);
+                let is_end = matches!(
+                    next,
+                    ApprovalStep::Confirm | ApprovalStep::Refuse | ApprovalStep::EndWithdrawn
+                );
                 state.end = is_end.then_some(next);
             }
         }
@@ -215,20 +232,20 @@ impl Model for Rooms {
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
             Property::always("nothing stands after a refusal", |_, state: &State| {
-                matches!(state.end, None | Some(Next::Confirm))
-                    || !state.rows.iter().any(|row| row.stands())
+                matches!(state.end, None | Some(ApprovalStep::Confirm))
+                    || !state.rows.iter().any(|row| row.is_active())
             }),
             Property::always("only an approved booking is confirmed", |_, state: &State| {
-                state.end != Some(Next::Confirm) || state.rows.contains(&Row::Booked)
+                state.end != Some(ApprovalStep::Confirm) || state.rows.contains(&BookingRow::Booked)
             }),
             Property::sometimes("a refusal before the wait is over", |_, state: &State| {
-                state.end == Some(Next::Refuse) && state.now_ms == 0
+                state.end == Some(ApprovalStep::Refuse) && state.now_ms == 0
             }),
             Property::sometimes("a withdrawal before the wait is over", |_, state: &State| {
-                state.end == Some(Next::EndWithdrawn) && state.now_ms == 0
+                state.end == Some(ApprovalStep::EndWithdrawn) && state.now_ms == 0
             }),
             Property::sometimes("the second row is confirmed", |_, state: &State| {
-                state.end == Some(Next::Confirm) && state.rows[1] == Row::Booked
+                state.end == Some(ApprovalStep::Confirm) && state.rows[1] == BookingRow::Booked
             }),
         ]
     }
@@ -236,14 +253,14 @@ impl Model for Rooms {
 
 #[test]
 fn every_answer_about_a_waiting_booking_is_true() {
-    Rooms::default().checker().spawn_bfs().join().assert_properties();
+    ApprovalsModel::default().checker().spawn_bfs().join().assert_properties();
 }
 
 #[test]
 fn one_response_or_an_absence_proves_no_refusal() {
     for rooms in [
-        Rooms { trusts_one_response: true, ..Rooms::default() },
-        Rooms { trusts_absence: true, ..Rooms::default() },
+        ApprovalsModel { trusts_one_response: true, ..ApprovalsModel::default() },
+        ApprovalsModel { trusts_absence: true, ..ApprovalsModel::default() },
     ] {
         assert!(
             rooms
@@ -259,8 +276,8 @@ fn one_response_or_an_absence_proves_no_refusal() {
 #[test]
 fn a_cancelled_booking_is_confirmed_without_the_age_or_the_early_mark() {
     for rooms in [
-        Rooms { ignores_age: true, ..Rooms::default() },
-        Rooms { marks_afterwards: true, ..Rooms::default() },
+        ApprovalsModel { ignores_age: true, ..ApprovalsModel::default() },
+        ApprovalsModel { marks_afterwards: true, ..ApprovalsModel::default() },
     ] {
         rooms
             .checker()

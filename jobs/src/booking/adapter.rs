@@ -2,12 +2,13 @@
 //! write one.
 //!
 //! Every response and every failure falls into exactly one class (`docs/connect/protocol.md`). The
-//! engine decides by the class alone. A [`Fault`] says why, for the gate, the log and the caller.
+//! engine decides by the class alone. A [`Fault`] says why, for the concurrency limiter, the log
+//! and the caller.
 
 use std::time::Duration;
 
 use async_trait::async_trait;
-use entity::key::{BeforeChange, Obstacle};
+use entity::key::{BeforeChange, RecoveryObstacle};
 use entity::tables::reservation::Details;
 use serde_json::{Map, Value};
 
@@ -19,11 +20,11 @@ use super::{Booking, CheckError, Context, Created, NewBooking, Refusal, Standing
 /// the same conclusions.
 #[async_trait]
 pub trait Adapter: std::fmt::Debug + Send + Sync {
-    fn habits(&self) -> Habits {
-        Habits::default()
+    fn properties(&self) -> AdapterProperties {
+        AdapterProperties::default()
     }
 
-    /// Returns a reference as it stands in the booking system, if that accepts no UUID.
+    /// Returns a reference as it appears in the booking system, if that accepts no UUID.
     fn form_of(&self, reference: &str) -> String {
         reference.to_owned()
     }
@@ -34,19 +35,19 @@ pub trait Adapter: std::fmt::Debug + Send + Sync {
     }
 
     /// Asks for a booking, or for a hold that [`Adapter::confirm`] turns into one.
-    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> Sent<Created>;
+    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> WriteReply<Created>;
 
-    /// Turns the hold into a booking. Only a system that [`Habits::holds`] needs it.
-    async fn confirm(&self, _held: &NewBooking<'_>, _context: &Context<'_>) -> Sent<Booking> {
-        Sent::Unknown(Fault::Unreadable(None))
+    /// Turns the hold into a booking. Only a system that [`AdapterProperties::holds`] needs it.
+    async fn confirm(&self, _held: &NewBooking<'_>, _context: &Context<'_>) -> WriteReply<Booking> {
+        WriteReply::Unknown(Fault::Unreadable(None))
     }
 
     /// Changes the booking to these values. The change has a `key` of its own, and repeating it has
     /// no further effect. The `context` has the values before the change.
-    async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> Sent;
+    async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> WriteReply;
 
     /// Cancels the booking or the hold. The cancellation has a `key` of its own.
-    async fn cancel(&self, context: &Context<'_>, key: &str) -> Sent;
+    async fn cancel(&self, context: &Context<'_>, key: &str) -> WriteReply;
 
     /// Looks the booking up. This has no effect. The result may be old, so a caller that acts on it
     /// goes through [`super::lookups`], as for the next two methods.
@@ -57,12 +58,14 @@ pub trait Adapter: std::fmt::Debug + Send + Sync {
     async fn standing(&self, context: &Context<'_>) -> Result<Standing, Fault>;
 
     /// Reads the booking of a reservation for its caller. `None`: there is none.
-    async fn inspect(&self, context: &Context<'_>) -> Result<Option<Inspected>, Fault> {
+    async fn inspect(&self, context: &Context<'_>) -> Result<Option<InspectedBooking>, Fault> {
         match self.standing(context).await? {
-            Standing::Booked(booking) => Ok(Some(Inspected::new(booking, BookingState::Booked))),
+            Standing::Booked(booking) => {
+                Ok(Some(InspectedBooking::new(booking, BookingState::Booked)))
+            }
             Standing::Ended { booking_id } => {
                 let booking = Booking { booking_id, shown: Shown::default() };
-                Ok(Some(Inspected::new(booking, BookingState::Cancelled)))
+                Ok(Some(InspectedBooking::new(booking, BookingState::Cancelled)))
             }
             Standing::NotFound => Ok(None),
             Standing::Other | Standing::Unknown(_) => Err(Fault::Undecided),
@@ -79,7 +82,7 @@ pub trait Adapter: std::fmt::Debug + Send + Sync {
 /// What the engine has to allow for with this adapter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
-pub struct Habits {
+pub struct AdapterProperties {
     /// The system first makes a hold. A hold can expire, so a booking may need a new reference.
     pub holds: bool,
     /// A login, a lookup or a question may come before the request that has an effect. That request
@@ -97,20 +100,21 @@ pub struct Habits {
     /// A mapping describes the system, so the credentials and the states come from its file.
     pub is_mapping: bool,
     /// The system has sent `Age`, so a cache may keep a lookup that follows a write too closely. A
-    /// mapping does not set this, because its lookup before the write has filled that cache already.
+    /// mapping does not set this, because its lookup before the write has filled that cache
+    /// already.
     pub(crate) delays_lookups: bool,
 }
 
 /// Result of a request that creates, changes or cancels a booking.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Sent<T = Applied> {
+pub enum WriteReply<T = AppliedChange> {
     Done {
         status: u16,
         result: T,
     },
     Refused(Refusal),
     /// The system has answered the request with this booking, and decides later. Return it through
-    /// [`Sent::pending`].
+    /// [`WriteReply::pending`].
     Pending {
         status: u16,
         /// An approval may confirm the values that it shows.
@@ -118,7 +122,7 @@ pub enum Sent<T = Applied> {
         /// If not, nothing has shown what a change has left, and `booking` is the one before it.
         is_shown: bool,
     },
-    /// As [`Lookup::Declined`].
+    /// Like [`Lookup::Declined`].
     Declined,
     /// Nothing is booked under this reference, and nothing can be any more: its hold has expired.
     Spent,
@@ -128,7 +132,7 @@ pub enum Sent<T = Applied> {
     Unknown(Fault),
 }
 
-impl<T> Sent<T> {
+impl<T> WriteReply<T> {
     /// A caller that awaits no decision takes a pending booking for an unknown outcome.
     #[must_use]
     pub fn pending(status: u16, booking: Booking, context: &Context<'_>) -> Self {
@@ -142,7 +146,7 @@ impl<T> Sent<T> {
 /// What a change or a cancellation found out besides.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[non_exhaustive]
-pub struct Applied {
+pub struct AppliedChange {
     /// The id of the changed booking, if the system has shown it. Some systems give it a new one.
     pub booking_id: Option<String>,
     /// No cancellation was sent, because a search did not find the booking.
@@ -151,8 +155,8 @@ pub struct Applied {
     pub(crate) was_unsent: bool,
 }
 
-impl Applied {
-    pub(crate) const fn to(booking_id: Option<String>) -> Self {
+impl AppliedChange {
+    pub(crate) const fn with_booking_id(booking_id: Option<String>) -> Self {
         Self { booking_id, was_absent: false, was_unsent: false }
     }
 }
@@ -160,12 +164,12 @@ impl Applied {
 /// A booking as the booking system shows it now.
 #[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Inspected {
+pub struct InspectedBooking {
     pub booking_id: String,
     pub state: BookingState,
     pub shown: Shown,
-    /// Tickets, vouchers and links of a booking that stands. They are secrets, so this type has no
-    /// `Debug`.
+    /// Tickets, vouchers and links of a booking that is active. They are secrets, so this type has
+    /// no `Debug`.
     pub details: Option<Map<String, Value>>,
 }
 
@@ -179,7 +183,7 @@ pub enum BookingState {
     Refused,
 }
 
-impl Inspected {
+impl InspectedBooking {
     pub(crate) fn new(booking: Booking, state: BookingState) -> Self {
         Self { booking_id: booking.booking_id, state, shown: booking.shown, details: None }
     }
@@ -204,7 +208,7 @@ pub enum Lookup {
     Refused(Refusal),
     /// There is no such booking at this moment.
     NotFound,
-    /// As [`Sent::Spent`].
+    /// Like [`WriteReply::Spent`].
     Spent,
     Unknown(Fault),
 }
@@ -234,7 +238,8 @@ impl Lookup {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Fault {
-    /// The connection was refused or never made. The text names the address and the cause.
+    /// The connection was refused or never made. The text names the origin and the cause, never the
+    /// path or the query, which may hold a secret.
     #[error("no connection{}", after_colon(.0.as_deref()))]
     NoConnection(Option<String>),
     /// No response within `BOOKING_TIMEOUT`.
@@ -245,7 +250,7 @@ pub enum Fault {
     /// 429, or what the protocol has in its place. `retry_after_s` is 1 if it did not say.
     #[error("too many requests")]
     Busy { retry_after_s: u64 },
-    /// Our token, our address or the password of our proxy is wrong.
+    /// Our token, our URL or the password of our proxy is wrong.
     #[error("status {status}")]
     NotAccepted { status: u16 },
     /// The text is the TLS alert, or the title of nginx's page.
@@ -280,13 +285,13 @@ pub enum Fault {
     /// The booking system keeps what is cancelled, so a confirmed booking cannot be absent.
     #[error("the booking system does not show this booking, not even as cancelled")]
     Missing,
-    /// A booking with another id stands under our reference. Only a person knows what it is.
+    /// A booking with another id is active under our reference. Only a person knows what it is.
     #[error("a booking with another id stands under the reference")]
     OtherBooking,
     /// The supplier still decides about an earlier change.
     #[error("no decision yet about an earlier change")]
     EarlierChangeUndecided,
-    /// The engine must store this before the first send of a change, because a later lookup cannot
+    /// The engine must store this before the first write of a change, because a later lookup cannot
     /// tell.
     #[error("the state before the change is not stored yet")]
     StoreFirst(BeforeChange),
@@ -316,7 +321,7 @@ pub enum Fault {
     /// Too little of the lease is left for another request.
     #[error("the lease ends too soon")]
     LeaseTooShort,
-    /// The call did not get through the gate in time.
+    /// The call got no slot from the concurrency limiter in time. Logs show this variant's name.
     #[error("no turn at the gate in time")]
     NoTurn { retry_after_s: u64 },
 }
@@ -333,7 +338,8 @@ pub enum FaultClass {
 }
 
 impl Fault {
-    pub(crate) const SEVERAL: Self = Self::unreadable("several bookings have this reference");
+    pub(crate) const SEVERAL_BOOKINGS: Self =
+        Self::unreadable("several bookings have this reference");
 
     pub(super) const fn unreadable(cause: &'static str) -> Self {
         Self::Unreadable(Some(cause))
@@ -343,8 +349,8 @@ impl Fault {
         matches!(self, Self::Busy { .. } | Self::Status { status: 429, .. })
     }
 
-    /// Whether the other side has turned our credentials or our address down.
-    pub(crate) const fn is_not_accepted(&self) -> bool {
+    /// Whether the other side has turned our credentials or our URL down.
+    pub(crate) const fn is_access_denied(&self) -> bool {
         matches!(
             self,
             Self::NotAccepted { .. } | Self::LoginRefused { .. } | Self::CertificateRefused(_)
@@ -352,8 +358,9 @@ impl Fault {
     }
 
     /// What only a person can put right.
-    pub(crate) fn obstacle(&self) -> Option<Obstacle> {
-        (*self == Self::SEVERAL || *self == Self::OtherBooking).then_some(Obstacle::SeveralBookings)
+    pub(crate) fn recovery_obstacle(&self) -> Option<RecoveryObstacle> {
+        (*self == Self::SEVERAL_BOOKINGS || *self == Self::OtherBooking)
+            .then_some(RecoveryObstacle::SeveralBookings)
     }
 
     /// Decides the caller's problem, the label in the metrics, and whether a 202 is sent again.
@@ -392,10 +399,10 @@ impl Fault {
         }
     }
 
-    /// Tells a caller why a call gave no result. Only the log has the address and the line of the
+    /// Tells a caller why a call gave no result. Only the log has the URL and the line of the
     /// mapping.
     #[must_use]
-    pub fn for_caller(&self) -> String {
+    pub fn caller_message(&self) -> String {
         match self {
             Self::NoConnection(_) | Self::NotBuilt | Self::LeaseTooShort => {
                 "The request did not reach the booking system.".into()

@@ -1,4 +1,5 @@
-//! Gives the result of a lookup its [`Stamp`]. This is the only place that reads the header `Age`.
+//! Gives the result of a lookup its [`LookupStamp`]. This is the only place that reads the header
+//! `Age`.
 //!
 //! The header travels in the task, as the count in `traffic.rs` does, and for the same reason.
 
@@ -9,11 +10,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use reqwest::header::{AGE, HeaderMap};
 
 use super::adapter::{Fault, Lookup};
-use super::freshness::Stamp;
+use super::freshness::LookupStamp;
 use crate::process::boot_clock::BootInstant;
 
 tokio::task_local! {
-    static OLDEST: Cell<Option<u32>>;
+    static OLDEST_AGE: Cell<Option<u32>>;
 }
 
 /// Remembers whether any response of a booking system has had an `Age`. Clones share that.
@@ -33,17 +34,20 @@ impl AgeDetector {
 }
 
 /// Runs a lookup that begins at `began_ms`, or later.
-pub async fn stamped<R>(began_ms: i64, lookup: impl Future<Output = R>) -> (R, Stamp) {
+pub async fn with_lookup_stamp<R>(
+    began_ms: i64,
+    lookup: impl Future<Output = R>,
+) -> (R, LookupStamp) {
     let began = BootInstant::now();
-    let with_age = async { (lookup.await, OLDEST.with(Cell::get)) };
-    let (result, age_s) = OLDEST.scope(Cell::default(), with_age).await;
-    pass_on(age_s);
-    (result, Stamp { began_ms, took_ms: began.elapsed_ms(), age_s })
+    let with_age = async { (lookup.await, OLDEST_AGE.with(Cell::get)) };
+    let (result, age_s) = OLDEST_AGE.scope(Cell::default(), with_age).await;
+    record_oldest_age(age_s);
+    (result, LookupStamp { began_ms, took_ms: began.elapsed_ms(), age_s })
 }
 
 /// Runs a lookup for a caller that gets no stamp, and so must get no absence from a cache.
-pub(super) async fn unstamped(lookup: impl Future<Output = Lookup>) -> Lookup {
-    match stamped(0, lookup).await {
+pub(super) async fn reject_cached_absence(lookup: impl Future<Output = Lookup>) -> Lookup {
+    match with_lookup_stamp(0, lookup).await {
         (Lookup::NotFound | Lookup::Spent, stamp) if !stamp.may_report_absence_unstamped() => {
             Lookup::Unknown(Fault::Outdated)
         }
@@ -52,13 +56,13 @@ pub(super) async fn unstamped(lookup: impl Future<Output = Lookup>) -> Lookup {
 }
 
 /// The HTTP client calls this for the response to every lookup.
-pub(super) fn read(headers: &HeaderMap) {
+pub(super) fn record_age_header(headers: &HeaderMap) {
     let lines = headers.get_all(AGE).iter().filter_map(|line| line.to_str().ok());
     let values = lines.flat_map(|line| line.split(',')).map(str::trim);
     let numbers = values.filter(|v| !v.is_empty() && v.bytes().all(|b| b.is_ascii_digit()));
-    pass_on(numbers.map(|number| number.parse().unwrap_or(u32::MAX)).max());
+    record_oldest_age(numbers.map(|number| number.parse().unwrap_or(u32::MAX)).max());
 }
 
-fn pass_on(age_s: Option<u32>) {
-    let _ = OLDEST.try_with(|oldest| oldest.update(|seen| seen.max(age_s)));
+fn record_oldest_age(age_s: Option<u32>) {
+    let _ = OLDEST_AGE.try_with(|oldest| oldest.update(|seen| seen.max(age_s)));
 }

@@ -11,7 +11,7 @@ use rustls::sign::CertifiedKey;
 
 use super::proxy;
 
-const BEGIN: &str = "-----BEGIN ";
+const PEM_BEGIN: &str = "-----BEGIN ";
 
 pub(crate) static FILE: OnceLock<PathBuf> = OnceLock::new();
 
@@ -36,14 +36,14 @@ fn read(path: &Path) -> Result<Identity, String> {
     let no_pem = "is no PEM file; convert a PFX file with `openssl pkcs12 -in FILE -nodes`";
     // OpenSSL writes the name of a PFX file above the blocks, in no valid encoding.
     let (text, ..) = encoding_rs::UTF_8.decode(&bytes);
-    if !text.contains(BEGIN) {
+    if !text.contains(PEM_BEGIN) {
         return Err(no_pem.into());
     }
     if text.contains("ENCRYPTED PRIVATE KEY") || text.contains("4,ENCRYPTED") {
         return Err("has a key with a password; remove that with `openssl pkey`".into());
     }
     // Where two files were joined, a line end may be missing, or a byte order mark may be left.
-    let text = text.replace(BEGIN, &format!("\n{BEGIN}"));
+    let text = text.replace(PEM_BEGIN, &format!("\n{PEM_BEGIN}"));
     let lines = text.split(['\n', '\r', '\u{feff}']).map(str::trim);
     let pem = lines.filter(|line| !line.is_empty()).collect::<Vec<_>>().join("\n");
     let chain = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>();

@@ -8,7 +8,7 @@ use super::adapter::Fault;
 use crate::process::boot_clock::BootInstant;
 
 /// The alerts about a certificate (RFC 8446, section 6.2), as rustls names them.
-const ALERTS: [&str; 8] = [
+const CERTIFICATE_ALERTS: [&str; 8] = [
     "BadCertificate",
     "CertificateExpired",
     "CertificateRequired",
@@ -25,13 +25,13 @@ const NGINX_TITLES: [&str; 2] =
     ["The SSL certificate error", "No required SSL certificate was sent"];
 
 /// The libraries wrap the error of rustls, so only its text is left.
-pub(super) fn in_alert(error: &reqwest::Error) -> Option<Fault> {
+pub(super) fn from_tls_alert(error: &reqwest::Error) -> Option<Fault> {
     let cause = std::iter::successors(error.source(), |&cause| cause.source()).last()?.to_string();
     let name = cause.strip_prefix("received fatal alert: ")?;
-    ALERTS.into_iter().find(|alert| *alert == name).map(Fault::CertificateRefused)
+    CERTIFICATE_ALERTS.into_iter().find(|alert| *alert == name).map(Fault::CertificateRefused)
 }
 
-pub(super) fn in_page(status: u16, body: &[u8]) -> Option<Fault> {
+pub(super) fn from_nginx_page(status: u16, body: &[u8]) -> Option<Fault> {
     let page = (status == 400 && body.starts_with(b"<")).then(|| String::from_utf8_lossy(body))?;
     let has_title = |title: &&str| page.contains(&format!("<title>400 {title}</title>"));
     NGINX_TITLES.into_iter().find(has_title).map(Fault::CertificateRefused)
@@ -43,18 +43,18 @@ pub(super) fn in_page(status: u16, body: &[u8]) -> Option<Fault> {
 /// connection, its alert ends the handshake, so nobody has read the request. On an older one, the
 /// server may have acted first.
 #[derive(Debug)]
-pub(super) struct Reuse {
+pub(super) struct ConnectionReuse {
     /// How long after the head of a response its connection may be used again. `None`: never.
     within: Option<Duration>,
     possible_until: Mutex<Option<BootInstant>>,
 }
 
-impl Reuse {
+impl ConnectionReuse {
     pub(super) const fn new(within: Option<Duration>) -> Self {
         Self { within, possible_until: Mutex::new(None) }
     }
 
-    pub(super) fn note_response(&self) {
+    pub(super) fn record_response(&self) {
         let ms = self.within.map(|within| i64::try_from(within.as_millis()).unwrap_or(i64::MAX));
         *self.possible_until.lock().unwrap_or_else(PoisonError::into_inner) =
             ms.map(|ms| BootInstant::now().plus_ms(ms));

@@ -7,7 +7,7 @@ use reqwest::header::{CONTENT_TYPE, HeaderMap};
 /// What is no character becomes U+FFFD, which no booking id may contain.
 pub(super) fn to_utf8(headers: &HeaderMap, body: Vec<u8>) -> Vec<u8> {
     // Many servers send UTF-8 under another name. Text in UTF-16 may be valid UTF-8 by chance.
-    let declared = declared(headers).unwrap_or(UTF_8);
+    let declared = declared_encoding(headers).unwrap_or(UTF_8);
     let is_utf8 = str::from_utf8(&body).is_ok() && !body.contains(&0);
     let mut body = match is_utf8 && Encoding::for_bom(&body).is_none() {
         true => body,
@@ -18,7 +18,7 @@ pub(super) fn to_utf8(headers: &HeaderMap, body: Vec<u8>) -> Vec<u8> {
     body
 }
 
-fn declared(headers: &HeaderMap) -> Option<&'static Encoding> {
+fn declared_encoding(headers: &HeaderMap) -> Option<&'static Encoding> {
     let media_type = headers.get(CONTENT_TYPE)?.to_str().ok()?.to_ascii_lowercase();
     let label = media_type.split(';').find_map(|part| part.trim().strip_prefix("charset="))?;
     Encoding::for_label_no_replacement(label.trim_matches('"').as_bytes())

@@ -11,9 +11,9 @@ use reqwest::header::{self, HeaderMap};
 use reqwest::{Identity, Method, RequestBuilder, Response, Url, redirect};
 use tracing::Instrument as _;
 
-use crate::booking::adapter::{Fault, Sent};
+use crate::booking::adapter::{Fault, WriteReply};
 use crate::booking::age::AgeDetector;
-use crate::booking::certificate_refusal::{self, Reuse};
+use crate::booking::certificate_refusal::{self, ConnectionReuse};
 use crate::booking::{certificate, charset, content_coding, proxy, traffic, transcript};
 use crate::process::boot_clock::BootInstant;
 use crate::process::telemetry::{self, TRACE};
@@ -22,13 +22,13 @@ use crate::process::telemetry::{self, TRACE};
 const RESPONSE_LIMIT_BYTES: usize = 1 << 20;
 /// The other side may close an older idle connection at any moment, and the network may forget it.
 /// A request sent just then would be inconclusive without need. Apache and uvicorn close after 5 s.
-const POOL_IDLE: Duration = Duration::from_secs(4);
-/// The name of a lookup in [`Client::exchange`].
+const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(4);
+/// The name of a lookup in [`Client::send_instrumented`].
 pub(super) const LOOK_UP: &str = "look up";
 
 #[derive(Debug, Clone)]
 pub struct HttpSettings {
-    /// Base address, with or without a trailing slash.
+    /// Base URL, with or without a trailing slash.
     pub url: Url,
     /// Bearer token.
     pub token: Option<String>,
@@ -49,7 +49,7 @@ pub(super) struct Client {
     client: reqwest::Client,
     base: Url,
     token: Option<String>,
-    reuse: Arc<Reuse>,
+    reuse: Arc<ConnectionReuse>,
     pub(super) age_detector: AgeDetector,
 }
 
@@ -68,17 +68,23 @@ impl Client {
     /// # Errors
     /// [`SetUpError`].
     pub(super) fn new(settings: &HttpSettings) -> Result<Self, SetUpError> {
-        Self::with(settings, certificate::identity(&settings.url).map_err(SetUpError::Tls)?)
+        Self::with_identity(
+            settings,
+            certificate::identity(&settings.url).map_err(SetUpError::Tls)?,
+        )
     }
 
     /// A client for the login at `url`. Another host than the booking system's gets no certificate.
     pub(super) fn for_login(settings: &HttpSettings, url: Url) -> Result<Self, SetUpError> {
         let is_booking_system = url.origin() == settings.url.origin();
         let settings = HttpSettings { url, ..settings.clone() };
-        if is_booking_system { Self::new(&settings) } else { Self::with(&settings, None) }
+        if is_booking_system { Self::new(&settings) } else { Self::with_identity(&settings, None) }
     }
 
-    fn with(settings: &HttpSettings, identity: Option<Identity>) -> Result<Self, SetUpError> {
+    fn with_identity(
+        settings: &HttpSettings,
+        identity: Option<Identity>,
+    ) -> Result<Self, SetUpError> {
         let mut base = settings.url.clone();
         if !matches!(base.scheme(), "http" | "https")
             || base.host_str().is_none()
@@ -99,18 +105,19 @@ impl Client {
             let cause = || error.source().unwrap_or(&error).to_string();
             SetUpError::Tls(tls_advice::for_ssl_cert_file().unwrap_or_else(cause))
         })?;
-        let reuse = settings.keep_connections.then(|| settings.timeout.saturating_add(POOL_IDLE));
+        let reuse =
+            settings.keep_connections.then(|| settings.timeout.saturating_add(POOL_IDLE_TIMEOUT));
         Ok(Self {
             client,
             base,
             token: settings.token.clone(),
-            reuse: Reuse::new(reuse).into(),
+            reuse: ConnectionReuse::new(reuse).into(),
             age_detector: AgeDetector::default(),
         })
     }
 
-    /// A request to the address below the base that these `segments` name. `trace` is a UUID:
-    /// without a current trace, all requests with the same one form one.
+    /// A request to the URL below the base that these `segments` name. `trace` is a UUID: without a
+    /// current trace, all requests with the same one form one.
     pub(super) fn request(&self, method: Method, segments: &[&str], trace: &str) -> RequestBuilder {
         let mut url = self.base.clone();
         if let Ok(mut path) = url.path_segments_mut() {
@@ -133,12 +140,12 @@ impl Client {
 
     /// Sends a request that belongs to a key. It has a crash point before it is sent and one after
     /// it is answered.
-    pub(super) async fn exchange(
+    pub(super) async fn send_instrumented(
         &self,
         name: &str,
         request: RequestBuilder,
-    ) -> Result<Reply, Failed> {
-        let request = if name == LOOK_UP { past_caches(request)? } else { request };
+    ) -> Result<HttpReply, TransportFailure> {
+        let request = if name == LOOK_UP { with_no_cache_header(request)? } else { request };
         crash_point::reach(name, Moment::Before);
         let span = tracing::debug_span!(
             target: TRACE,
@@ -151,7 +158,7 @@ impl Client {
         if let Ok(reply) = &reply {
             span.record("status", reply.status);
             if name == LOOK_UP {
-                super::age::read(&reply.headers);
+                super::age::record_age_header(&reply.headers);
             }
         }
         crash_point::reach(name, Moment::After);
@@ -163,11 +170,11 @@ impl Client {
         &self,
         request: RequestBuilder,
         limit_bytes: usize,
-    ) -> Result<Reply, Failed> {
+    ) -> Result<HttpReply, TransportFailure> {
         let described = transcript::describe(&request);
         let reply = self.send_and_read(request, limit_bytes).await;
         if let Some(request) = described {
-            transcript::exchanged(&request, &reply);
+            transcript::print_exchange(&request, &reply);
         }
         reply
     }
@@ -176,41 +183,42 @@ impl Client {
         &self,
         request: RequestBuilder,
         limit_bytes: usize,
-    ) -> Result<Reply, Failed> {
+    ) -> Result<HttpReply, TransportFailure> {
         traffic::count_request();
         let began = BootInstant::now();
         let response =
-            request.send().await.map_err(|e| match certificate_refusal::in_alert(&e) {
+            request.send().await.map_err(|e| match certificate_refusal::from_tls_alert(&e) {
                 Some(why) if !e.is_connect() && self.reuse.was_possible_since(began) => {
-                    Failed::Unknown(why)
+                    TransportFailure::Unknown(why)
                 }
-                Some(why) => Failed::NotSent(why),
-                None => failure(&e),
+                Some(why) => TransportFailure::NotSent(why),
+                None => classify_error(&e),
             })?;
-        self.reuse.note_response();
+        self.reuse.record_response();
         let status = response.status();
         let retry_after_s = retry_after_s(response.headers());
         let json = is_json(response.headers());
         if status == 429 {
-            traffic::count_busy(retry_after_s);
+            traffic::record_retry_after(retry_after_s);
         }
         let headers = response.headers().clone();
         self.age_detector.observe(&headers);
-        let body = read_limited(response, limit_bytes).await.map_err(Failed::Unknown)?;
-        let body = content_coding::decode(&headers, body, limit_bytes).map_err(Failed::Unknown)?;
+        let body = read_limited(response, limit_bytes).await.map_err(TransportFailure::Unknown)?;
+        let body = content_coding::decode(&headers, body, limit_bytes)
+            .map_err(TransportFailure::Unknown)?;
         let body = charset::to_utf8(&headers, body);
-        if let Some(why) = certificate_refusal::in_page(status.as_u16(), &body) {
-            return Err(Failed::NotSent(why));
+        if let Some(why) = certificate_refusal::from_nginx_page(status.as_u16(), &body) {
+            return Err(TransportFailure::NotSent(why));
         }
         let json = json && serde_json::from_slice::<serde::de::IgnoredAny>(&body).is_ok();
-        Ok(Reply { status: status.as_u16(), headers, retry_after_s, json, body })
+        Ok(HttpReply { status: status.as_u16(), headers, retry_after_s, json, body })
     }
 }
 
 /// Asks caches to pass the request on, unless a mapping has set that header.
-fn past_caches(request: RequestBuilder) -> Result<RequestBuilder, Failed> {
+fn with_no_cache_header(request: RequestBuilder) -> Result<RequestBuilder, TransportFailure> {
     let (client, request) = request.build_split();
-    let mut request = request.map_err(|error| failure(&error))?;
+    let mut request = request.map_err(|error| classify_error(&error))?;
     let no_cache = header::HeaderValue::from_static("no-cache");
     request.headers_mut().entry(header::CACHE_CONTROL).or_insert(no_cache);
     Ok(RequestBuilder::from_parts(client, request))
@@ -226,7 +234,7 @@ pub(crate) fn builder(
     let _ = rustls::crypto::ring::default_provider().install_default();
     let mut builder = reqwest::Client::builder()
         .timeout(timeout)
-        .pool_idle_timeout(POOL_IDLE)
+        .pool_idle_timeout(POOL_IDLE_TIMEOUT)
         .redirect(redirect::Policy::none())
         .no_proxy()
         .user_agent(concat!("reservation-api/", env!("CARGO_PKG_VERSION")));
@@ -249,31 +257,31 @@ pub(crate) async fn call_webhook(request: RequestBuilder) -> reqwest::Result<Res
 
 /// There is no complete response.
 #[derive(Debug)]
-pub(super) enum Failed {
+pub(super) enum TransportFailure {
     NotSent(Fault),
     Unknown(Fault),
 }
 
-impl<T> From<Failed> for Sent<T> {
-    fn from(failed: Failed) -> Self {
+impl<T> From<TransportFailure> for WriteReply<T> {
+    fn from(failed: TransportFailure) -> Self {
         match failed {
-            Failed::NotSent(why) => Self::NoEffect(why),
-            Failed::Unknown(why) => Self::Unknown(why),
+            TransportFailure::NotSent(why) => Self::NoEffect(why),
+            TransportFailure::Unknown(why) => Self::Unknown(why),
         }
     }
 }
 
-impl From<Failed> for Fault {
-    fn from(failed: Failed) -> Self {
+impl From<TransportFailure> for Fault {
+    fn from(failed: TransportFailure) -> Self {
         match failed {
-            Failed::NotSent(why) | Failed::Unknown(why) => why,
+            TransportFailure::NotSent(why) | TransportFailure::Unknown(why) => why,
         }
     }
 }
 
 /// A complete response.
 #[derive(Debug)]
-pub(super) struct Reply {
+pub(super) struct HttpReply {
     pub(super) status: u16,
     pub(super) headers: HeaderMap,
     pub(super) retry_after_s: u64,
@@ -282,28 +290,28 @@ pub(super) struct Reply {
     pub(super) body: Vec<u8>,
 }
 
-impl Reply {
+impl HttpReply {
     /// A 409 with `Retry-After` is no refusal: it says that an earlier copy of the request is still
     /// running, and may yet book.
-    pub(super) fn asks_to_come_again(&self) -> bool {
+    pub(super) fn has_retry_after(&self) -> bool {
         self.headers.contains_key(header::RETRY_AFTER)
     }
 
     /// The status says nothing about the booking.
-    pub(super) fn inconclusive(&self) -> Fault {
-        self.inconclusive_as(self.status)
+    pub(super) fn status_fault(&self) -> Fault {
+        self.fault_with_status(self.status)
     }
 
     /// The same, if the body names another `status` than the response has.
-    pub(super) fn inconclusive_as(&self, status: u16) -> Fault {
+    pub(super) fn fault_with_status(&self, status: u16) -> Fault {
         let retry_after = Duration::from_secs(self.retry_after_s);
-        Fault::Status { status, retry_after: self.asks_to_come_again().then_some(retry_after) }
+        Fault::Status { status, retry_after: self.has_retry_after().then_some(retry_after) }
     }
 }
 
 /// What to do about a failed connection. The libraries keep the types of these errors private, or
 /// wrap them, so only the text tells them apart.
-fn advice(cause: &str) -> String {
+fn connection_advice(cause: &str) -> String {
     if cause.contains("UnknownIssuer") {
         tls_advice::for_ssl_cert_file().unwrap_or_else(|| {
             "no trusted CA has signed the certificate; name your CA's file in SSL_CERT_FILE".into()
@@ -328,19 +336,22 @@ fn advice(cause: &str) -> String {
 
 /// Classifies an error of the HTTP client. Only an error before the connection was made proves that
 /// nothing was sent.
-fn failure(error: &reqwest::Error) -> Failed {
+fn classify_error(error: &reqwest::Error) -> TransportFailure {
     if error.is_builder() {
-        Failed::NotSent(Fault::NotBuilt)
+        TransportFailure::NotSent(Fault::NotBuilt)
     } else if error.is_connect() {
         // Only the origin: a mapping may put a secret into the path or the query.
         let origin = error.url().map(|url| url.origin().ascii_serialization()).unwrap_or_default();
         let causes = std::iter::successors(error.source(), |&cause| cause.source());
         let cause = causes.last().map(ToString::to_string).unwrap_or_default();
-        Failed::NotSent(Fault::NoConnection(Some(format!("{origin}: {cause}; {}", advice(&cause)))))
+        TransportFailure::NotSent(Fault::NoConnection(Some(format!(
+            "{origin}: {cause}; {}",
+            connection_advice(&cause)
+        ))))
     } else if error.is_timeout() {
-        Failed::Unknown(Fault::TimedOut)
+        TransportFailure::Unknown(Fault::TimedOut)
     } else {
-        Failed::Unknown(Fault::Disconnected)
+        TransportFailure::Unknown(Fault::Disconnected)
     }
 }
 

@@ -8,7 +8,7 @@ use crate::booking::adapter::Fault;
 
 /// 8 MiB, the window that every zstd decoder on the web supports (RFC 9659).
 const ZSTD_WINDOW_LOG: u32 = 23;
-/// Characters of an unknown coding's name that go into the log and the journal.
+/// Characters of an unknown coding's name that go into the log and the call log.
 const NAME_LIMIT: usize = 40;
 
 /// `Accept-Encoding` of our requests.

@@ -6,20 +6,20 @@ use entity::lifecycle::ERASED_NAME;
 use entity::tables::change_history::{CHANGEABLE, ChangeHistory};
 use entity::tables::reservation::{Details, Reservation};
 
-use super::freshness::{Stamp, Writes};
+use super::freshness::{LookupStamp, WriteHistory};
 use super::shown::{Change, Shown};
 use super::{LeaseLasts, Reason, Refusal};
 
-/// Most systems cannot find a booking by our reference alone. Later releases may add members.
+/// Most systems cannot find a booking by our reference alone. Later releases may add fields.
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub struct Context<'a> {
-    /// As [`super::NewBooking::reference`].
+    /// Like [`super::NewBooking::reference`].
     pub reference: &'a str,
-    /// These values were booked or asked for, before any change that is under way. `None`: an
+    /// These values were booked or asked for, before any change that is in progress. `None`: an
     /// operator asks about a reference that we do not know.
     pub details: Option<&'a Details>,
-    /// All values after the change that is under way. The booking may show either.
+    /// All values after the change that is in progress. The booking may show either.
     pub changed_to: Option<&'a Details>,
     /// The contact and the metadata. Empty if there are none, or they are not known.
     pub extras: &'a Extras,
@@ -32,7 +32,7 @@ pub struct Context<'a> {
     pub was_sent: bool,
     /// The caller tells a pending booking from an unknown outcome.
     pub awaits_decision: bool,
-    /// The booking with `booking_id` was shown as pending after a send of this key.
+    /// The booking with `booking_id` was shown as pending after a write of this key.
     pub(crate) is_waiting: bool,
     pub(crate) before_change: BeforeChange,
     /// A reservation exists. An operator who adopts a booking names a `booking_id` without one.
@@ -41,11 +41,11 @@ pub struct Context<'a> {
     pub(crate) account: &'a str,
     /// A search may not show the last `PATCH` yet. Without the `history`, every alteration counts.
     pub(crate) was_changed: bool,
-    /// It names the members that were changed. Without it, every member counts as changed.
+    /// It names the fields that were changed. Without it, every field counts as changed.
     pub(crate) history: Option<&'a ChangeHistory>,
-    /// The members that the `PATCH` under way names. All of them if that is not known.
+    /// The fields that the `PATCH` in progress names. All of them if that is not known.
     pub(crate) named: &'a [&'static str],
-    pub(crate) writes: Writes,
+    pub(crate) writes: WriteHistory,
     /// The database's clock, when this context was made.
     pub(crate) now_ms: i64,
     /// See [`super::NewBooking::lease_lasts`].
@@ -54,7 +54,7 @@ pub struct Context<'a> {
 
 /// The quantity and the times that a booking shows, beside those of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Shows {
+pub(crate) enum ValuesComparison {
     Requested,
     /// Those before the change.
     Old,
@@ -84,7 +84,7 @@ impl<'a> Context<'a> {
             was_changed: false,
             history: None,
             named: &CHANGEABLE,
-            writes: Writes::default(),
+            writes: WriteHistory::default(),
             now_ms: 0,
             lease_lasts: &|| true,
         }
@@ -119,26 +119,27 @@ impl<'a> Context<'a> {
     pub fn with_history(self, history: &'a ChangeHistory, window_ms: i64) -> Self {
         let stored_at_ms = Some(history.stored_at_ms);
         let changed_at_ms = Some(history.changed_at_ms);
-        let writes = Writes { window_ms, stored_at_ms, changed_at_ms, ..Writes::default() };
+        let writes =
+            WriteHistory { window_ms, stored_at_ms, changed_at_ms, ..WriteHistory::default() };
         Self { history: Some(history), ..self }.with_writes(writes, history.now_ms)
     }
 
-    pub(crate) fn with_writes(self, writes: Writes, now_ms: i64) -> Self {
+    pub(crate) fn with_writes(self, writes: WriteHistory, now_ms: i64) -> Self {
         // An erasure raises the version too, but only here.
-        Self { writes, now_ms, was_changed: false, ..self }.as_of(Stamp::at(now_ms))
+        Self { writes, now_ms, was_changed: false, ..self }.as_of(LookupStamp::at(now_ms))
     }
 
     /// The context at the time that a lookup speaks for.
-    pub(crate) fn as_of(mut self, stamp: Stamp) -> Self {
+    pub(crate) fn as_of(mut self, stamp: LookupStamp) -> Self {
         self.is_recent |= self.writes.is_in_window(stamp, self.writes.stored_at_ms);
         self.was_changed |= self.writes.is_in_window(stamp, self.writes.changed_at_ms);
         self
     }
 
-    /// The members that a change to `after` sets in the booking system: those that it changes here.
+    /// The fields that a change to `after` sets in the booking system: those that it changes here.
     /// If it changes none, the caller repeats our values to undo what staff have changed. Then it
     /// sets those that it names, and start and end count as one.
-    pub(crate) fn members_to_set(&self, after: &Details) -> Vec<&'static str> {
+    pub(crate) fn fields_to_set(&self, after: &Details) -> Vec<&'static str> {
         let changes = self.details.map_or([true; 4], |before| {
             [
                 before.quantity != after.quantity,
@@ -147,36 +148,36 @@ impl<'a> Context<'a> {
                 before.note != after.note,
             ]
         });
-        let [quantity, start, end, note] = CHANGEABLE.map(|member| self.named.contains(&member));
+        let [quantity, start, end, note] = CHANGEABLE.map(|field| self.named.contains(&field));
         let named = [quantity, start || end, start || end, note];
         let is_set = if changes.contains(&true) { changes } else { named };
-        CHANGEABLE.into_iter().zip(is_set).filter(|(_, is)| *is).map(|(member, _)| member).collect()
+        CHANGEABLE.into_iter().zip(is_set).filter(|(_, is)| *is).map(|(field, _)| field).collect()
     }
 
     /// Compares a booking with the request. Systems shorten texts, so a note counts only if nothing
     /// else is changed.
-    pub(crate) fn compare(&self, shown: &Shown) -> Shows {
-        let differs = |details, members: &[&str]| {
-            shown.differences(details).iter().any(|name| *name != "note" && members.contains(name))
+    pub(crate) fn compare(&self, shown: &Shown) -> ValuesComparison {
+        let differs = |details, fields: &[&str]| {
+            shown.differences(details).iter().any(|name| *name != "note" && fields.contains(name))
         };
         match (self.details, self.changed_to) {
-            (None, _) => Shows::Nothing,
-            (Some(asked), None) if differs(asked, &CHANGEABLE) => Shows::Other,
+            (None, _) => ValuesComparison::Nothing,
+            (Some(asked), None) if differs(asked, &CHANGEABLE) => ValuesComparison::Other,
             // The caller undoes what staff have changed.
             (Some(before), Some(after))
-                if before == after && differs(after, &self.members_to_set(after)) =>
+                if before == after && differs(after, &self.fields_to_set(after)) =>
             {
-                Shows::Old
+                ValuesComparison::Old
             }
             (Some(before), Some(after)) if before != after => {
                 match (shown.compare(before, after), shown.contradicts(before, after)) {
-                    (Change::Applied, _) => Shows::Requested,
-                    (Change::NotApplied, true) => Shows::Old,
-                    (Change::Undecidable, true) => Shows::Other,
-                    (Change::NotApplied | Change::Undecidable, false) => Shows::Nothing,
+                    (Change::Applied, _) => ValuesComparison::Requested,
+                    (Change::NotApplied, true) => ValuesComparison::Old,
+                    (Change::Undecidable, true) => ValuesComparison::Other,
+                    (Change::NotApplied | Change::Undecidable, false) => ValuesComparison::Nothing,
                 }
             }
-            (Some(_), _) => Shows::Requested,
+            (Some(_), _) => ValuesComparison::Requested,
         }
     }
 
@@ -185,9 +186,13 @@ impl<'a> Context<'a> {
         self.awaits_decision && self.changed_to.is_some()
     }
 
-    /// Whether a refused booking that shows this is the one that the change under way has left.
+    /// Whether a refused booking that shows this is the one that the change in progress has left.
     pub(crate) fn is_declined_change(&self, shown: &Shown) -> bool {
-        self.awaits_change() && matches!(self.compare(shown), Shows::Requested | Shows::Nothing)
+        self.awaits_change()
+            && matches!(
+                self.compare(shown),
+                ValuesComparison::Requested | ValuesComparison::Nothing
+            )
     }
 
     /// Whether an operator has erased the guest's name, contact and metadata.
@@ -198,8 +203,8 @@ impl<'a> Context<'a> {
     /// Call it before a change that needs the guest's data.
     ///
     /// # Errors
-    /// They are erased, so the change would write a placeholder into a booking that stands.
-    pub(crate) fn check_person(&self) -> Result<(), Refusal> {
+    /// They are erased, so the change would write a placeholder into a booking that is active.
+    pub(crate) fn check_guest_not_erased(&self) -> Result<(), Refusal> {
         let detail = "This change needs the personal data of the reservation, which were erased. \
              Change the booking in the booking system.";
         match self.is_erased() {
@@ -208,11 +213,11 @@ impl<'a> Context<'a> {
         }
     }
 
-    /// Whether a search that lags may show another value of this member than the stored one.
-    pub(crate) fn may_lag_in(&self, member: &str) -> bool {
+    /// Whether a search that lags may show another value of this field than the stored one.
+    pub(crate) fn may_lag_in(&self, field: &str) -> bool {
         self.is_recent
             && self.was_changed
-            && self.history.is_none_or(|history| history.may_have_changed_there(member))
+            && self.history.is_none_or(|history| history.may_have_changed_remotely(field))
     }
 
     /// Adds the extras of a request, unless the context has those of a reservation.
@@ -224,7 +229,7 @@ impl<'a> Context<'a> {
 
 /// A request for a lookup that only tests the connection. It has a period, because some systems
 /// search by it. The period is a week ahead, because calendars refuse distant dates.
-pub(crate) fn sample(item_code: &str) -> Option<Details> {
+pub(crate) fn probe_details(item_code: &str) -> Option<Details> {
     let day = (crate::process::schedule::utc_now() + chrono::Days::new(7)).date_naive();
     let starts_at = format!("{day}T10:00:00Z");
     let ends_at = format!("{day}T11:00:00Z");

@@ -1,10 +1,10 @@
 //! Decides whether a lookup is recent enough to act on. These functions are pure, and the model
 //! checker calls them.
 //!
-//! A search may lag, and a cache may return an old copy. So each result has a [`Stamp`] with the
-//! time of its data, and [`Writes`] has the times of our writes to the booking. **A result is
-//! trusted if all our writes were visible by that time, or if it shows something that only our last
-//! write can have caused.** Otherwise the caller repeats the lookup.
+//! A search may lag, and a cache may return an old copy. So each result has a [`LookupStamp`] with
+//! the time of its data, and [`WriteHistory`] has the times of our writes to the booking. **A
+//! result is trusted if all our writes were visible by that time, or if it shows something that
+//! only our last write can have caused.** Otherwise the caller repeats the lookup.
 //!
 //! Each use of a lookup has its own function here, and a row in the table of tests. The comparisons
 //! that they share are private, so no caller has to choose among them.
@@ -24,14 +24,14 @@ const MARGIN_MS: i64 = 20;
 
 /// When a lookup was made, and how old its response was.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct Stamp {
+pub struct LookupStamp {
     pub began_ms: i64,
     pub took_ms: i64,
     /// The header `Age` (RFC 9111, section 5.1).
     pub age_s: Option<u32>,
 }
 
-impl Stamp {
+impl LookupStamp {
     /// The stamp of a result that no cache has touched, such as the response to a write.
     #[must_use]
     pub const fn at(began_ms: i64) -> Self {
@@ -53,7 +53,7 @@ impl Stamp {
     /// `None` if this one shows it already, or if it comes from a real cache, where a short wait
     /// would not help.
     #[must_use]
-    pub fn delay_to_show(self, written_at_ms: i64) -> Option<Duration> {
+    pub fn delay_until_visible(self, written_at_ms: i64) -> Option<Duration> {
         if self.shows_write(written_at_ms, 0) || !self.is_uncached() {
             return None;
         }
@@ -63,12 +63,13 @@ impl Stamp {
     }
 
     /// Whether the response is not a cached copy from before `at_ms`. It treats `Age: 0` as fresh.
-    fn follows(self, at_ms: i64) -> bool {
+    fn is_from_after(self, at_ms: i64) -> bool {
         self.age_ms() == 0 || self.as_of_ms() >= at_ms
     }
 
     /// Whether the result certainly includes a write made at `at_ms`, if the search lags by
-    /// `lag_ms`. Unlike [`Stamp::follows`], it assumes that a copy with `Age: 0` is one second old.
+    /// `lag_ms`. Unlike [`LookupStamp::is_from_after`], it assumes that a copy with `Age: 0` is one
+    /// second old.
     fn shows_write(self, at_ms: i64, lag_ms: i64) -> bool {
         match self.age_s {
             None => lag_ms == 0 || self.began_ms >= at_ms + lag_ms,
@@ -89,24 +90,24 @@ impl Stamp {
     /// Whether the response is not a cached copy from before the end of the call's in-flight
     /// window. If we know of no call, any cached copy is rejected, because a restored database may
     /// have lost one.
-    fn follows_window(self, called_at_ms: Option<i64>, window_ms: i64) -> bool {
-        called_at_ms.map_or(self.is_uncached(), |at_ms| self.follows(at_ms + window_ms))
+    fn is_from_after_window(self, called_at_ms: Option<i64>, window_ms: i64) -> bool {
+        called_at_ms.map_or(self.is_uncached(), |at_ms| self.is_from_after(at_ms + window_ms))
     }
 
-    /// Like [`Stamp::follows`], but also accepts `Age: 1`, which many proxies always send. That is
-    /// safe only if the caller also compares the values with its last write.
-    fn nearly_follows(self, at_ms: i64) -> bool {
-        self.age_ms() <= 1000 || self.follows(at_ms)
+    /// Like [`LookupStamp::is_from_after`], but also accepts `Age: 1`, which many proxies always
+    /// send. That is safe only if the caller also compares the values with its last write.
+    fn is_roughly_from_after(self, at_ms: i64) -> bool {
+        self.age_ms() <= 1000 || self.is_from_after(at_ms)
     }
 }
 
 /// The conditions that workers and adapters ask for.
-impl Stamp {
+impl LookupStamp {
     /// Whether the lookup is recent enough to verify a refusal at `at_ms`. For a change or a
     /// cancellation, a copy with `Age: 0` may predate the call. Creations accept it, because a new
     /// reference is rarely cached, and "sold out" must stay quick.
     pub(crate) fn may_check_refusal(self, at_ms: i64, creates: bool) -> bool {
-        if creates { self.follows(at_ms) } else { self.shows_write(at_ms, 0) }
+        if creates { self.is_from_after(at_ms) } else { self.shows_write(at_ms, 0) }
     }
 
     /// Whether to repeat an outdated lookup in a few seconds. That helps only if no real cache
@@ -124,13 +125,13 @@ impl Stamp {
     /// Whether a "not found" may be returned through the public adapter interface. That interface
     /// has no stamp, so the result must not be cached.
     pub(super) fn may_report_absence_unstamped(self) -> bool {
-        self.follows(self.began_ms)
+        self.is_from_after(self.began_ms)
     }
 
     /// Whether the result may settle a call with an unknown outcome. This only rules out an old
     /// cached copy, so the caller must itself wait out the in-flight window.
     pub(crate) fn may_settle_call(self, called_at_ms: Option<i64>, window_ms: i64) -> bool {
-        self.follows_window(called_at_ms, window_ms)
+        self.is_from_after_window(called_at_ms, window_ms)
     }
 
     /// Whether a write may use the booking id from this result. A cached id is unsafe, because some
@@ -140,23 +141,23 @@ impl Stamp {
     }
 
     /// Whether a mapping may build a change or a cancellation from the result.
-    pub(crate) fn may_prepare_mapped_write(self, writes: &Writes) -> bool {
-        self.nearly_follows(writes.last_ms())
+    pub(crate) fn may_prepare_mapped_write(self, writes: &WriteHistory) -> bool {
+        self.is_roughly_from_after(writes.last_write_ms())
     }
 
     /// Whether a change may leave out the values that the result shows already.
-    pub(crate) fn may_skip_write(self, writes: &Writes) -> bool {
-        self.shows_write(writes.last_ms(), 0)
+    pub(crate) fn may_skip_write(self, writes: &WriteHistory) -> bool {
+        self.shows_write(writes.last_write_ms(), 0)
     }
 
     /// Whether a result that lacks our change allows sending that change again.
-    pub(crate) fn may_repeat_change(self, writes: &Writes) -> bool {
-        self.follows(writes.last_ms())
+    pub(crate) fn may_repeat_change(self, writes: &WriteHistory) -> bool {
+        self.is_from_after(writes.last_write_ms())
     }
 
     /// Whether the result is recent enough to confirm a hold that replaced our pending booking.
-    pub(crate) fn may_confirm_hold(self, writes: &Writes) -> bool {
-        self.follows(writes.last_ms())
+    pub(crate) fn may_confirm_hold(self, writes: &WriteHistory) -> bool {
+        self.is_from_after(writes.last_write_ms())
     }
 
     /// Whether an approval is recent enough to complete its key.
@@ -176,7 +177,7 @@ pub enum TicketComparison {
 
 /// The conditions that routes and operators ask for. `lag_ms` is how long the system's search can
 /// lag.
-impl Stamp {
+impl LookupStamp {
     /// Whether the `Age` alone forbids showing the result to a caller.
     #[must_use]
     pub fn is_too_old_for_ticket(self, window_ms: i64, lag_ms: i64) -> bool {
@@ -188,7 +189,7 @@ impl Stamp {
     #[must_use]
     pub fn may_show_ticket(self, comparison: TicketComparison, history: &ChangeHistory) -> bool {
         match comparison {
-            TicketComparison::SameValues => self.nearly_follows(history.changed_at_ms),
+            TicketComparison::SameValues => self.is_roughly_from_after(history.changed_at_ms),
             TicketComparison::OtherValues => self.shows_write(history.changed_at_ms, 0),
             TicketComparison::NotCancelled => self.shows_write(history.stored_at_ms, 0),
         }
@@ -207,20 +208,20 @@ impl Stamp {
 
     /// Whether a refresh may store the result. A search may still show the values before our last
     /// change, or the booking that the change has replaced.
-    pub(crate) fn may_follow_staff(self, history: &ChangeHistory, lag_ms: i64) -> bool {
+    pub(crate) fn may_store_staff_changes(self, history: &ChangeHistory, lag_ms: i64) -> bool {
         self.shows_write(history.changed_at_ms, lag_ms)
     }
 
     /// Whether an operator may cancel only the reservation, because its booking seems to be gone.
-    pub(crate) fn may_cancel_here(self, history: &ChangeHistory, lag_ms: i64) -> bool {
-        self.may_follow_staff(history, lag_ms) && self.may_report_difference(history)
+    pub(crate) fn may_cancel_locally(self, history: &ChangeHistory, lag_ms: i64) -> bool {
+        self.may_store_staff_changes(history, lag_ms) && self.may_report_difference(history)
     }
 
     /// Whether an operator may adopt the booking in this result. It must not be cached, because a
     /// restored database may have lost its cancellation. `cancelled_at_ms` is the time of a
     /// cancellation that we do know of.
     pub(crate) fn may_adopt(self, cancelled_at_ms: Option<i64>, window_ms: i64) -> bool {
-        self.is_uncached() && self.follows_window(cancelled_at_ms, window_ms)
+        self.is_uncached() && self.is_from_after_window(cancelled_at_ms, window_ms)
     }
 
     /// Whether an operator is shown the booking of a reservation while a call may be in flight.
@@ -231,7 +232,7 @@ impl Stamp {
 
 /// The times of our writes to one booking. They come from columns that every release writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
-pub struct Writes {
+pub struct WriteHistory {
     /// The in-flight window: `BOOKING_TIMEOUT` + `ABSENT_AFTER`.
     pub window_ms: i64,
     /// How long the system's search can lag behind a write.
@@ -253,36 +254,36 @@ pub struct Writes {
     pub had_values: bool,
 }
 
-impl Writes {
+impl WriteHistory {
     /// Whether the result is from within the in-flight window after this time.
-    pub(crate) fn is_in_window(&self, stamp: Stamp, at_ms: Option<i64>) -> bool {
+    pub(crate) fn is_in_window(&self, stamp: LookupStamp, at_ms: Option<i64>) -> bool {
         at_ms.is_some_and(|at_ms| stamp.as_of_ms() < at_ms + self.window_ms)
     }
 
     /// Whether the result's data is from after the in-flight window of this key's last call.
-    pub(crate) fn have_arrived(&self, stamp: Stamp) -> bool {
+    pub(crate) fn is_past_call_window(&self, stamp: LookupStamp) -> bool {
         !self.is_in_window(stamp, self.called_at_ms)
     }
 
     /// Whether the result shows the effect of every call of this key, withdrawals included.
-    pub(crate) fn are_visible(&self, stamp: Stamp) -> bool {
+    pub(crate) fn are_visible(&self, stamp: LookupStamp) -> bool {
         !self.is_in_window(stamp, self.called_at_ms.max(self.withdrawn_at_ms))
     }
 
     /// Whether the last withdrawal has an unknown outcome. Only then is a call recorded at or after
     /// `withdrawn_at_ms`.
-    pub(crate) fn doubt_withdrawal(&self) -> bool {
+    pub(crate) fn is_withdrawal_in_doubt(&self) -> bool {
         self.withdrawn_at_ms.is_some_and(|at_ms| self.called_at_ms >= Some(at_ms))
     }
 
     /// The time of the last write, of this key or an earlier one.
-    pub(crate) fn last_ms(&self) -> i64 {
+    pub(crate) fn last_write_ms(&self) -> i64 {
         self.answered_at_ms.or(self.called_at_ms).or(self.stored_at_ms).unwrap_or(i64::MIN)
     }
 
     /// Whether the result is too recent to be an earlier version that happened to have the
     /// requested values.
-    pub(crate) fn rule_out_earlier_version(&self, stamp: Stamp) -> bool {
+    pub(crate) fn rule_out_earlier_version(&self, stamp: LookupStamp) -> bool {
         if !self.goes_back {
             return true;
         }
@@ -291,14 +292,14 @@ impl Writes {
     }
 
     /// Whether only this change can have caused the requested values, if the result shows them.
-    pub(crate) fn explain_values(&self, stamp: Stamp) -> bool {
-        stamp.follows(self.last_ms())
+    pub(crate) fn values_prove_change(&self, stamp: LookupStamp) -> bool {
+        stamp.is_from_after(self.last_write_ms())
             && self.rule_out_earlier_version(stamp)
             && match (self.answered_at_ms, self.had_values) {
                 (Some(_), false) => true,
                 (Some(at_ms), true) => stamp.shows_write(at_ms, self.lag_ms),
                 (None, false) => !self.is_in_window(stamp, self.changed_at_ms),
-                (None, true) => self.have_arrived(stamp),
+                (None, true) => self.is_past_call_window(stamp),
             }
     }
 }
@@ -317,26 +318,31 @@ mod tests {
             (300, Some(90), None),
             (-60_000, Some(0), Some(1_020)),
         ] {
-            let stamp = Stamp { age_s, ..Stamp::at(began_ms) };
-            assert_eq!(stamp.delay_to_show(0), expected_ms.map(Duration::from_millis), "{stamp:?}");
+            let stamp = LookupStamp { age_s, ..LookupStamp::at(began_ms) };
+            assert_eq!(
+                stamp.delay_until_visible(0),
+                expected_ms.map(Duration::from_millis),
+                "{stamp:?}"
+            );
         }
     }
 
     /// Every write is at time 0.
     #[test]
     fn each_use_believes_a_lookup_from_its_own_time_on() {
-        let none = Writes { window_ms: 70_000, lag_ms: 60_000, ..Writes::default() };
-        let unknown = Writes { called_at_ms: Some(0), ..none };
-        let answered = Writes { answered_at_ms: Some(0), ..unknown };
-        let withdrawn = Writes { called_at_ms: Some(-99_000), withdrawn_at_ms: Some(0), ..none };
-        let back = Writes { goes_back: true, stored_at_ms: Some(0), ..answered };
-        let second = Writes { changed_at_ms: Some(0), ..unknown };
-        let had = |writes| Writes { had_values: true, ..writes };
+        let none = WriteHistory { window_ms: 70_000, lag_ms: 60_000, ..WriteHistory::default() };
+        let unknown = WriteHistory { called_at_ms: Some(0), ..none };
+        let answered = WriteHistory { answered_at_ms: Some(0), ..unknown };
+        let withdrawn =
+            WriteHistory { called_at_ms: Some(-99_000), withdrawn_at_ms: Some(0), ..none };
+        let back = WriteHistory { goes_back: true, stored_at_ms: Some(0), ..answered };
+        let second = WriteHistory { changed_at_ms: Some(0), ..unknown };
+        let had = |writes| WriteHistory { had_values: true, ..writes };
         let history = ChangeHistory::default();
-        let ticket = |stamp: Stamp, comparison| stamp.may_show_ticket(comparison, &history);
+        let ticket = |stamp: LookupStamp, comparison| stamp.may_show_ticket(comparison, &history);
         const NEVER: i64 = -1;
         const UNCACHED: [i64; 6] = [0, 0, 0, 0, NEVER, NEVER];
-        type Use<'a> = (&'a str, &'a dyn Fn(Stamp) -> bool, [i64; 6]);
+        type Use<'a> = (&'a str, &'a dyn Fn(LookupStamp) -> bool, [i64; 6]);
         // The first second that counts: without `Age`, and with an `Age` of 0, 1, 3, 8 and 90.
         #[rustfmt::skip]
         let uses: &[Use<'_>] = &[
@@ -360,22 +366,22 @@ mod tests {
             ("a revived one", &|it| ticket(it, TicketComparison::NotCancelled), [0, 1, 2, 4, 9, 91]),
             ("a difference", &|it| it.may_report_difference(&history), [0, 1, 2, 4, 9, 91]),
             ("refresh", &|it| it.may_refresh(70_000), [0, 0, 0, 0, 0, NEVER]),
-            ("follow staff", &|it| it.may_follow_staff(&history, 60_000), [60, 61, 62, 64, 69, 151]),
-            ("cancel here", &|it| it.may_cancel_here(&history, 60_000), [60, 61, 62, 64, 69, 151]),
+            ("follow staff", &|it| it.may_store_staff_changes(&history, 60_000), [60, 61, 62, 64, 69, 151]),
+            ("cancel here", &|it| it.may_cancel_locally(&history, 60_000), [60, 61, 62, 64, 69, 151]),
             ("tell an operator", &|it| it.may_show_to_operator(), UNCACHED),
             ("adopt", &|it| it.may_adopt(None, 70_000), UNCACHED),
             ("the same, withdrawn", &|it| it.may_adopt(Some(0), 70_000), [0, 0, 72, 74, NEVER, NEVER]),
-            ("end a key", &|it| unknown.have_arrived(it), [70, 70, 72, 74, 79, 161]),
+            ("end a key", &|it| unknown.is_past_call_window(it), [70, 70, 72, 74, 79, 161]),
             ("clear a withdrawal", &|it| withdrawn.are_visible(it), [70, 70, 72, 74, 79, 161]),
-            ("confirm a move", &|it| answered.explain_values(it), [0, 0, 2, 4, 9, 91]),
-            ("a move back", &|it| back.explain_values(it), [60, 61, 62, 64, 69, 151]),
-            ("to staff's times", &|it| had(answered).explain_values(it), [60, 61, 62, 64, 69, 151]),
-            ("the same, unknown", &|it| had(unknown).explain_values(it), [70, 70, 72, 74, 79, 161]),
-            ("second move, unknown", &|it| second.explain_values(it), [70, 70, 72, 74, 79, 161]),
+            ("confirm a move", &|it| answered.values_prove_change(it), [0, 0, 2, 4, 9, 91]),
+            ("a move back", &|it| back.values_prove_change(it), [60, 61, 62, 64, 69, 151]),
+            ("to staff's times", &|it| had(answered).values_prove_change(it), [60, 61, 62, 64, 69, 151]),
+            ("the same, unknown", &|it| had(unknown).values_prove_change(it), [70, 70, 72, 74, 79, 161]),
+            ("second move, unknown", &|it| second.values_prove_change(it), [70, 70, 72, 74, 79, 161]),
         ];
         for (name, believes, expected) in uses {
             let first = [None, Some(0), Some(1), Some(3), Some(8), Some(90)].map(|age_s| {
-                let stamp = |s: &i64| Stamp { began_ms: s * 1000, took_ms: 2_100, age_s };
+                let stamp = |s: &i64| LookupStamp { began_ms: s * 1000, took_ms: 2_100, age_s };
                 (0..300).find(|s| believes(stamp(s))).unwrap_or(NEVER)
             });
             assert_eq!(first, *expected, "{name}");

@@ -9,9 +9,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::booking::adapter::{
-    Adapter, Applied, BookingState, Fault, Habits, Inspected, Lookup, Sent,
+    Adapter, AdapterProperties, AppliedChange, BookingState, Fault, InspectedBooking, Lookup,
+    WriteReply,
 };
-use crate::booking::client::{Client, HttpSettings, LOOK_UP, Reply, SetUpError};
+use crate::booking::client::{Client, HttpReply, HttpSettings, LOOK_UP, SetUpError};
 use crate::booking::shown::Shown;
 use crate::booking::{
     Booking, Context, Created, NewBooking, Reason, Refusal, Standing, is_booking_id,
@@ -55,43 +56,46 @@ impl HttpBookingSystem {
         self.0.request(method, segments, key).header("Idempotency-Key", format!("\"{key}\""))
     }
 
-    async fn get(&self, context: &Context<'_>) -> Result<Reply, Fault> {
+    async fn get(&self, context: &Context<'_>) -> Result<HttpReply, Fault> {
         let reference = context.reference;
         let request = self.0.request(Method::GET, &["bookings", reference], reference);
-        Ok(self.0.exchange(LOOK_UP, request).await?)
+        Ok(self.0.send_instrumented(LOOK_UP, request).await?)
     }
 }
 
 #[async_trait]
 impl Adapter for HttpBookingSystem {
-    fn habits(&self) -> Habits {
-        Habits { delays_lookups: self.0.age_detector.has_seen_age(), ..Habits::default() }
+    fn properties(&self) -> AdapterProperties {
+        AdapterProperties {
+            delays_lookups: self.0.age_detector.has_seen_age(),
+            ..AdapterProperties::default()
+        }
     }
 
     /// The reference is also the idempotency key of the request.
-    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> Sent<Created> {
+    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> WriteReply<Created> {
         let request = self.request(Method::POST, &["bookings"], new.reference).json(&body(
             new.reference,
             new.details,
             context.extras,
         ));
-        match self.0.exchange("book", request).await {
+        match self.0.send_instrumented("book", request).await {
             Err(failed) => failed.into(),
-            Ok(Reply { status: status @ (200 | 201), body, .. }) => {
-                match booking(&body, new.reference, false) {
-                    Ok(_) if has_ended(&body) => Sent::Refused(Refusal::with_status(status)),
-                    Ok(booking) => Sent::Done { status, result: Created::Booked(booking) },
-                    Err(why) => Sent::Unknown(why),
+            Ok(HttpReply { status: status @ (200 | 201), body, .. }) => {
+                match read_booking(&body, new.reference, false) {
+                    Ok(_) if has_ended(&body) => WriteReply::Refused(Refusal::with_status(status)),
+                    Ok(booking) => WriteReply::Done { status, result: Created::Booked(booking) },
+                    Err(why) => WriteReply::Unknown(why),
                 }
             }
-            Ok(reply @ Reply { status: 404 | 405, .. }) => {
-                Sent::NoEffect(Fault::NotAccepted { status: reply.status })
+            Ok(reply @ HttpReply { status: 404 | 405, .. }) => {
+                WriteReply::NoEffect(Fault::NotAccepted { status: reply.status })
             }
-            Ok(reply) => class(&reply),
+            Ok(reply) => classify_status(&reply),
         }
     }
 
-    async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> Sent {
+    async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> WriteReply {
         let reference = context.reference;
         let before = context.details.unwrap_or(details);
         let request = self.request(Method::PATCH, &["bookings", reference], key).json(&body(
@@ -99,108 +103,129 @@ impl Adapter for HttpBookingSystem {
             details,
             context.extras,
         ));
-        match self.0.exchange("change", request).await {
+        match self.0.send_instrumented("change", request).await {
             Err(failed) => failed.into(),
-            Ok(reply @ Reply { status: 200 | 204, .. }) => match done(&reply, reference) {
-                Sent::Done { status, .. } if has_ended(&reply.body) => {
-                    Sent::Refused(Refusal::with_status(status))
+            Ok(reply @ HttpReply { status: 200 | 204, .. }) => {
+                match classify_success(&reply, reference) {
+                    WriteReply::Done { status, .. } if has_ended(&reply.body) => {
+                        WriteReply::Refused(Refusal::with_status(status))
+                    }
+                    WriteReply::Done { .. }
+                        if Shown::read(&reply.body).contradicts(before, details) =>
+                    {
+                        WriteReply::Unknown(Fault::NotShown)
+                    }
+                    result => result,
                 }
-                Sent::Done { .. } if Shown::read(&reply.body).contradicts(before, details) => {
-                    Sent::Unknown(Fault::NotShown)
-                }
-                result => result,
-            },
-            Ok(reply @ Reply { status: 404, json: true, .. }) => Sent::Refused(refusal(&reply)),
-            // A gateway's error page says nothing about the booking.
-            Ok(reply @ Reply { status: 410, json: false, .. }) => {
-                Sent::Unknown(reply.inconclusive())
             }
-            Ok(reply) => class(&reply),
+            Ok(reply @ HttpReply { status: 404, json: true, .. }) => {
+                WriteReply::Refused(read_refusal(&reply))
+            }
+            // A gateway's error page says nothing about the booking.
+            Ok(reply @ HttpReply { status: 410, json: false, .. }) => {
+                WriteReply::Unknown(reply.status_fault())
+            }
+            Ok(reply) => classify_status(&reply),
         }
     }
 
     /// A booking that does not exist counts as cancelled.
-    async fn cancel(&self, context: &Context<'_>, key: &str) -> Sent {
+    async fn cancel(&self, context: &Context<'_>, key: &str) -> WriteReply {
         let reference = context.reference;
         match self
             .0
-            .exchange("cancel", self.request(Method::DELETE, &["bookings", reference], key))
+            .send_instrumented(
+                "cancel",
+                self.request(Method::DELETE, &["bookings", reference], key),
+            )
             .await
         {
             Err(failed) => failed.into(),
-            Ok(reply @ Reply { status: 200 | 204, .. }) => done(&reply, reference),
-            Ok(Reply { status: status @ (404 | 410), json: true, .. }) => {
-                Sent::Done { status, result: Applied::default() }
+            Ok(reply @ HttpReply { status: 200 | 204, .. }) => classify_success(&reply, reference),
+            Ok(HttpReply { status: status @ (404 | 410), json: true, .. }) => {
+                WriteReply::Done { status, result: AppliedChange::default() }
             }
             // A gateway's error page says nothing about the booking.
-            Ok(reply @ Reply { status: 410, .. }) => Sent::Unknown(reply.inconclusive()),
-            Ok(reply) => class(&reply),
+            Ok(reply @ HttpReply { status: 410, .. }) => WriteReply::Unknown(reply.status_fault()),
+            Ok(reply) => classify_status(&reply),
         }
     }
 
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
         let reference = context.reference;
-        self.get(context).await.map_or_else(Lookup::Unknown, |reply| found(&reply, reference))
+        self.get(context)
+            .await
+            .map_or_else(Lookup::Unknown, |reply| classify_lookup(&reply, reference))
     }
 
     async fn standing(&self, context: &Context<'_>) -> Result<Standing, Fault> {
         match self.get(context).await? {
-            Reply { status: 200 | 404, body, .. } if has_ended(&body) => {
-                let Booking { booking_id, .. } = booking(&body, context.reference, true)?;
+            HttpReply { status: 200 | 404, body, .. } if has_ended(&body) => {
+                let Booking { booking_id, .. } = read_booking(&body, context.reference, true)?;
                 Ok(Standing::Ended { booking_id })
             }
-            reply => found(&reply, context.reference).standing(),
+            reply => classify_lookup(&reply, context.reference).standing(),
         }
     }
 
-    async fn inspect(&self, context: &Context<'_>) -> Result<Option<Inspected>, Fault> {
+    async fn inspect(&self, context: &Context<'_>) -> Result<Option<InspectedBooking>, Fault> {
         let reply = self.get(context).await?;
-        if let Some(end) = end_of(&reply.body).filter(|_| matches!(reply.status, 200 | 404)) {
-            return Ok(Some(Inspected::new(booking(&reply.body, context.reference, true)?, end)));
+        if let Some(end) =
+            read_terminal_state(&reply.body).filter(|_| matches!(reply.status, 200 | 404))
+        {
+            return Ok(Some(InspectedBooking::new(
+                read_booking(&reply.body, context.reference, true)?,
+                end,
+            )));
         }
-        let booking = match found(&reply, context.reference) {
+        let booking = match classify_lookup(&reply, context.reference) {
             Lookup::Found(booking) => booking,
             Lookup::Unknown(why) => return Err(why),
             _ => return Ok(None),
         };
         let body: Value = serde_json::from_slice(&reply.body)
             .map_err(|_| Fault::unreadable("the body is not valid JSON"))?;
-        // A system may have had a member of this name all along, such as a text.
+        // A system may have had a field of this name all along, such as a text.
         let details = body["details"].as_object().cloned();
-        Ok(Some(Inspected { details, ..Inspected::new(booking, BookingState::Booked) }))
+        Ok(Some(InspectedBooking {
+            details,
+            ..InspectedBooking::new(booking, BookingState::Booked)
+        }))
     }
 
     async fn describe(&self, reference: &str) -> Option<Details> {
         let reply = self.get(&Context::new(reference)).await.ok()?;
-        booking(&reply.body, reference, true).ok().filter(|_| reply.status == 200)?;
+        read_booking(&reply.body, reference, true).ok().filter(|_| reply.status == 200)?;
         serde_json::from_slice(&reply.body).ok()
     }
 }
 
 /// Classifies the response to a lookup.
-fn found(reply: &Reply, reference: &str) -> Lookup {
+fn classify_lookup(reply: &HttpReply, reference: &str) -> Lookup {
     match reply {
-        Reply { status: 200, body, .. } => match booking(body, reference, true) {
+        HttpReply { status: 200, body, .. } => match read_booking(body, reference, true) {
             Ok(_) if has_ended(body) => Lookup::Refused(Refusal::with_status(200)),
             Ok(booking) => Lookup::Found(booking),
             Err(why) => Lookup::Unknown(why),
         },
-        Reply { status: 404, json: true, .. } => Lookup::NotFound,
-        &Reply { status: status @ (401 | 403 | 404 | 405 | 407), .. } => {
+        HttpReply { status: 404, json: true, .. } => Lookup::NotFound,
+        &HttpReply { status: status @ (401 | 403 | 404 | 405 | 407), .. } => {
             Lookup::Unknown(Fault::NotAccepted { status })
         }
-        &Reply { status: 429, retry_after_s, .. } => Lookup::Unknown(Fault::Busy { retry_after_s }),
-        _ => Lookup::Unknown(reply.inconclusive()),
+        &HttpReply { status: 429, retry_after_s, .. } => {
+            Lookup::Unknown(Fault::Busy { retry_after_s })
+        }
+        _ => Lookup::Unknown(reply.status_fault()),
     }
 }
 
-/// Whether the optional `status` of a booking says that it no longer stands. Other words say
-/// nothing: a system may have had such a member all along.
+/// Whether the optional `status` of a booking says that it is no longer active. Other words say
+/// nothing: a system may have had such a field all along.
 fn has_ended(body: &[u8]) -> bool {
-    end_of(body).is_some()
+    read_terminal_state(body).is_some()
 }
 
-fn end_of(body: &[u8]) -> Option<BookingState> {
+fn read_terminal_state(body: &[u8]) -> Option<BookingState> {
     #[derive(Deserialize)]
     struct State {
         status: String,
@@ -214,31 +239,31 @@ fn end_of(body: &[u8]) -> Option<BookingState> {
 
 /// A change or cancellation with a successful status. 200 comes with the booking: a gateway may
 /// answer 200 with a page of its own.
-fn done(reply: &Reply, reference: &str) -> Sent {
-    match booking(&reply.body, reference, true) {
-        Err(why) if reply.status != 204 => Sent::Unknown(why),
-        read => Sent::Done {
+fn classify_success(reply: &HttpReply, reference: &str) -> WriteReply {
+    match read_booking(&reply.body, reference, true) {
+        Err(why) if reply.status != 204 => WriteReply::Unknown(why),
+        read => WriteReply::Done {
             status: reply.status,
-            result: Applied::to(read.ok().map(|booking| booking.booking_id)),
+            result: AppliedChange::with_booking_id(read.ok().map(|booking| booking.booking_id)),
         },
     }
 }
 
 /// Classifies a status that means the same for all methods.
-fn class<T>(reply: &Reply) -> Sent<T> {
+fn classify_status<T>(reply: &HttpReply) -> WriteReply<T> {
     match reply.status {
-        409 if reply.asks_to_come_again() && !has_code_of_refusal(reply) => {
-            Sent::Unknown(reply.inconclusive())
+        409 if reply.has_retry_after() && !has_code_of_refusal(reply) => {
+            WriteReply::Unknown(reply.status_fault())
         }
-        400 | 402 | 409 | 410 | 422 => Sent::Refused(refusal(reply)),
-        status @ (401 | 403 | 405 | 407) => Sent::NoEffect(Fault::NotAccepted { status }),
-        429 => Sent::NoEffect(Fault::Busy { retry_after_s: reply.retry_after_s }),
-        _ => Sent::Unknown(reply.inconclusive()),
+        400 | 402 | 409 | 410 | 422 => WriteReply::Refused(read_refusal(reply)),
+        status @ (401 | 403 | 405 | 407) => WriteReply::NoEffect(Fault::NotAccepted { status }),
+        429 => WriteReply::NoEffect(Fault::Busy { retry_after_s: reply.retry_after_s }),
+        _ => WriteReply::Unknown(reply.status_fault()),
     }
 }
 
 /// Only the exact codes of the contract count: words in a text would be a guess.
-fn has_code_of_refusal(reply: &Reply) -> bool {
+fn has_code_of_refusal(reply: &HttpReply) -> bool {
     let said: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
     [Reason::SoldOut, Reason::NotAvailable, Reason::TooMany]
         .iter()
@@ -246,7 +271,7 @@ fn has_code_of_refusal(reply: &Reply) -> bool {
 }
 
 /// A refusal may say why: with `code` and `message`, or as a problem document (RFC 9457).
-fn refusal(reply: &Reply) -> Refusal {
+fn read_refusal(reply: &HttpReply) -> Refusal {
     let said: Value = if reply.json {
         serde_json::from_slice(&reply.body).unwrap_or_default()
     } else {
@@ -270,7 +295,7 @@ fn body<'a>(reference: &'a str, details: &'a Details, extras: &'a Extras) -> Boo
 }
 
 /// Reads a booking. It must name our reference; only the response to a `POST` may leave it out.
-fn booking(body: &[u8], reference: &str, must_name: bool) -> Result<Booking, Fault> {
+fn read_booking(body: &[u8], reference: &str, must_name: bool) -> Result<Booking, Fault> {
     // serde would also read a struct from an array.
     if !body.trim_ascii_start().starts_with(b"{") {
         return Err(Fault::unreadable("the body is not a JSON object"));
@@ -322,14 +347,19 @@ mod tests {
             let headers =
                 [(reqwest::header::RETRY_AFTER, "5".parse().unwrap())].into_iter().collect();
             let reply =
-                Reply { status: 409, headers, retry_after_s: 5, json: true, body: body.into() };
-            assert_eq!(matches!(class::<()>(&reply), Sent::Refused(_)), is_refusal, "{body}");
+                HttpReply { status: 409, headers, retry_after_s: 5, json: true, body: body.into() };
+            assert_eq!(
+                matches!(classify_status::<()>(&reply), WriteReply::Refused(_)),
+                is_refusal,
+                "{body}"
+            );
         }
     }
 
     #[test]
     fn a_booking_must_have_an_id_and_name_no_other_reference() {
-        let is_read = |body: &str, must_name| booking(body.as_bytes(), "ours", must_name).is_ok();
+        let is_read =
+            |body: &str, must_name| read_booking(body.as_bytes(), "ours", must_name).is_ok();
         let cases = [
             (r#"{"booking_id":"BK-1","reference":"ours"}"#, true, true),
             (r#"{"booking_id":"BK-1","reference":"OURS"}"#, true, true),

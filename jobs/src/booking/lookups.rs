@@ -1,13 +1,13 @@
-//! The lookups of the engine, the operators and the routes. Each returns its [`Stamp`], so a caller
-//! cannot overlook that the result may be old. `freshness.rs` says what the stamp allows.
+//! The lookups of the engine, the operators and the routes. Each returns its [`LookupStamp`], so a
+//! caller cannot overlook that the result may be old. `freshness.rs` says what the stamp allows.
 //!
 //! `now_ms` is the database's clock at the start of the lookup, or earlier.
 
 use entity::tables::reservation::Details;
 
-use super::adapter::{Adapter, Fault, Inspected, Lookup};
-use super::age::stamped;
-use super::freshness::Stamp;
+use super::adapter::{Adapter, Fault, InspectedBooking, Lookup};
+use super::age::with_lookup_stamp;
+use super::freshness::LookupStamp;
 use super::{Context, Standing};
 
 /// Calls [`Adapter::look_up`].
@@ -15,17 +15,17 @@ pub(crate) async fn look_up(
     system: &dyn Adapter,
     context: &Context<'_>,
     now_ms: i64,
-) -> (Lookup, Stamp) {
-    stamped(now_ms, system.look_up(context)).await
+) -> (Lookup, LookupStamp) {
+    with_lookup_stamp(now_ms, system.look_up(context)).await
 }
 
 /// Calls [`Adapter::standing`].
-pub(crate) async fn standing(
+pub(crate) async fn look_up_status(
     system: &dyn Adapter,
     context: &Context<'_>,
     now_ms: i64,
-) -> (Result<Standing, Fault>, Stamp) {
-    stamped(now_ms, system.standing(context)).await
+) -> (Result<Standing, Fault>, LookupStamp) {
+    with_lookup_stamp(now_ms, system.standing(context)).await
 }
 
 /// Calls [`Adapter::inspect`].
@@ -33,8 +33,8 @@ pub async fn inspect(
     system: &dyn Adapter,
     context: &Context<'_>,
     now_ms: i64,
-) -> (Result<Option<Inspected>, Fault>, Stamp) {
-    stamped(now_ms, system.inspect(context)).await
+) -> (Result<Option<InspectedBooking>, Fault>, LookupStamp) {
+    with_lookup_stamp(now_ms, system.inspect(context)).await
 }
 
 /// Calls [`Adapter::describe`].
@@ -42,6 +42,6 @@ pub(crate) async fn describe(
     system: &dyn Adapter,
     reference: &str,
     now_ms: i64,
-) -> (Option<Details>, Stamp) {
-    stamped(now_ms, system.describe(reference)).await
+) -> (Option<Details>, LookupStamp) {
+    with_lookup_stamp(now_ms, system.describe(reference)).await
 }

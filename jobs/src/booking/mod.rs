@@ -35,7 +35,7 @@ use entity::tables::reservation::Details;
 
 pub use client::{HttpSettings, SetUpError};
 pub use context::Context;
-pub(crate) use context::{Shows, sample};
+pub(crate) use context::{ValuesComparison, probe_details};
 pub use refusal::{Reason, Refusal};
 pub use system::{BookingSystem, LookupResult, NoEffect, SendResult, Unknown};
 
@@ -53,8 +53,8 @@ pub struct NewBooking<'a> {
     pub reservation_id: &'a str,
     pub details: &'a Details,
     /// An earlier attempt may have used the reference. If the system refuses to use it again, the
-    /// result is [`SendResult::Spent`]. After a 5xx it is unknown: the service waits until the request
-    /// can take effect no more, and then replaces a reference that has no booking.
+    /// result is [`SendResult::Spent`]. After a 5xx it is unknown: the service waits until the
+    /// request can take effect no more, and then replaces a reference that has no booking.
     pub used_before: bool,
     pub lease_lasts: LeaseLasts<'a>,
 }
@@ -74,7 +74,7 @@ pub enum CheckError {
 pub struct Booking {
     /// 1..=255 characters ([`is_booking_id`]).
     pub booking_id: String,
-    /// The members that a change can change.
+    /// The fields that a change can change.
     pub shown: shown::Shown,
 }
 
@@ -107,7 +107,7 @@ pub fn is_same_id(one: &str, other: &str) -> bool {
 pub enum Standing {
     Booked(Booking),
     /// The booking system shows the booking with this id as cancelled or expired. Its absence is
-    /// never enough: a wrong address looks the same.
+    /// never enough: a wrong URL looks the same.
     Ended {
         booking_id: String,
     },

@@ -27,7 +27,7 @@ pub struct Refusal {
     pub detail: Option<String>,
     /// `None` if the booking system did not say why.
     pub reason: Option<Reason>,
-    /// The words of the booking system, made safe to show ([`shown_text`]).
+    /// The words of the booking system, made safe to show ([`sanitize_text`]).
     pub reason_text: Option<String>,
 }
 
@@ -59,8 +59,9 @@ impl Refusal {
     /// What the response of the booking system says about its refusal.
     #[must_use]
     pub fn said(status: u16, code: Option<&str>, text: Option<&str>) -> Self {
-        let reason_text = text.and_then(shown_text);
-        let known = [code, reason_text.as_deref()].into_iter().flatten().find_map(Reason::read);
+        let reason_text = text.and_then(sanitize_text);
+        let known =
+            [code, reason_text.as_deref()].into_iter().flatten().find_map(Reason::from_keywords);
         let reason =
             known.or_else(|| (code.is_some() || reason_text.is_some()).then_some(Reason::Other));
         Self { status: Some(status), detail: None, reason, reason_text }
@@ -81,8 +82,8 @@ impl Reason {
 
     /// Finds the reason in a code such as `SOLD_OUT`, or in the words of a text: many systems have
     /// no code of their own for it.
-    fn read(said: &str) -> Option<Self> {
-        const WORDS: [(&str, Reason); 9] = [
+    fn from_keywords(said: &str) -> Option<Self> {
+        const REASON_KEYWORDS: [(&str, Reason); 9] = [
             ("sold out", Reason::SoldOut),
             ("no availability", Reason::SoldOut),
             ("fully booked", Reason::SoldOut),
@@ -94,14 +95,14 @@ impl Reason {
             ("closed", Reason::NotAvailable),
         ];
         let said = said.to_lowercase().replace(['_', '-'], " ");
-        WORDS.iter().find(|(words, _)| said.contains(words)).map(|(_, reason)| *reason)
+        REASON_KEYWORDS.iter().find(|(words, _)| said.contains(words)).map(|(_, reason)| *reason)
     }
 }
 
 /// A text of another system that callers may show to people: on one line, at most 200 characters,
 /// without characters that control a terminal or the direction of the text. `None` if nothing is
 /// left.
-fn shown_text(text: &str) -> Option<String> {
+fn sanitize_text(text: &str) -> Option<String> {
     let is_control = |c: char| {
         c.is_control()
             || matches!(

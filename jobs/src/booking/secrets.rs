@@ -8,7 +8,7 @@ use serde_json::Value;
 /// A system may quote a header without these.
 const SCHEMES: [&str; 3] = ["Basic ", "Bearer ", "Token "];
 /// A shorter secret, such as the number of a hotel, may be a part of any number or word by chance.
-const UNMISTAKABLE_LENGTH: usize = 6;
+const MIN_SUBSTRING_MATCH_LENGTH: usize = 6;
 
 #[derive(Default)]
 pub(super) struct Secrets(BTreeSet<String>);
@@ -18,7 +18,7 @@ impl Secrets {
     pub(super) fn add(&mut self, value: &Value) {
         match value {
             Value::Array(list) => list.iter().for_each(|one| self.add(one)),
-            Value::Object(members) => members.values().for_each(|one| self.add(one)),
+            Value::Object(fields) => fields.values().for_each(|one| self.add(one)),
             Value::String(text) => {
                 self.add_text(text);
                 self.add_text(
@@ -46,20 +46,20 @@ impl Secrets {
         ]);
     }
 
-    pub(super) fn hidden_in(&self, text: &str) -> String {
+    pub(super) fn redact(&self, text: &str) -> String {
         let mut secrets = Vec::from_iter(&self.0);
         // One secret may be a part of another.
         secrets.sort_by_key(|secret| Reverse(secret.len()));
-        secrets.into_iter().fold(text.to_owned(), |text, secret| hide(&text, secret))
+        secrets.into_iter().fold(text.to_owned(), |text, secret| redact_secret(&text, secret))
     }
 }
 
-fn hide(text: &str, secret: &str) -> String {
+fn redact_secret(text: &str, secret: &str) -> String {
     let mut shown = String::new();
     let mut from = 0;
     for (at, _) in text.match_indices(secret) {
         let end = at + secret.len();
-        if secret.len() >= UNMISTAKABLE_LENGTH
+        if secret.len() >= MIN_SUBSTRING_MATCH_LENGTH
             || !(text[..at].ends_with(char::is_alphanumeric)
                 || text[end..].starts_with(char::is_alphanumeric))
         {
@@ -86,7 +86,7 @@ mod tests {
             "a%20b%7Ec*%2F%22",
             "a%20b~c%2A%2F%22",
         ] {
-            assert_eq!(secrets.hidden_in(&format!("<{quoted}>")), "<***>", "{quoted}");
+            assert_eq!(secrets.redact(&format!("<{quoted}>")), "<***>", "{quoted}");
         }
     }
 }

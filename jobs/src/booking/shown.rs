@@ -8,8 +8,8 @@ use serde_json::{Map, Value};
 
 use super::zone::Zone;
 
-/// The members that a change can change, as the booking system shows them. A missing or unreadable
-/// member says nothing.
+/// The fields that a change can change, as the booking system shows them. A missing or unreadable
+/// field says nothing.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Shown {
     quantity: Option<i64>,
@@ -59,22 +59,22 @@ impl Shown {
         Self { days_in: zone, ..self }
     }
 
-    /// Reads the members from the JSON of a booking. Anything else has none.
+    /// Reads the fields from the JSON of a booking. Anything else has none.
     #[must_use]
     pub fn read(body: &[u8]) -> Self {
-        let Ok(members) = serde_json::from_slice::<Map<String, Value>>(body) else {
+        let Ok(fields) = serde_json::from_slice::<Map<String, Value>>(body) else {
             return Self::default();
         };
-        let time = |name| match members.get(name)? {
+        let time = |name| match fields.get(name)? {
             Value::Null => Some(None),
             Value::String(text) => ShownTime::read(text).map(Some),
             _ => None,
         };
         Self {
-            quantity: members.get("quantity").and_then(whole_number),
+            quantity: fields.get("quantity").and_then(whole_number),
             starts_at: time("starts_at"),
             ends_at: time("ends_at"),
-            note: match members.get("note") {
+            note: match fields.get("note") {
                 Some(Value::Null) => Some(None),
                 Some(Value::String(text)) => Some(Some(text.clone())),
                 _ => None,
@@ -84,8 +84,8 @@ impl Shown {
     }
 
     /// Lets a time that is shown as the beginning of this `day` stand for all of it.
-    pub(super) fn widen(&mut self, member: &str, day: Day) {
-        let time = if member == "starts_at" { &mut self.starts_at } else { &mut self.ends_at };
+    pub(super) fn widen_to_day(&mut self, field: &str, day: Day) {
+        let time = if field == "starts_at" { &mut self.starts_at } else { &mut self.ends_at };
         if let Some(Some(time)) = time
             && time.at_us == day.us.start
         {
@@ -113,17 +113,17 @@ impl Shown {
         (self.quantity, at(self.starts_at), at(self.ends_at))
     }
 
-    /// The values to send for a change that sets the members in `set` to those of `after`. Each
-    /// other member keeps the shown value, because staff may have changed it. Of a shown day, it
+    /// The values to send for a change that sets the fields in `set` to those of `after`. Each
+    /// other field keeps the shown value, because staff may have changed it. Of a shown day, it
     /// keeps our time of day.
-    pub(super) fn kept(&self, after: &Details, set: &[&str]) -> Details {
-        let keeps = |member| !set.contains(&member);
+    pub(super) fn values_to_send(&self, after: &Details, set: &[&str]) -> Details {
+        let keeps = |field| !set.contains(&field);
         // The caller's start beside the shown end would be a period that nobody asked for.
         let keeps_period = keeps("starts_at") && (self.ends_at.is_none() || keeps("ends_at"));
         let time = |shown: Option<Option<ShownTime>>, ours| match shown {
-            Some(shown) if keeps_period && !ShownTime::is(shown, ours) => {
+            Some(shown) if keeps_period && !ShownTime::matches_time(shown, ours) => {
                 shown.and_then(|shown| match ours {
-                    Some(ours) => shown.instead_of(ours, self.days_in.as_ref()),
+                    Some(ours) => shown.resolve_timestamp(ours, self.days_in.as_ref()),
                     None => shown.at(),
                 })
             }
@@ -149,28 +149,28 @@ impl Shown {
         let shown = self.starts_at??;
         let start = ours.starts_at?;
         let end = ours.ends_at?;
-        if self.ends_at.is_some() || ShownTime::is(Some(shown), Some(start)) {
+        if self.ends_at.is_some() || ShownTime::matches_time(Some(shown), Some(start)) {
             return None;
         }
-        let moved = shown.instead_of(start, self.days_in.as_ref())?;
+        let moved = shown.resolve_timestamp(start, self.days_in.as_ref())?;
         let end_us = match &self.days_in {
             // The clocks may change during one of the two stays.
             Some(zone) => {
                 let local = |time: Timestamp| zone.local(time.into()).naive_local();
-                zone.not_before(local(end) + (local(moved) - local(start)))?.timestamp_micros()
+                zone.to_utc_lenient(local(end) + (local(moved) - local(start)))?.timestamp_micros()
             }
             None => end.micros() + (moved.micros() - start.micros()),
         };
         Timestamp::from_micros(end_us).ok()
     }
 
-    /// Whether the booking shows another value than the change asked for. Only the members that it
+    /// Whether the booking shows another value than the change asked for. Only the fields that it
     /// changes count. Booking systems shorten texts, so a note counts only if the change has
     /// nothing else and the old one is still shown.
     #[must_use]
     pub fn contradicts(&self, before: &Details, after: &Details) -> bool {
         let differs = |shown: Option<Option<ShownTime>>, old, new| {
-            old != new && shown.is_some_and(|shown| !ShownTime::is(shown, new))
+            old != new && shown.is_some_and(|shown| !ShownTime::matches_time(shown, new))
         };
         let shows_note = |details: &Details| {
             self.note
@@ -188,11 +188,11 @@ impl Shown {
             || differs(self.ends_at, before.ends_at, after.ends_at)
     }
 
-    /// The members that it shows with other values than these.
+    /// The fields that it shows with other values than these.
     #[doc(hidden)]
     #[must_use]
     pub fn differences(&self, details: &Details) -> Vec<&'static str> {
-        let members = [
+        let fields = [
             ("quantity", self.quantity.map(|shown| shown == i64::from(details.quantity))),
             // A system may choose the time if the request has none.
             (
@@ -200,14 +200,14 @@ impl Shown {
                 details
                     .starts_at
                     .and(self.starts_at)
-                    .map(|shown| ShownTime::is(shown, details.starts_at)),
+                    .map(|shown| ShownTime::matches_time(shown, details.starts_at)),
             ),
             (
                 "ends_at",
                 details
                     .ends_at
                     .and(self.ends_at)
-                    .map(|shown| ShownTime::is(shown, details.ends_at)),
+                    .map(|shown| ShownTime::matches_time(shown, details.ends_at)),
             ),
             (
                 "note",
@@ -216,7 +216,7 @@ impl Shown {
                     .map(|shown| is_same_text(shown.as_deref(), details.note.as_deref())),
             ),
         ];
-        members
+        fields
             .into_iter()
             .filter(|(_, is_same)| *is_same == Some(false))
             .map(|(name, _)| name)
@@ -225,7 +225,7 @@ impl Shown {
 
     /// `details` with the quantity and the times that differ here. An end that is not shown moves
     /// with the start. `None`: no reservation can have these values.
-    pub(crate) fn taken_over(&self, details: &Details) -> Option<Details> {
+    pub(crate) fn merged_into(&self, details: &Details) -> Option<Details> {
         let differences = self.differences(details);
         let mut there = details.clone();
         if differences.contains(&"quantity") {
@@ -237,7 +237,7 @@ impl Shown {
         ] {
             if differences.contains(&name) {
                 *time = match shown? {
-                    Some(shown) => Some(shown.instead_of((*time)?, self.days_in.as_ref())?),
+                    Some(shown) => Some(shown.resolve_timestamp((*time)?, self.days_in.as_ref())?),
                     None => None,
                 };
             }
@@ -246,7 +246,7 @@ impl Shown {
         there.starts_at.zip(there.ends_at).is_none_or(|(start, end)| start < end).then_some(there)
     }
 
-    /// Whether a change from `before` to `after` took effect. Only the members that it changes
+    /// Whether a change from `before` to `after` took effect. Only the fields that it changes
     /// count, and only if the shown value matches exactly one of the two. The note counts if
     /// nothing else decides: booking systems shorten texts. A change that changes nothing counts as
     /// not applied.
@@ -254,10 +254,12 @@ impl Shown {
     pub fn compare(&self, before: &Details, after: &Details) -> Change {
         let quantity =
             |details: &Details| self.quantity.map(|shown| shown == i64::from(details.quantity));
-        let starts_at =
-            |details: &Details| self.starts_at.map(|shown| ShownTime::is(shown, details.starts_at));
-        let ends_at =
-            |details: &Details| self.ends_at.map(|shown| ShownTime::is(shown, details.ends_at));
+        let starts_at = |details: &Details| {
+            self.starts_at.map(|shown| ShownTime::matches_time(shown, details.starts_at))
+        };
+        let ends_at = |details: &Details| {
+            self.ends_at.map(|shown| ShownTime::matches_time(shown, details.ends_at))
+        };
         let mut booked = vec![
             (before.quantity != after.quantity, quantity(before), quantity(after)),
             (before.starts_at != after.starts_at, starts_at(before), starts_at(after)),
@@ -323,13 +325,16 @@ impl ShownTime {
 
     /// The time that it most likely stands for. If it is a whole day, `ours` keeps its time of day:
     /// that in the `zone`, or else in UTC.
-    fn instead_of(self, ours: Timestamp, zone: Option<&Zone>) -> Option<Timestamp> {
+    fn resolve_timestamp(self, ours: Timestamp, zone: Option<&Zone>) -> Option<Timestamp> {
         const HOUR_US: i64 = 3_600_000_000;
         let Self { from_us, until_us, .. } = self;
         let next = |step: i64, like: i64| from_us + (like - from_us).rem_euclid(step);
         let in_zone = zone.and_then(|zone| {
             let day = zone.local(self.at()?.into()).date_naive();
-            Some(zone.not_before(day.and_time(zone.local(ours.into()).time()))?.timestamp_micros())
+            Some(
+                zone.to_utc_lenient(day.and_time(zone.local(ours.into()).time()))?
+                    .timestamp_micros(),
+            )
         });
         let same_hour = in_zone
             .filter(|time| (from_us..until_us).contains(time))
@@ -344,7 +349,7 @@ impl ShownTime {
         Timestamp::from_micros(self.at_us).ok()
     }
 
-    fn is(shown: Option<Self>, time: Option<Timestamp>) -> bool {
+    fn matches_time(shown: Option<Self>, time: Option<Timestamp>) -> bool {
         match (shown, time) {
             (None, None) => true,
             (Some(Self { from_us, until_us, .. }), Some(time)) => {
@@ -368,7 +373,7 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn details(members: &Value) -> Details {
+    fn details(fields: &Value) -> Details {
         let mut all = json!({
             "item_code": "A",
             "reserved_by": "B",
@@ -377,7 +382,7 @@ mod tests {
             "ends_at": null,
             "note": null
         });
-        for (name, value) in members.as_object().unwrap() {
+        for (name, value) in fields.as_object().unwrap() {
             all[name] = value.clone();
         }
         serde_json::from_value(all).unwrap()
@@ -388,7 +393,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_changed_member_contradicts_a_change() {
+    fn only_a_changed_field_contradicts_a_change() {
         let ten = "2031-05-06T10:00:00Z";
         let eleven = "2031-05-06T11:00:00Z";
         let before = details(&json!({"quantity": 2, "starts_at": ten, "note": "window"}));
@@ -438,7 +443,7 @@ mod tests {
             // A booking system may keep or shorten a text.
             (json!({"quantity": 7, "note": "window"}), Change::Applied),
             (json!({"quantity": 2, "note": "aisle"}), Change::NotApplied),
-            // Members that the change leaves alone do not count.
+            // Fields that the change leaves alone do not count.
             (json!({"starts_at": null, "ends_at": null}), Change::Undecidable),
         ] {
             assert_eq!(effect(&shown, &before, &after), expected, "{shown}");
@@ -515,7 +520,7 @@ mod tests {
             "starts_at": at("01T15:00:00.25"), "ends_at": at("01T16:00:00.25")});
         let ours: Details = serde_json::from_value(ours).unwrap();
         let values = |shown: Shown| {
-            let there = shown.taken_over(&ours)?;
+            let there = shown.merged_into(&ours)?;
             Some((there.quantity, there.starts_at?, there.ends_at))
         };
         let read = |booking: Value| values(Shown::read(booking.to_string().as_bytes()));

@@ -8,7 +8,9 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use entity::tables::reservation::Details;
 
-use super::adapter::{Adapter, Applied, Fault, FaultClass, Habits, Lookup, Sent};
+use super::adapter::{
+    Adapter, AdapterProperties, AppliedChange, Fault, FaultClass, Lookup, WriteReply,
+};
 use super::{Booking, CheckError, Context, Created, LeaseLasts, NewBooking, Refusal, Standing};
 
 /// One kind of booking system. An adapter keeps no state about bookings: every process must reach
@@ -23,7 +25,7 @@ pub trait BookingSystem: std::fmt::Debug + Send + Sync {
     /// Asks for a booking, or for a hold that [`BookingSystem::confirm`] turns into one.
     async fn create(&self, new: &NewBooking<'_>) -> SendResult<Created>;
 
-    /// As [`BookingSystem::create`], for an adapter that sends [`Context::extras`]. The service
+    /// Like [`BookingSystem::create`], for an adapter that sends [`Context::extras`]. The service
     /// calls this one.
     async fn create_with(
         &self,
@@ -39,7 +41,7 @@ pub trait BookingSystem: std::fmt::Debug + Send + Sync {
         SendResult::Unknown(Unknown::Unreadable)
     }
 
-    /// As [`BookingSystem::confirm`], with the context. The service calls this one.
+    /// Like [`BookingSystem::confirm`], with the context. The service calls this one.
     async fn confirm_with(
         &self,
         held: &NewBooking<'_>,
@@ -64,24 +66,24 @@ pub trait BookingSystem: std::fmt::Debug + Send + Sync {
     /// Looks up the booking of `reference`. This has no effect.
     async fn look_up(&self, reference: &str) -> LookupResult;
 
-    /// As [`BookingSystem::look_up`], for an adapter that needs more than the reference. The
+    /// Like [`BookingSystem::look_up`], for an adapter that needs more than the reference. The
     /// service calls this one, as it does the next two.
     async fn look_up_with(&self, context: &Context<'_>) -> LookupResult {
         self.look_up(context.reference).await
     }
 
-    /// As [`BookingSystem::change`]. The `context` has the values before the change, which tell
+    /// Like [`BookingSystem::change`]. The `context` has the values before the change, which tell
     /// whether a response shows the change.
     async fn change_with(&self, context: &Context<'_>, key: &str, details: &Details) -> SendResult {
         self.change(context.reference, key, details, context.lease_lasts).await
     }
 
-    /// As [`BookingSystem::cancel`].
+    /// Like [`BookingSystem::cancel`].
     async fn cancel_with(&self, context: &Context<'_>, key: &str) -> SendResult {
         self.cancel(context.reference, key).await
     }
 
-    /// Returns a reference as it stands in the booking system, if that accepts no UUID.
+    /// Returns a reference as it appears in the booking system, if that accepts no UUID.
     fn form_of(&self, reference: &str) -> String {
         reference.to_owned()
     }
@@ -119,7 +121,7 @@ pub enum NoEffect {
     /// There was no connection, or a request that must come before the booking, such as a check of
     /// availability, got no response.
     NoConnection,
-    /// 401, 403, 404, 405 or 407: our token, our address or the password of our proxy is wrong.
+    /// 401, 403, 404, 405 or 407: our token, our URL or the password of our proxy is wrong.
     Misconfigured { status: u16 },
     /// 429.
     Busy {
@@ -155,7 +157,7 @@ pub enum LookupResult {
     Refused(Refusal),
     /// There is no such booking at this moment.
     NotFound,
-    /// As [`SendResult::Spent`].
+    /// Like [`SendResult::Spent`].
     Spent,
     Unknown(Unknown),
 }
@@ -269,7 +271,7 @@ impl<A: Adapter + 'static> BookingSystem for A {
     }
 
     async fn look_up_with(&self, context: &Context<'_>) -> LookupResult {
-        super::age::unstamped(Adapter::look_up(self, context)).await.into()
+        super::age::reject_cached_absence(Adapter::look_up(self, context)).await.into()
     }
 
     fn form_of(&self, reference: &str) -> String {
@@ -285,7 +287,7 @@ impl<A: Adapter + 'static> BookingSystem for A {
     }
 
     fn holds_first(&self) -> bool {
-        self.habits() != Habits::default()
+        self.properties() != AdapterProperties::default()
     }
 
     fn into_adapter(self: Arc<Self>) -> Option<Arc<dyn Adapter>> {
@@ -296,18 +298,23 @@ impl<A: Adapter + 'static> BookingSystem for A {
 /// Returns the adapter behind a booking system that has passed through a released signature.
 #[must_use]
 pub fn adapter_of(system: Arc<dyn BookingSystem>) -> Arc<dyn Adapter> {
-    Arc::clone(&system).into_adapter().unwrap_or_else(|| Arc::new(Foreign(system)))
+    Arc::clone(&system).into_adapter().unwrap_or_else(|| Arc::new(ThirdPartyAdapter(system)))
 }
 
 /// An adapter of another author.
 #[derive(Debug)]
-struct Foreign(Arc<dyn BookingSystem>);
+struct ThirdPartyAdapter(Arc<dyn BookingSystem>);
 
 #[async_trait]
-impl Adapter for Foreign {
-    fn habits(&self) -> Habits {
+impl Adapter for ThirdPartyAdapter {
+    fn properties(&self) -> AdapterProperties {
         let any = self.0.holds_first();
-        Habits { holds: any, asks_first: any, repeats_changes: any, ..Habits::default() }
+        AdapterProperties {
+            holds: any,
+            asks_first: any,
+            repeats_changes: any,
+            ..AdapterProperties::default()
+        }
     }
 
     fn form_of(&self, reference: &str) -> String {
@@ -318,20 +325,21 @@ impl Adapter for Foreign {
         self.0.check().await
     }
 
-    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> Sent<Created> {
+    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> WriteReply<Created> {
         self.0.create_with(new, context).await.into()
     }
 
-    async fn confirm(&self, held: &NewBooking<'_>, context: &Context<'_>) -> Sent<Booking> {
+    async fn confirm(&self, held: &NewBooking<'_>, context: &Context<'_>) -> WriteReply<Booking> {
         self.0.confirm_with(held, context).await.into()
     }
 
-    async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> Sent {
-        Sent::from(self.0.change_with(context, key, details).await).map(|()| Applied::default())
+    async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> WriteReply {
+        WriteReply::from(self.0.change_with(context, key, details).await)
+            .map(|()| AppliedChange::default())
     }
 
-    async fn cancel(&self, context: &Context<'_>, key: &str) -> Sent {
-        Sent::from(self.0.cancel_with(context, key).await).map(|()| Applied::default())
+    async fn cancel(&self, context: &Context<'_>, key: &str) -> WriteReply {
+        WriteReply::from(self.0.cancel_with(context, key).await).map(|()| AppliedChange::default())
     }
 
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
@@ -397,7 +405,7 @@ impl From<Fault> for Unknown {
 impl Fault {
     /// The cause as commands print it. They keep the released words of [`Unknown`], except where
     /// that type can only call the response unreadable.
-    pub(crate) fn for_operator(&self) -> String {
+    pub(crate) fn operator_message(&self) -> String {
         match Unknown::from(self.clone()) {
             Unknown::Unreadable => self.to_string(),
             released => released.to_string(),
@@ -429,36 +437,36 @@ impl From<Unknown> for Fault {
     }
 }
 
-impl<T> Sent<T> {
-    fn map<U>(self, convert: impl FnOnce(T) -> U) -> Sent<U> {
+impl<T> WriteReply<T> {
+    fn map<U>(self, convert: impl FnOnce(T) -> U) -> WriteReply<U> {
         match self {
-            Self::Done { status, result } => Sent::Done { status, result: convert(result) },
-            Self::Refused(refusal) => Sent::Refused(refusal),
+            Self::Done { status, result } => WriteReply::Done { status, result: convert(result) },
+            Self::Refused(refusal) => WriteReply::Refused(refusal),
             Self::Pending { status, booking, is_shown } => {
-                Sent::Pending { status, booking, is_shown }
+                WriteReply::Pending { status, booking, is_shown }
             }
-            Self::Declined => Sent::Declined,
-            Self::Spent => Sent::Spent,
-            Self::NoEffect(why) => Sent::NoEffect(why),
-            Self::Unknown(why) => Sent::Unknown(why),
+            Self::Declined => WriteReply::Declined,
+            Self::Spent => WriteReply::Spent,
+            Self::NoEffect(why) => WriteReply::NoEffect(why),
+            Self::Unknown(why) => WriteReply::Unknown(why),
         }
     }
 }
 
-impl<T> From<Sent<T>> for SendResult<T> {
-    fn from(sent: Sent<T>) -> Self {
+impl<T> From<WriteReply<T>> for SendResult<T> {
+    fn from(sent: WriteReply<T>) -> Self {
         match sent {
-            Sent::Done { status, result } => Self::Done { status, result },
-            Sent::Refused(refusal) => Self::Refused(refusal),
-            Sent::Pending { .. } | Sent::Declined => Self::Unknown(Unknown::Undecided),
-            Sent::Spent => Self::Spent,
-            Sent::NoEffect(why) => Self::NoEffect(why.into()),
-            Sent::Unknown(why) => Self::Unknown(why.into()),
+            WriteReply::Done { status, result } => Self::Done { status, result },
+            WriteReply::Refused(refusal) => Self::Refused(refusal),
+            WriteReply::Pending { .. } | WriteReply::Declined => Self::Unknown(Unknown::Undecided),
+            WriteReply::Spent => Self::Spent,
+            WriteReply::NoEffect(why) => Self::NoEffect(why.into()),
+            WriteReply::Unknown(why) => Self::Unknown(why.into()),
         }
     }
 }
 
-impl<T> From<SendResult<T>> for Sent<T> {
+impl<T> From<SendResult<T>> for WriteReply<T> {
     fn from(sent: SendResult<T>) -> Self {
         match sent {
             SendResult::Done { status, result } => Self::Done { status, result },

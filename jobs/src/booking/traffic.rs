@@ -1,4 +1,4 @@
-//! Counts the HTTP requests of one call to an adapter, for the gate.
+//! Counts the HTTP requests of one call to an adapter, for the concurrency limiter.
 //!
 //! The count lives in the task, because an adapter of another author may call one of ours through
 //! `BookingSystem`, whose signatures have no room for it.
@@ -8,26 +8,27 @@ use std::time::Duration;
 
 /// What our HTTP client saw during one call. The result tells only how the last request ended.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Traffic {
+pub(crate) struct CallTraffic {
     pub(crate) requests: u32,
     /// One of the requests got 429 with this `Retry-After`.
     pub(crate) retry_after: Option<Duration>,
 }
 
 tokio::task_local! {
-    static TRAFFIC: Cell<Traffic>;
+    static TRAFFIC: Cell<CallTraffic>;
 }
 
-pub(crate) async fn of<R>(call: impl Future<Output = R>) -> (R, Traffic) {
+pub(crate) async fn measure<R>(call: impl Future<Output = R>) -> (R, CallTraffic) {
     TRAFFIC.scope(Cell::default(), async { (call.await, TRAFFIC.with(Cell::get)) }).await
 }
 
 pub(crate) fn count_request() {
-    let _ = TRAFFIC
-        .try_with(|traffic| traffic.update(|seen| Traffic { requests: seen.requests + 1, ..seen }));
+    let _ = TRAFFIC.try_with(|traffic| {
+        traffic.update(|seen| CallTraffic { requests: seen.requests + 1, ..seen })
+    });
 }
 
-pub(crate) fn count_busy(retry_after_s: u64) {
+pub(crate) fn record_retry_after(retry_after_s: u64) {
     let retry_after = Some(Duration::from_secs(retry_after_s));
-    let _ = TRAFFIC.try_with(|traffic| traffic.update(|seen| Traffic { retry_after, ..seen }));
+    let _ = TRAFFIC.try_with(|traffic| traffic.update(|seen| CallTraffic { retry_after, ..seen }));
 }

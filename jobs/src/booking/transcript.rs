@@ -9,7 +9,7 @@ use program::terminal::show;
 use reqwest::RequestBuilder;
 use serde_json::Value;
 
-use super::client::{Failed, Reply};
+use super::client::{HttpReply, TransportFailure};
 use super::secrets::Secrets;
 
 /// A longer body is cut, in characters.
@@ -38,20 +38,20 @@ pub(super) async fn without_response_body<T>(work: impl Future<Output = T>) -> T
 }
 
 /// Never prints the texts in this value.
-pub(super) fn hide(value: &Value) {
+pub(super) fn register_secrets(value: &Value) {
     let _ = TRANSCRIPT.try_with(|transcript| transcript.borrow_mut().secrets.add(value));
 }
 
 /// Prints a line below the call.
-pub(super) fn note(line: impl Display) {
+pub(super) fn print_note(line: impl Display) {
     let _ = TRANSCRIPT.try_with(|transcript| {
-        show(&format!("    {}", transcript.borrow().shown(&line.to_string())))
+        show(&format!("    {}", transcript.borrow().redacted_line(&line.to_string())))
     });
 }
 
-/// Notes something that makes the check fail. Returns false if no check runs.
-pub(super) fn doubt(line: impl Display) -> bool {
-    note(&line);
+/// Records something that makes the check fail. Returns false if no check runs.
+pub(super) fn record_problem(line: impl Display) -> bool {
+    print_note(&line);
     TRANSCRIPT
         .try_with(|transcript| transcript.borrow_mut().doubts.insert(line.to_string()))
         .is_ok()
@@ -67,11 +67,11 @@ pub(super) fn describe(request: &RequestBuilder) -> Option<String> {
 }
 
 /// Prints a request together with its response, so that calls at the same time do not mix.
-pub(super) fn exchanged(request: &str, reply: &Result<Reply, Failed>) {
-    note(request);
+pub(super) fn print_exchange(request: &str, reply: &Result<HttpReply, TransportFailure>) {
+    print_note(request);
     match reply {
         Ok(reply) if RESPONSE_IS_SECRET.try_with(|()| ()).is_ok() => {
-            note(format_args!("< {}", reply.status))
+            print_note(format_args!("< {}", reply.status))
         }
         // The id may be in a header.
         Ok(reply) if reply.body.is_empty() => {
@@ -79,19 +79,21 @@ pub(super) fn exchanged(request: &str, reply: &Result<Reply, Failed>) {
                 .headers
                 .iter()
                 .filter(|(name, _)| *name == "location" || name.as_str().starts_with("x-"));
-            note(format_args!("< {} {:?}", reply.status, headers.collect::<Vec<_>>()));
+            print_note(format_args!("< {} {:?}", reply.status, headers.collect::<Vec<_>>()));
         }
         Ok(reply) => {
-            note(format_args!("< {} {}", reply.status, String::from_utf8_lossy(&reply.body)))
+            print_note(format_args!("< {} {}", reply.status, String::from_utf8_lossy(&reply.body)))
         }
-        Err(Failed::NotSent(why) | Failed::Unknown(why)) => note(format_args!("< {why}")),
+        Err(TransportFailure::NotSent(why) | TransportFailure::Unknown(why)) => {
+            print_note(format_args!("< {why}"))
+        }
     }
 }
 
 impl Transcript {
     /// The text on one line, without secrets, and cut after that.
-    fn shown(&self, text: &str) -> String {
-        let line = self.secrets.hidden_in(text).split_whitespace().collect::<Vec<_>>().join(" ");
+    fn redacted_line(&self, text: &str) -> String {
+        let line = self.secrets.redact(text).split_whitespace().collect::<Vec<_>>().join(" ");
         match line.char_indices().nth(BODY_LIMIT) {
             Some((end, _)) => format!("{} ...", &line[..end]),
             None => line,

@@ -12,8 +12,10 @@ use chrono::{
 };
 use jiff::tz::{AmbiguousOffset, TimeZone, TimeZoneDatabase};
 
-static RULES: LazyLock<Rules> = LazyLock::new(|| {
-    Rules::newest(&std::env::var_os("TZDIR").map_or("/usr/share/zoneinfo".into(), PathBuf::from))
+static RULES: LazyLock<TimeZoneRules> = LazyLock::new(|| {
+    TimeZoneRules::newest(
+        &std::env::var_os("TZDIR").map_or("/usr/share/zoneinfo".into(), PathBuf::from),
+    )
 });
 
 /// The version of the rules that this process uses, such as `2026f`.
@@ -22,12 +24,12 @@ pub fn version() -> &'static str {
     &RULES.version
 }
 
-struct Rules {
+struct TimeZoneRules {
     version: String,
     machine: Option<TimeZoneDatabase>,
 }
 
-impl Rules {
+impl TimeZoneRules {
     fn newest(folder: &Path) -> Self {
         let first_line = |name| {
             let text = std::fs::read_to_string(folder.join(name)).ok()?;
@@ -59,10 +61,10 @@ impl Zone {
         RULES.zone(name)
     }
 
-    fn offset(&self, at: DateTime<Utc>) -> Named {
-        let info = self.0.to_offset_info(for_rules(at));
+    fn offset(&self, at: DateTime<Utc>) -> NamedOffset {
+        let info = self.0.to_offset_info(to_jiff_timestamp(at));
         let fixed = FixedOffset::east_opt(info.offset().seconds()).unwrap_or_else(|| Utc.fix());
-        Named(fixed, info.abbreviation().to_owned())
+        NamedOffset(fixed, info.abbreviation().to_owned())
     }
 
     pub(super) fn local(&self, at: DateTime<Utc>) -> DateTime<FixedOffset> {
@@ -70,7 +72,7 @@ impl Zone {
     }
 
     /// `None` if the format has an unknown `%`.
-    pub(super) fn write(&self, at: DateTime<Utc>, format: &str) -> Option<String> {
+    pub(super) fn format_local(&self, at: DateTime<Utc>, format: &str) -> Option<String> {
         let local = self.local(at);
         let mut text = String::new();
         let day = Some(local.date_naive());
@@ -82,18 +84,19 @@ impl Zone {
     }
 
     /// The first moment at which the clocks show this time. `None` if they skip it.
-    pub(super) fn first(&self, local: NaiveDateTime) -> Option<DateTime<Utc>> {
-        self.not_before(local).filter(|at| self.local(*at).naive_local() == local)
+    pub(super) fn earliest_instant(&self, local: NaiveDateTime) -> Option<DateTime<Utc>> {
+        self.to_utc_lenient(local).filter(|at| self.local(*at).naive_local() == local)
     }
 
     /// Some zones skip midnight when the clocks go forward. Their day then begins at 01:00.
     pub(super) fn start_of(&self, day: NaiveDate) -> Option<DateTime<Utc>> {
-        self.not_before(day.and_time(NaiveTime::MIN))
+        self.to_utc_lenient(day.and_time(NaiveTime::MIN))
     }
 
-    /// As [`Zone::first`], but a time that the clocks skip moves on by the skipped time.
-    pub(super) fn not_before(&self, local: NaiveDateTime) -> Option<DateTime<Utc>> {
-        let civil = TimeZone::UTC.to_datetime(for_rules(local.and_utc()));
+    /// Like [`Zone::earliest_instant`], but a time that the clocks skip moves on by the skipped
+    /// time.
+    pub(super) fn to_utc_lenient(&self, local: NaiveDateTime) -> Option<DateTime<Utc>> {
+        let civil = TimeZone::UTC.to_datetime(to_jiff_timestamp(local.and_utc()));
         let (AmbiguousOffset::Unambiguous { offset }
         | AmbiguousOffset::Gap { before: offset, .. }
         | AmbiguousOffset::Fold { before: offset, .. }) =
@@ -103,21 +106,21 @@ impl Zone {
 }
 
 /// jiff's times end on 9999-12-30, a day before the usual "no end". Later ones get its last offset.
-fn for_rules(at: DateTime<Utc>) -> jiff::Timestamp {
+fn to_jiff_timestamp(at: DateTime<Utc>) -> jiff::Timestamp {
     jiff::Timestamp::from_second(at.timestamp()).unwrap_or(jiff::Timestamp::MAX)
 }
 
 /// An offset with its abbreviation, for `%Z`.
 #[derive(Debug, Clone)]
-struct Named(FixedOffset, String);
+struct NamedOffset(FixedOffset, String);
 
-impl chrono::Offset for Named {
+impl chrono::Offset for NamedOffset {
     fn fix(&self) -> FixedOffset {
         self.0
     }
 }
 
-impl fmt::Display for Named {
+impl fmt::Display for NamedOffset {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.1)
     }
@@ -140,8 +143,8 @@ mod tests {
         {
             std::fs::write(folder.path().join("tzdata.zi"), format!("# version {machine}\n"))
                 .unwrap();
-            let rules = Rules::newest(folder.path());
-            let hour = |name| rules.zone(name).unwrap().write(noon, "%H %Z").unwrap();
+            let rules = TimeZoneRules::newest(folder.path());
+            let hour = |name| rules.zone(name).unwrap().format_local(noon, "%H %Z").unwrap();
             assert_eq!((&*rules.version, &*hour("Europe/Berlin")), (version, berlin));
             assert_eq!(hour("Europe/London"), "12 GMT");
         }

@@ -92,7 +92,7 @@ async fn parse_and_run(command: clap::Command) -> ExitCode {
     };
     // A command says itself how its attempt has ended.
     let quiet = if arguments.command.is_some() { "jobs::engine::settle=warn" } else { "" };
-    let _telemetry = match crate::process::telemetry::start_with("jobs", quiet) {
+    let _telemetry = match crate::process::telemetry::start_with_directives("jobs", quiet) {
         Ok(telemetry) => telemetry,
         Err(error) => {
             print_error(error);

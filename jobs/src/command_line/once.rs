@@ -18,7 +18,7 @@ const PROGRESS_EVERY: Duration = Duration::from_millis(500);
 pub(super) async fn run(jobs: &[ScheduledJob], db: &Database) -> bool {
     let mut succeeded = true;
     for job in jobs {
-        let mut run = pin!(job.run_and_tell());
+        let mut run = pin!(job.run_with_summary());
         let told = loop {
             match job.name() {
                 CLEANUP => show_progress(&format!(
@@ -48,7 +48,7 @@ pub(super) async fn run(jobs: &[ScheduledJob], db: &Database) -> bool {
 
 /// Waits for the end of the runs. After a signal they take no more keys and have the grace to
 /// finish; the exit status then says that not everything was done.
-pub(super) async fn until_stopped(
+pub(super) async fn run_with_graceful_shutdown(
     runs: impl Future<Output = bool>,
     stop: &CancellationToken,
     stop_signal: &mut StopSignal,

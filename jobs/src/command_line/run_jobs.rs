@@ -13,18 +13,18 @@ use program::{StopSignal, Stopped};
 use tokio_util::sync::CancellationToken;
 
 use super::{Arguments, JobName, once};
-use crate::config::{self, Followed, Follower};
+use crate::config::{self, EffectiveSettings, ServerSettingsReader};
 use crate::process::metrics::{Exposition, Metrics};
 use crate::process::monitor::{self, Monitor};
 use crate::process::telemetry::worker_id;
 use crate::scheduled::delete_expired_keys::DeleteExpiredKeys;
 use crate::scheduled::scheduler::ScheduledJob;
-use crate::scheduled::{self, Patience};
-use crate::wiring::{self, Work};
+use crate::scheduled::{self, JobDeadlines};
+use crate::wiring::{self, WorkerRuntime};
 
-type Failure = Box<dyn Error>;
+type RunError = Box<dyn Error>;
 
-pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
+pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode, RunError> {
     config::check(&arguments.booking, &arguments.keys)?;
     let stop_signal = &mut StopSignal::receive()?;
     // A service may start before `api`. Cron starts in another folder than the server.
@@ -41,15 +41,15 @@ async fn run_by_schedule(
     arguments: &Arguments,
     keys: Keys,
     stop_signal: &mut StopSignal,
-) -> Result<ExitCode, Failure> {
-    let follower = Arc::new(Follower::new(&arguments.booking, &arguments.keys));
+) -> Result<ExitCode, RunError> {
+    let follower = Arc::new(ServerSettingsReader::new(&arguments.booking, &arguments.keys));
     let followed = stop_signal.unless("the database", follower.read(keys.db())).await?;
-    let mut work = start_work(arguments, (follower, followed), keys, stop_signal).await?;
+    let mut work = start_worker_runtime(arguments, (follower, followed), keys, stop_signal).await?;
     if let Some(address) = arguments.listen {
         let settler = &work.settler;
         let monitor = Monitor {
             health: settler.health().clone(),
-            patience: Patience::new(&arguments.schedule),
+            patience: JobDeadlines::new(&arguments.schedule),
             exposition: Exposition::new(settler.keys().clone(), settler.metrics().clone()),
             stop: work.stop.clone(),
         };
@@ -58,7 +58,7 @@ async fn run_by_schedule(
             .map_err(|error| format!("cannot listen on {address} (--listen): {error}"))?;
         say(format_args!("jobs: health and metrics on http://{bound}"));
     }
-    work.schedule(&arguments.schedule).await?;
+    work.start_scheduler(&arguments.schedule).await?;
     say("jobs: the scheduler runs; stop it with SIGTERM or Ctrl-C");
     program::tell_systemd_ready();
     stop_signal.requested().await;
@@ -73,15 +73,15 @@ async fn run_once(
     arguments: &Arguments,
     keys: Keys,
     stop_signal: &mut StopSignal,
-) -> Result<ExitCode, Failure> {
+) -> Result<ExitCode, RunError> {
     let db = keys.db().clone();
-    let follower = Arc::new(Follower::new(&arguments.booking, &arguments.keys));
+    let follower = Arc::new(ServerSettingsReader::new(&arguments.booking, &arguments.keys));
     let followed = stop_signal.unless("the database", follower.read(&db)).await?;
     let mut cleanup = DeleteExpiredKeys::new(keys.clone(), followed.keys.key_retention);
     cleanup.time_limit = Duration::MAX;
     let cleanup = |worker, stop| ScheduledJob::cleanup(cleanup, db.clone(), worker, stop);
     let mut stop = CancellationToken::new();
-    let mut journal = None;
+    let mut call_log = None;
     let webhooks =
         scheduled::webhook_job(db.clone(), Metrics::default(), worker_id(), stop.clone());
     let mut is_refused = false;
@@ -89,15 +89,18 @@ async fn run_once(
         (Some(JobName::Cleanup), _) => vec![cleanup(worker_id(), stop.clone())],
         (Some(JobName::Webhooks), _) => vec![webhooks],
         (Some(JobName::Release), _) => {
-            let work = start_work(arguments, (follower, followed), keys, stop_signal).await?;
+            let work =
+                start_worker_runtime(arguments, (follower, followed), keys, stop_signal).await?;
             let jobs = vec![work.release_job()];
             stop = work.stop;
-            journal = Some(work.journal);
+            call_log = Some(work.call_log);
             jobs
         }
         (None, protocol) => {
             let started = match protocol {
-                Ok(()) => start_work(arguments, (follower, followed), keys, stop_signal).await,
+                Ok(()) => {
+                    start_worker_runtime(arguments, (follower, followed), keys, stop_signal).await
+                }
                 Err(why) => Err(why.into()),
             };
             match started {
@@ -106,7 +109,7 @@ async fn run_once(
                     let cleanup = cleanup(work.worker.clone(), work.stop.clone());
                     let jobs = vec![work.release_job(), work.webhook_job(), cleanup];
                     stop = work.stop;
-                    journal = Some(work.journal);
+                    call_log = Some(work.call_log);
                     jobs
                 }
                 Err(why) if why.is::<Stopped>() => return Err(why),
@@ -121,20 +124,21 @@ async fn run_once(
     };
     let runs = async {
         let succeeded = once::run(&jobs, &db).await;
-        if let Some(journal) = journal {
-            journal.close().await;
+        if let Some(call_log) = call_log {
+            call_log.close().await;
         }
         succeeded && !is_refused
     };
-    once::until_stopped(runs, &stop, stop_signal, arguments.schedule.shutdown_grace).await
+    once::run_with_graceful_shutdown(runs, &stop, stop_signal, arguments.schedule.shutdown_grace)
+        .await
 }
 
-async fn start_work(
+async fn start_worker_runtime(
     arguments: &Arguments,
-    (follower, followed): (Arc<Follower>, Followed),
+    (follower, followed): (Arc<ServerSettingsReader>, EffectiveSettings),
     keys: Keys,
     stop_signal: &mut StopSignal,
-) -> Result<Work, Failure> {
+) -> Result<WorkerRuntime, RunError> {
     let Some(url) = arguments.booking.booking_url.clone() else {
         // The sandbox knows none of the real bookings, so the release job would release their keys.
         if let Some(used) =
@@ -152,16 +156,17 @@ async fn start_work(
             .into());
     };
     followed.check_protocol()?;
-    let Followed { booking, keys: key_settings, protocol_of_server, .. } = &followed;
+    let EffectiveSettings { booking, keys: key_settings, protocol_of_server, .. } = &followed;
     if protocol_of_server.is_none() {
         tracing::warn!(
             "no server has noted its settings in this database yet; until `api` of this version \
              starts, the release job relies on its own"
         );
     }
-    let system = wiring::connect(&keys, booking, url, stop_signal).await?;
+    let system = wiring::prepare_booking_system(&keys, booking, url, stop_signal).await?;
     let mut work =
-        Work::start(keys, system, booking, key_settings, arguments.accepted, stop_signal).await?;
+        WorkerRuntime::start(keys, system, booking, key_settings, arguments.accepted, stop_signal)
+            .await?;
     work.follower = Some(follower);
     Ok(work)
 }

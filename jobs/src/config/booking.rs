@@ -12,11 +12,11 @@ use reqwest::header::HeaderValue;
 use crate::booking::rest::RestArgs;
 use crate::booking::{certificate, proxy};
 use crate::gate::{Concurrency, RateOrOff};
-use crate::process::values::{base_address, duration, duration_or_zero, is_loopback};
+use crate::process::values::{base_url, duration, duration_or_zero, is_loopback};
 
 pub(crate) const RETRY_ACCEPTED_FOR: Duration = Duration::from_secs(300);
 
-// Programs construct `BookingArgs`, so a new setting of the booking system stands here.
+// Programs construct `BookingArgs`, so a new setting of the booking system belongs here.
 #[doc(hidden)]
 #[derive(Debug, Clone, Copy, Args)]
 #[command(next_help_heading = "Booking system")]
@@ -59,7 +59,7 @@ pub struct BookingArgs {
     pub rest: RestArgs,
     /// Base URL of the booking system; without it `api` starts its sandbox
     #[arg(long, env, value_name = "URL", hide_env_values = true)]
-    #[arg(value_parser = base_address, global = true)]
+    #[arg(value_parser = base_url, global = true)]
     pub booking_url: Option<Url>,
     /// Protocol of the booking system [default: http]
     #[arg(long, env, value_name = "PROTOCOL")]
@@ -72,11 +72,11 @@ pub struct BookingArgs {
     /// Proxy for the calls to BOOKING_URL, such as http://proxy.example:3128; HTTPS_PROXY and the
     /// like are ignored
     #[arg(long, env, value_name = "URL", hide_env_values = true)]
-    #[arg(value_parser = proxy_address, global = true)]
+    #[arg(value_parser = proxy_url, global = true)]
     pub booking_proxy: Option<Url>,
     /// Proxy for the calls to webhooks on other machines
     #[arg(long, env, value_name = "URL", hide_env_values = true)]
-    #[arg(value_parser = proxy_address, global = true)]
+    #[arg(value_parser = proxy_url, global = true)]
     pub webhook_proxy: Option<Url>,
     /// Longest duration of a call to the booking system
     #[arg(long, env, value_name = "DURATION", default_value = "10s")]
@@ -212,8 +212,8 @@ fn protocol() -> impl TypedValueParser<Value = Protocol> {
         .map(|name| Protocol::from_str(&name, false).unwrap_or(Protocol::Http))
 }
 
-/// Parses the address of an HTTP proxy. It may hold user and password.
-fn proxy_address(text: &str) -> Result<Url, String> {
+/// Parses the URL of an HTTP proxy. It may hold user and password.
+fn proxy_url(text: &str) -> Result<Url, String> {
     let is_proxy = |url: &Url| {
         matches!(url.scheme(), "http" | "https")
             && url.path() == "/"

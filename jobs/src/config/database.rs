@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use entity::database::{Database, DatabaseSettings};
 use futures_util::FutureExt as _;
-use migration::Due;
+use migration::PendingMigrations;
 use migration::locks::LockWait;
 use migration::start::Start;
 use program::StopSignal;
@@ -52,15 +52,15 @@ pub async fn open(
     database: &DatabaseArgs,
     stop: &mut StopSignal,
 ) -> Result<Database, Box<dyn Error>> {
-    open_for(Purpose::Server, database, stop).await
+    open_for(OpenPurpose::Server, database, stop).await
 }
 
-/// As [`open`], for a command: it gives up behind a lock.
+/// Like [`open`], for a command: it gives up behind a lock.
 pub(crate) async fn open_or_create(
     database: &DatabaseArgs,
     stop: &mut StopSignal,
 ) -> Result<Database, Box<dyn Error>> {
-    open_for(Purpose::CreatingCommand, database, stop).await
+    open_for(OpenPurpose::CreatingCommand, database, stop).await
 }
 
 /// Opens the database for a command that reports or changes what is in it. It creates neither a
@@ -68,45 +68,45 @@ pub(crate) async fn open_or_create(
 /// notice that `DATABASE_URL` is wrong.
 ///
 /// # Errors
-/// As [`open`], and if the database does not exist, is empty, or stays locked for a minute.
+/// Like [`open`], and if the database does not exist, is empty, or stays locked for a minute.
 pub async fn open_existing(
     database: &DatabaseArgs,
     stop: &mut StopSignal,
 ) -> Result<Database, Box<dyn Error>> {
     migration::connect::require_file(&database.database_url)?;
-    open_for(Purpose::Command, database, stop).await
+    open_for(OpenPurpose::Command, database, stop).await
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Purpose {
+enum OpenPurpose {
     Server,
     CreatingCommand,
     Command,
 }
 
 async fn open_for(
-    purpose: Purpose,
+    purpose: OpenPurpose,
     database: &DatabaseArgs,
     stop: &mut StopSignal,
 ) -> Result<Database, Box<dyn Error>> {
-    let wait = if purpose == Purpose::Server { LockWait::Unlimited } else { LockWait::Limited };
+    let wait = if purpose == OpenPurpose::Server { LockWait::Unlimited } else { LockWait::Limited };
     let mut start = Start { database_url: &database.database_url, stop };
     let connect = async {
         let url = &database.database_url;
         let settings = database.settings();
-        let db = wait.to_connect(url).apply(Database::connect(&settings)).await?;
-        let due = wait.apply(db.due_migrations().map(Ok::<_, Infallible>)).await?;
+        let db = wait.for_connecting(url).run_with_timeout(Database::connect(&settings)).await?;
+        let due = wait.run_with_timeout(db.pending_migrations().map(Ok::<_, Infallible>)).await?;
         Ok::<_, Box<dyn Error>>((db, due))
     };
     // On the heap, because these futures nest deeper than the compiler allows by default.
     let (db, due) = start.step("the database", Box::pin(connect)).await?;
-    if purpose == Purpose::Command && due == Due::All {
+    if purpose == OpenPurpose::Command && due == PendingMigrations::All {
         return Err(
             "the database has no tables of this service; set DATABASE_URL as for the server, or \
              run `reservation-ctl migration up`"
                 .into(),
         );
     }
-    start.step(due.awaited(), Box::pin(db.migrate_within(wait))).await?;
+    start.step(due.wait_description(), Box::pin(db.migrate_within(wait))).await?;
     Ok(db)
 }

@@ -6,7 +6,7 @@ use clap::Args;
 use reqwest::Url;
 
 use crate::process::schedule::check_schedule;
-use crate::process::values::{base_address, duration, duration_or_zero};
+use crate::process::values::{base_url, duration, duration_or_zero};
 
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Keys")]
@@ -21,7 +21,7 @@ pub struct KeyArgs {
     pub key_retention: Duration,
     /// Base URL as callers see it, including a sub-path; use the same one in every process
     #[arg(long, env, value_name = "URL", hide_env_values = true)]
-    #[arg(value_parser = base_address, global = true)]
+    #[arg(value_parser = base_url, global = true)]
     pub public_url: Option<Url>,
 }
 

@@ -15,8 +15,8 @@ pub(crate) use database::open_or_create;
 pub use database::{DatabaseArgs, open, open_existing};
 pub use keys::{KeyArgs, ScheduleArgs};
 #[doc(hidden)]
-pub use noted::note_settings;
-pub(crate) use noted::{Followed, Follower};
+pub use noted::record_settings;
+pub(crate) use noted::{EffectiveSettings, ServerSettingsReader};
 pub use parts::{booking_system, check_booking_system, gate, octo, settle_settings};
 
 pub use crate::process::values::{duration, duration_or_zero, months_warning, retention_warning};

@@ -1,6 +1,6 @@
-//! `api` notes the settings on which the safety of a send depends, and the other programs follow
-//! that note. Cron and terminals start them without the server's environment, and a default such
-//! as `BOOKING_IDEMPOTENT=true` would then book twice.
+//! `api` notes the settings on which the safety of a call depends, and the other programs follow
+//! that note. Cron and terminals start them without the server's environment, and a default such as
+//! `BOOKING_IDEMPOTENT=true` would then book twice.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::booking::BookingSystem;
 use crate::booking::origin::{OriginCheck, OriginError};
 use crate::process::boot_clock::millis;
 
-fn note_of(booking: &BookingArgs, keys: &KeyArgs) -> Model {
+fn settings_row(booking: &BookingArgs, keys: &KeyArgs) -> Model {
     let protocol = match booking.adapter_kind() {
         AdapterKind::Http => "http",
         AdapterKind::Octo => "octo",
@@ -56,25 +56,25 @@ fn differences(one: &Model, other: &Model) -> Vec<(&'static str, String, String)
 }
 
 /// Whether the user gave this setting, as a variable or as a flag.
-fn is_given(setting: &str) -> bool {
+fn is_set_explicitly(setting: &str) -> bool {
     let flag = format!("--{}", setting.to_lowercase().replace('_', "-"));
     std::env::var_os(setting).is_some()
         || std::env::args_os().any(|word| word.to_string_lossy().split('=').next() == Some(&flag))
 }
 
-/// Notes the settings of a server. A usual restart writes nothing.
+/// Records the settings of a server. A usual restart writes nothing.
 ///
 /// # Errors
-/// [`StoreError`]: they may or may not be noted.
-pub async fn note_settings(
+/// [`StoreError`]: they may or may not be recorded.
+pub async fn record_settings(
     db: &Database,
     booking: &BookingArgs,
     keys: &KeyArgs,
     accepted: AcceptedArgs,
 ) -> Result<(), StoreError> {
     let retry_accepted_for_ms = Some(millis(accepted.retry_accepted_for));
-    let ours = Model { retry_accepted_for_ms, ..note_of(booking, keys) };
-    let before = server_settings::noted(db).await?;
+    let ours = Model { retry_accepted_for_ms, ..settings_row(booking, keys) };
+    let before = server_settings::read_stored(db).await?;
     if before.as_ref() == Some(&ours) {
         return Ok(());
     }
@@ -86,12 +86,12 @@ pub async fn note_settings(
             "this server has another setting than the last one; give all servers the same"
         );
     }
-    server_settings::note(db, ours).await
+    server_settings::store(db, ours).await
 }
 
 /// Reads the note for a program other than `api`, as often as it asks.
 #[derive(Debug)]
-pub(crate) struct Follower {
+pub(crate) struct ServerSettingsReader {
     booking: BookingArgs,
     keys: KeyArgs,
     /// The note of which it has warned.
@@ -101,7 +101,7 @@ pub(crate) struct Follower {
 
 /// The settings that such a program uses.
 #[derive(Debug, Clone)]
-pub(crate) struct Followed {
+pub(crate) struct EffectiveSettings {
     pub(crate) booking: BookingArgs,
     pub(crate) keys: KeyArgs,
     /// The server's `RETRY_ACCEPTED_FOR`, unless the user gave this program its own. Neither value
@@ -111,7 +111,7 @@ pub(crate) struct Followed {
     pub(crate) protocol_of_server: Option<String>,
 }
 
-impl Follower {
+impl ServerSettingsReader {
     pub(crate) fn new(booking: &BookingArgs, keys: &KeyArgs) -> Self {
         Self {
             booking: booking.clone(),
@@ -126,7 +126,7 @@ impl Follower {
     pub(crate) async fn check_origin(
         &self,
         db: &Database,
-        followed: &Followed,
+        followed: &EffectiveSettings,
         system: &dyn BookingSystem,
     ) -> Result<(), OriginError> {
         let Some(url) = &self.booking.booking_url else { return Ok(()) };
@@ -139,13 +139,13 @@ impl Follower {
         self.origin_check.run(db, url, system, capabilities.lookup).await
     }
 
-    /// Takes the safer of each of its own values and the noted one. A mapping has values of its
+    /// Takes the safer of each of its own values and the recorded one. A mapping has values of its
     /// own, which replace some of these later.
-    pub(crate) async fn read(&self, db: &Database) -> Result<Followed, StoreError> {
+    pub(crate) async fn read(&self, db: &Database) -> Result<EffectiveSettings, StoreError> {
         let mut booking = self.booking.clone();
         let mut keys = self.keys.clone();
-        let Some(noted) = server_settings::noted(db).await? else {
-            return Ok(Followed {
+        let Some(noted) = server_settings::read_stored(db).await? else {
+            return Ok(EffectiveSettings {
                 booking,
                 keys,
                 retry_accepted_for: None,
@@ -162,9 +162,10 @@ impl Follower {
         keys.key_retention = keys.key_retention.max(duration(noted.key_retention_ms));
         // A call must fit into the time of its attempt.
         booking.answer_within = booking.answer_within.max(booking.booking_timeout);
-        let retry_for_ms = noted.retry_accepted_for_ms.filter(|_| !is_given("RETRY_ACCEPTED_FOR"));
+        let retry_for_ms =
+            noted.retry_accepted_for_ms.filter(|_| !is_set_explicitly("RETRY_ACCEPTED_FOR"));
         let retry_accepted_for = retry_for_ms.map(duration);
-        Ok(Followed {
+        Ok(EffectiveSettings {
             booking,
             keys,
             retry_accepted_for,
@@ -172,17 +173,18 @@ impl Follower {
         })
     }
 
-    /// A default that gives way is no news, and cron mails every line. Another protocol is an error.
+    /// A default that gives way is no news, and cron mails every line. Another protocol is an
+    /// error.
     fn warn_once(&self, noted: &Model) {
         let mut warned_of = self.warned_of.lock().unwrap_or_else(PoisonError::into_inner);
-        let own = note_of(&self.booking, &self.keys);
+        let own = settings_row(&self.booking, &self.keys);
         if warned_of.replace(noted.clone()).as_ref() == Some(noted)
             || own.booking_protocol != noted.booking_protocol
         {
             return;
         }
         for (setting, own, server) in differences(&own, noted) {
-            if is_given(setting) {
+            if is_set_explicitly(setting) {
                 tracing::warn!(
                     setting,
                     own,
@@ -194,14 +196,14 @@ impl Follower {
     }
 }
 
-impl Followed {
+impl EffectiveSettings {
     /// Call it before anything asks the booking system. Another protocol would find none of the
     /// bookings.
     ///
     /// # Errors
     /// One line for the user.
     pub(crate) fn check_protocol(&self) -> Result<(), String> {
-        let ours = note_of(&self.booking, &self.keys).booking_protocol;
+        let ours = settings_row(&self.booking, &self.keys).booking_protocol;
         match &self.protocol_of_server {
             Some(noted) if *noted != ours => Err(format!(
                 "this database was used with BOOKING_PROTOCOL={noted}, and this program has \

@@ -1,4 +1,4 @@
-//! Makes the adapter, the gate and the settings of the engine from the flags.
+//! Makes the adapter, the concurrency limiter and the settings of the engine from the flags.
 
 use std::error::Error;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use crate::booking::rest::RestBookingSystem;
 use crate::booking::{BookingSystem, CheckError, HttpSettings};
 use crate::engine::settle::SettleSettings;
 use crate::engine::settle::policy::{Capabilities, Timing};
-use crate::gate::{Gate, GateSettings};
+use crate::gate::{ConcurrencyLimiter, LimiterSettings};
 use crate::process::boot_clock::millis;
 
 /// Prepares the adapter of the booking system at `url`. `default_items` stand in for `OCTO_ITEMS`.
@@ -80,7 +80,7 @@ pub fn octo(
 pub async fn check_booking_system(booking: &dyn BookingSystem) -> Result<(), String> {
     match booking.check().await {
         Ok(()) => Ok(()),
-        Err(CheckError::Mistakes(mistakes)) => Err(match mistakes.as_slice() {
+        Err(CheckError::Mistakes(errors)) => Err(match errors.as_slice() {
             [first] => first.clone(),
             [first, rest @ ..] => {
                 format!("{first} (and {} more: see `api octo check`)", rest.len())
@@ -113,10 +113,10 @@ fn capabilities(booking: &BookingArgs) -> Capabilities {
     Capabilities { idempotent, lookup }
 }
 
-/// A process makes one gate for all its calls.
+/// A process makes one concurrency limiter for all its calls.
 #[must_use]
-pub fn gate(booking: &BookingArgs) -> Gate {
-    Gate::new(&GateSettings {
+pub fn gate(booking: &BookingArgs) -> ConcurrencyLimiter {
+    ConcurrencyLimiter::new(&LimiterSettings {
         concurrency: booking.booking_concurrency,
         rate: booking.booking_rate.0,
         timeout: booking.booking_timeout,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use entity::database::StoreError;
 use entity::key::{Fingerprint, KeyDigest, Operation, Record, State, StoredResponse};
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, CommitDecision, Effect, NewKey, Precondition, Transition,
+    ClaimMode, ClaimResult, CommitDecision, NewKey, Precondition, ReservationEffect, Transition,
 };
 use entity::tables::change_history;
 use entity::tables::reservation::{self, Reservation};
@@ -15,9 +15,9 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::representation;
-pub use super::settle::Cancelled;
+pub use super::settle::CancellationOutcome;
 use super::settle::policy::Trigger;
-use super::settle::{Promise, Settler};
+use super::settle::{AttemptSetup, Settler};
 use crate::booking::adapter::Fault;
 use crate::booking::{Reason, Refusal};
 use crate::gate::{Lane, Priority};
@@ -54,7 +54,7 @@ impl CancelKey {
 
 /// Returns the refusal in the stored response to a cancellation, or `None` for a 204.
 #[must_use]
-pub fn refusal_in(status: u16, body: &[u8]) -> Option<Refusal> {
+pub fn parse_cancellation_refusal(status: u16, body: &[u8]) -> Option<Refusal> {
     #[derive(Default, Deserialize)]
     struct Stored {
         reason: Option<Reason>,
@@ -75,16 +75,20 @@ impl Settler {
     ///
     /// # Errors
     /// [`StoreError`]: the refusal may be stored.
-    pub async fn withdraw(&self, creation: &Record) -> Result<bool, StoreError> {
+    pub async fn try_withdraw_creation(&self, creation: &Record) -> Result<bool, StoreError> {
         let keys = self.keys();
         let settings = self.settings();
-        let response =
-            representation::refusal_of(creation, &settings.public_base, &Refusal::withdrawn());
+        let response = representation::rejected_for_key(
+            creation,
+            &settings.public_base,
+            &Refusal::withdrawn(),
+        );
         let retention_ms = millis(settings.retention);
         let stored = match creation.state {
             State::Completed { .. } => return Ok(true),
             State::Released { next_check_at_ms: None, .. } => {
-                keys.find_late(creation, &response, &Effect::Refused, retention_ms).await?
+                keys.find_late(creation, &response, &ReservationEffect::Refused, retention_ms)
+                    .await?
             }
             State::InProgress { .. } => {
                 keys.refuse_unsent(creation, &response, retention_ms).await?
@@ -106,24 +110,28 @@ impl Settler {
     ///
     /// # Errors
     /// [`StoreError`]: the refusal may be stored.
-    pub async fn withdraw_change(&self, change: &Record) -> Result<bool, StoreError> {
+    pub async fn try_withdraw_unsent_change(&self, change: &Record) -> Result<bool, StoreError> {
         // Do not say that the reservation is cancelled, because the cancellation can still fail.
         let detail =
             "A request to cancel the reservation withdrew this change. Nothing was changed.";
         let refusal = Refusal { detail: Some(detail.into()), ..Refusal::default() };
-        let response = representation::refusal_of(change, &self.settings().public_base, &refusal);
+        let response =
+            representation::rejected_for_key(change, &self.settings().public_base, &refusal);
         let kept_ms = millis(self.settings().retention);
         Ok(self.keys().refuse_unsent(change, &response, kept_ms).await? == Transition::Applied)
     }
 
-    /// Cancels a confirmed reservation as `DELETE` does, under the same key. Run it in a task of its
-    /// own, as [`Settler::run`].
+    /// Cancels a confirmed reservation as `DELETE` does, under the same key. Run it in a task of
+    /// its own, as [`Settler::run`].
     ///
     /// # Errors
     /// [`StoreError`]: the claim may be stored. Then the release job sends the cancellation.
-    pub async fn cancel(&self, reservation: &Reservation) -> Result<Cancelled, StoreError> {
+    pub async fn cancel_or_withdraw(
+        &self,
+        reservation: &Reservation,
+    ) -> Result<CancellationOutcome, StoreError> {
         if let Some(change) = self.keys().find_waiting(&reservation.id).await? {
-            return self.cancel_waiting(&change, WithdrawnBy::Service).await;
+            return self.withdraw_and_cancel(&change, WithdrawnBy::Service).await;
         }
         self.cancel_confirmed(reservation).await
     }
@@ -141,7 +149,7 @@ impl Settler {
         let is_outdated =
             response.status == StoredResponse::REFUSED && history.changed_at_ms > key.created_at_ms;
         if is_outdated {
-            self.keys().end_refused_cancellation(digest).await?;
+            self.keys().expire_refused_cancellation(digest).await?;
         }
         Ok(is_outdated)
     }
@@ -149,7 +157,7 @@ impl Settler {
     pub(super) async fn cancel_confirmed(
         &self,
         reservation: &Reservation,
-    ) -> Result<Cancelled, StoreError> {
+    ) -> Result<CancellationOutcome, StoreError> {
         let Reservation { account, id, version, .. } = reservation;
         // Withdraw an unsent change only if the reservation still has the expected version. Read
         // the version after the key, because it cannot change while that key is unsettled.
@@ -158,16 +166,19 @@ impl Settler {
             && let Some(current) = reservation::find(self.keys().db(), account, id).await?
             && current.version == *version
         {
-            self.withdraw_change(&change).await?;
+            self.try_withdraw_unsent_change(&change).await?;
         }
         // Wait for the slot before the claim, as a request does, so that a crash during the wait
         // leaves no key.
         let lane = Lane::of_cancellations(account, &reservation.details.item_code);
-        let mut place = self.gate().line_up(lane, Priority::Settling);
+        let mut place = self.limiter().enqueue(lane, Priority::Settling);
         if timeout(self.settings().answer_within, place.wait()).await != Ok(true) {
-            let retry_after_s = self.gate().retry_after_s();
+            let retry_after_s = self.limiter().retry_after_s();
             return Ok(self
-                .store_if_failed(id, Cancelled::NotSent(Fault::NoTurn { retry_after_s }))
+                .record_cancellation_if_failed(
+                    id,
+                    CancellationOutcome::NotSent(Fault::NoTurn { retry_after_s }),
+                )
                 .await);
         }
         let CancelKey { digest, body, fingerprints } = CancelKey::of(account, id);
@@ -190,19 +201,22 @@ impl Settler {
         let leased = match self.keys().claim_key(&key, None, ClaimMode::Insert, &decision).await? {
             ClaimResult::Leased(leased) => leased,
             ClaimResult::Completed { response, .. } => {
-                let refusal = refusal_in(response.status, &response.body);
+                let refusal = parse_cancellation_refusal(response.status, &response.body);
                 return Ok(self
-                    .store_if_failed(id, refusal.map_or(Cancelled::Done, Cancelled::Refused))
+                    .record_cancellation_if_failed(
+                        id,
+                        refusal.map_or(CancellationOutcome::Done, CancellationOutcome::Refused),
+                    )
                     .await);
             }
             ClaimResult::PreconditionFailed => {
-                return Ok(self.store_if_failed(id, Cancelled::Busy).await);
+                return Ok(self.record_cancellation_if_failed(id, CancellationOutcome::Busy).await);
             }
-            _ => return Ok(Cancelled::Pending),
+            _ => return Ok(CancellationOutcome::Pending),
         };
         let ended = self
-            .run_claim(leased, sent_at, Trigger::Request, Some(place), Promise::default())
+            .run_attempt(leased, sent_at, Trigger::Request, Some(place), AttemptSetup::default())
             .await;
-        Ok(Cancelled::of(&ended))
+        Ok(CancellationOutcome::of(&ended))
     }
 }

@@ -1,7 +1,7 @@
 //! The check of a closed order: it withdraws what may still book, and cancels what is booked.
 //!
 //! The request that closes the order makes the first check, and the release job the later ones.
-//! [`Progress::of_order`] decides for both whether another check follows.
+//! [`CancellationProgress::of_order`] decides for both whether another check follows.
 //!
 //! 1. The request closes the order, in a commit of its own. From then on `ensure` cannot claim its
 //!    key, and the release job takes steps 2 to 5 if the request does not finish them.
@@ -10,8 +10,8 @@
 //! 3. It reads the confirmed reservations. They come after the keys, so a booking that is stored
 //!    meanwhile shows in one of the two reads.
 //! 4. It cancels each reservation under the key that its `DELETE` would use.
-//! 5. `Progress::of_order` decides whether another check follows. The caller gets 204 only if no
-//!    key may book and every booking is cancelled.
+//! 5. `CancellationProgress::of_order` decides whether another check follows. The caller gets 204
+//!    only if no key may book and every booking is cancelled.
 //!
 //! A booking that is left gets a row in `standing_booking` before the checks end. The list *Needs a
 //! person* and its gauge begin with that small table, so they read no finished order.
@@ -21,24 +21,24 @@ use entity::database::StoreError;
 use entity::lifecycle::{OrderCheck, OrderId};
 use entity::tables::reservation::{self, Reservation};
 use entity::tables::standing_booking;
-use entity::tables::standing_booking::NotCancelled;
+use entity::tables::standing_booking::NotCancelledReason;
 use futures_util::future::join_all;
 
-use super::cancel::Cancelled;
-use super::settle::{SHORT_PAUSE, Settler};
+use super::cancel::CancellationOutcome;
+use super::settle::{MAX_PROBE_WAIT, Settler};
 use crate::booking::adapter::Fault;
-use crate::gate::{Kind, Lane};
+use crate::gate::{CallKind, Lane};
 
 /// The most bookings of one order that a check cancels concurrently.
-const AT_ONCE: usize = 32;
+const BATCH_SIZE: usize = 32;
 
 /// A cancellation that has not succeeded after this time is listed for an operator. The retries go
 /// on.
-pub(super) const PATIENCE_MS: i64 = 60_000;
+pub(super) const ESCALATE_AFTER_MS: i64 = 60_000;
 
 /// The bookings and keys of a closed order that remain to be cancelled.
 #[derive(Debug)]
-pub struct LeftOfOrder {
+pub struct OrderRemainder {
     /// The order's confirmed reservations, up to one batch.
     pub confirmed: Vec<Reservation>,
     /// A key of the order may still book.
@@ -47,24 +47,24 @@ pub struct LeftOfOrder {
 
 /// How far the cancellation of a booking, or of a whole order, has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Progress {
+pub enum CancellationProgress {
     Cancelled,
     /// The booking system refused, so a booking stays active and retries would not help.
     Refused,
     /// The release job checks again.
-    GoesOn,
+    InProgress,
 }
 
-impl Progress {
+impl CancellationProgress {
     /// Combines the results of an order's cancellations. `bookings` has one for each of
-    /// [`LeftOfOrder::confirmed`].
+    /// [`OrderRemainder::confirmed`].
     #[must_use]
     pub fn of_order(bookings: &[Self], may_book: bool) -> Self {
         // After a full batch, check again for more bookings. If all were refused, stop, because the
         // next check would read the same batch.
-        let has_more = bookings.len() == AT_ONCE && bookings.contains(&Self::Cancelled);
-        if may_book || has_more || bookings.contains(&Self::GoesOn) {
-            Self::GoesOn
+        let has_more = bookings.len() == BATCH_SIZE && bookings.contains(&Self::Cancelled);
+        if may_book || has_more || bookings.contains(&Self::InProgress) {
+            Self::InProgress
         } else if bookings.contains(&Self::Refused) {
             Self::Refused
         } else {
@@ -79,22 +79,25 @@ impl Settler {
     ///
     /// This includes ordinary `POST /reservations` with the order's number. Closing does not block
     /// their claims, so this check misses one that is claimed later.
-    pub async fn left_of_order(&self, order: &OrderId) -> Result<LeftOfOrder, StoreError> {
+    pub async fn withdraw_and_find_remainder(
+        &self,
+        order: &OrderId,
+    ) -> Result<OrderRemainder, StoreError> {
         // Read the keys before the reservations, so that a booking that completes in between shows
         // in at least one read.
         let digest = order.digest();
         let own = self.keys().find(&digest).await?.filter(|key| !key.is_expired());
-        let mut keyed = self.keys().unsettled_of_order(order).await?;
+        let mut keyed = self.keys().unsettled_keys_of_order(order).await?;
         keyed.retain(|key| key.digest != digest);
         let mut may_book = false;
         for key in own.iter().chain(&keyed) {
-            may_book |= !self.withdraw(key).await?;
+            may_book |= !self.try_withdraw_creation(key).await?;
         }
         let db = self.keys().db();
         let OrderId { account, number } = order;
         let confirmed =
-            reservation::confirmed_of_order(db, account, number, AT_ONCE as u64).await?;
-        Ok(LeftOfOrder { confirmed, may_book })
+            reservation::confirmed_of_order(db, account, number, BATCH_SIZE as u64).await?;
+        Ok(OrderRemainder { confirmed, may_book })
     }
 
     /// Stores the result of a check. It first lists the bookings that are still active, so that a
@@ -102,95 +105,103 @@ impl Settler {
     ///
     /// # Errors
     /// [`StoreError`]: the release job checks the order once more.
-    pub async fn end_order_check(
+    pub async fn store_order_check_result(
         &self,
         check: &OrderCheck,
-        left: &LeftOfOrder,
-        bookings: &[Progress],
+        left: &OrderRemainder,
+        bookings: &[CancellationProgress],
     ) -> Result<(), StoreError> {
         let db = self.keys().db();
         for (Reservation { id, .. }, progress) in left.confirmed.iter().zip(bookings) {
             match progress {
-                Progress::Cancelled => {}
-                Progress::GoesOn => {
-                    let why = NotCancelled::Retrying { list_in_ms: PATIENCE_MS };
+                CancellationProgress::Cancelled => {}
+                CancellationProgress::InProgress => {
+                    let why = NotCancelledReason::Retrying { list_in_ms: ESCALATE_AFTER_MS };
                     standing_booking::store(db, Some(check), id, why).await?
                 }
-                Progress::Refused if standing_booking::was_refused(db, check, id).await? => {}
-                Progress::Refused => {
+                CancellationProgress::Refused
+                    if standing_booking::was_refused(db, check, id).await? => {}
+                CancellationProgress::Refused => {
                     tracing::warn!(
                         reservation = id,
                         "the booking system refused to cancel a closed order, so its booking \
                          stands; see `reservation-ctl attention list`"
                     );
-                    standing_booking::store(db, Some(check), id, NotCancelled::Refused).await?;
+                    standing_booking::store(db, Some(check), id, NotCancelledReason::Refused)
+                        .await?;
                 }
             }
         }
-        match Progress::of_order(bookings, left.may_book) {
-            Progress::Cancelled => self.keys().store_order_cancelled(check).await,
-            Progress::Refused => self.keys().end_order_checks(check).await,
-            Progress::GoesOn => Ok(()),
+        match CancellationProgress::of_order(bookings, left.may_book) {
+            CancellationProgress::Cancelled => self.keys().store_order_cancelled(check).await,
+            CancellationProgress::Refused => self.keys().end_order_checks(check).await,
+            CancellationProgress::InProgress => Ok(()),
         }
     }
 
     /// Checks a closed order for the release job, and cancels its remaining bookings.
     pub(crate) async fn cancel_order(&self, check: &OrderCheck) -> Result<(), StoreError> {
-        let left = self.left_of_order(&check.order).await?;
-        let ends = join_all(left.confirmed.iter().map(|one| self.cancel_if_due(check, one))).await;
+        let left = self.withdraw_and_find_remainder(&check.order).await?;
+        let ends =
+            join_all(left.confirmed.iter().map(|one| self.cancel_unless_blocked(check, one))).await;
         let bookings = ends.into_iter().collect::<Result<Vec<_>, _>>()?;
-        self.end_order_check(check, &left, &bookings).await
+        self.store_order_check_result(check, &left, &bookings).await
     }
 
-    async fn cancel_if_due(
+    async fn cancel_unless_blocked(
         &self,
         check: &OrderCheck,
         booked: &Reservation,
-    ) -> Result<Progress, StoreError> {
+    ) -> Result<CancellationProgress, StoreError> {
         // Do not repeat a refused cancellation. Another key may keep the checks going for days, and
         // each refusal sends a webhook event.
         if standing_booking::was_refused(self.keys().db(), check, &booked.id).await? {
-            return Ok(Progress::Refused);
+            return Ok(CancellationProgress::Refused);
         }
-        if self.resists_closing(&check.order, &booked.id).await? {
-            return Ok(Progress::GoesOn);
+        if self.was_withdrawal_refused(&check.order, &booked.id).await? {
+            return Ok(CancellationProgress::InProgress);
         }
-        let lane = Lane::new(&booked.account, &booked.details.item_code, Kind::Send);
-        if self.gate().item_held_for(lane) > SHORT_PAUSE {
-            let retry_after_s = self.gate().retry_after_s();
-            self.store_if_failed(&booked.id, Cancelled::NotSent(Fault::NoTurn { retry_after_s }))
-                .await;
-            return Ok(Progress::GoesOn);
+        let lane = Lane::new(&booked.account, &booked.details.item_code, CallKind::Send);
+        if self.limiter().item_blocked_for(lane) > MAX_PROBE_WAIT {
+            let retry_after_s = self.limiter().retry_after_s();
+            self.record_cancellation_if_failed(
+                &booked.id,
+                CancellationOutcome::NotSent(Fault::NoTurn { retry_after_s }),
+            )
+            .await;
+            return Ok(CancellationProgress::InProgress);
         }
-        Ok(match self.cancel(booked).await? {
-            Cancelled::Done => Progress::Cancelled,
-            Cancelled::Refused(_) => Progress::Refused,
-            Cancelled::NotSent(_) | Cancelled::Busy | Cancelled::Pending => Progress::GoesOn,
+        Ok(match self.cancel_or_withdraw(booked).await? {
+            CancellationOutcome::Done => CancellationProgress::Cancelled,
+            CancellationOutcome::Refused(_) => CancellationProgress::Refused,
+            CancellationOutcome::NotSent(_)
+            | CancellationOutcome::Busy
+            | CancellationOutcome::Pending => CancellationProgress::InProgress,
         })
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::AT_ONCE;
-    use super::Progress::{self, Cancelled, GoesOn, Refused};
+    use super::BATCH_SIZE;
+    use super::CancellationProgress::{self, Cancelled, InProgress, Refused};
 
     #[test]
     fn the_checks_end_when_another_one_could_do_nothing() {
-        let full = |first, others| [vec![first], vec![others; AT_ONCE - 1]].concat();
+        let full = |first, others| [vec![first], vec![others; BATCH_SIZE - 1]].concat();
         for (bookings, expected) in [
             (vec![], Cancelled),
             (vec![Cancelled, Cancelled], Cancelled),
             (vec![Cancelled, Refused], Refused),
-            (vec![Cancelled, GoesOn], GoesOn),
-            (vec![Refused, GoesOn], GoesOn),
-            (full(Cancelled, Cancelled), GoesOn),
-            (full(Cancelled, Refused), GoesOn),
-            (full(GoesOn, Refused), GoesOn),
+            (vec![Cancelled, InProgress], InProgress),
+            (vec![Refused, InProgress], InProgress),
+            (full(Cancelled, Cancelled), InProgress),
+            (full(Cancelled, Refused), InProgress),
+            (full(InProgress, Refused), InProgress),
             (full(Refused, Refused), Refused),
         ] {
-            assert_eq!(Progress::of_order(&bookings, false), expected, "{bookings:?}");
-            assert_eq!(Progress::of_order(&bookings, true), GoesOn, "{bookings:?}");
+            assert_eq!(CancellationProgress::of_order(&bookings, false), expected, "{bookings:?}");
+            assert_eq!(CancellationProgress::of_order(&bookings, true), InProgress, "{bookings:?}");
         }
     }
 }

@@ -7,11 +7,11 @@ use entity::tables::booking_reference;
 use super::representation;
 use super::retry::add_jitter_ms;
 use super::settle::policy::backoff_ms;
-use super::settle::{Settler, Slots, booked, counts};
+use super::settle::{RecoveryPermits, Settler, booking_response_and_effect, counts};
 use crate::booking::Context;
-use crate::booking::adapter::{Adapter as _, Fault, Lookup, Sent};
+use crate::booking::adapter::{Adapter as _, Fault, Lookup, WriteReply};
 use crate::booking::lookups;
-use crate::gate::{CallResult as _, Kind, Lane, Priority};
+use crate::gate::{CallKind, CallResult as _, Lane, Priority};
 use crate::process::boot_clock::millis;
 
 impl Settler {
@@ -19,7 +19,7 @@ impl Settler {
     ///
     /// A retry may claim the key at this moment, and we must not cancel its booking. So the key
     /// first gets a new reference for later workers, which succeeds only if it is still released.
-    async fn look_up_released(&self, record: &Record, slots: &Slots) -> Lookup {
+    async fn look_up_and_cancel_hold(&self, record: &Record, permits: &RecoveryPermits) -> Lookup {
         let reference = match self.latest_reference(record.operation, &record.reservation_id).await
         {
             Ok(reference) => reference.unwrap_or_else(|| record.reference.clone()),
@@ -31,29 +31,31 @@ impl Settler {
         let context = Context { awaits_decision: true, ..context };
         let item_code = request.as_ref().map(|request| request.item_code.clone());
         let item = (record.account.clone(), item_code.unwrap_or_default());
-        let lane = Lane::new(&item.0, &item.1, Kind::Lookup);
-        let turn = tokio::select! {
+        let lane = Lane::new(&item.0, &item.1, CallKind::Lookup);
+        let slot = tokio::select! {
             biased;
-            turn = self.gate().turn(lane, Priority::Settling, self.settings().answer_within) => turn,
-            _ = slots.must_leave(&item, Kind::Lookup) => None,
+            slot = self.limiter().slot(lane, Priority::Settling, self.settings().answer_within) => slot,
+            _ = permits.wait_until_revoked(&item, CallKind::Lookup) => None,
         };
-        let Some(turn) = turn else {
-            return Lookup::Unknown(Fault::NoTurn { retry_after_s: self.gate().retry_after_s() });
+        let Some(slot) = slot else {
+            return Lookup::Unknown(Fault::NoTurn {
+                retry_after_s: self.limiter().retry_after_s(),
+            });
         };
-        let lookup = lookups::look_up(self.booking().as_ref(), &context, record.now_ms);
-        let (found, stamp) = turn.call(lookup).await;
-        let window_ms = self.settings().timing.settles_after_ms();
+        let lookup = lookups::look_up(self.raw_adapter().as_ref(), &context, record.now_ms);
+        let (found, stamp) = slot.call(lookup).await;
+        let window_ms = self.settings().timing.in_flight_window_ms();
         match found {
             Lookup::Found(_) | Lookup::Pending(_) | Lookup::Unknown(_) => found,
             _ if !stamp.may_settle_call(record.maybe_sent_until_ms, window_ms) => {
                 Lookup::Unknown(Fault::Outdated)
             }
             Lookup::Held => {
-                let booking = self.gated(Priority::Settling);
+                let booking = self.limited_adapter(Priority::Settling);
                 let next = uuid::Uuid::new_v4().to_string();
                 match booking_reference::note_released(self.keys().db(), record, &next).await {
                     Ok(true) => match booking.cancel(&context, &record.reference).await {
-                        Sent::Done { .. } => Lookup::HoldCancelled,
+                        WriteReply::Done { .. } => Lookup::HoldCancelled,
                         // The cancellation failed. Check again later; the hold also expires by
                         // itself.
                         _ => Lookup::Unknown(Fault::Undecided),
@@ -69,13 +71,13 @@ impl Settler {
     pub(crate) async fn run_final_check(
         &self,
         record: &Record,
-        slots: &Slots,
+        permits: &RecoveryPermits,
     ) -> Option<Transition> {
         let keys = self.keys();
         let retention_ms = millis(self.settings().retention);
         // Lookup may have been switched off since the release.
         let looked = if self.settings().capabilities.lookup {
-            self.look_up_released(record, slots).await
+            self.look_up_and_cancel_hold(record, permits).await
         } else {
             Lookup::NotFound
         };
@@ -87,15 +89,19 @@ impl Settler {
                 "not booked"
             }
         });
-        if let Some(obstacle) = looked.fault().and_then(Fault::obstacle) {
+        if let Some(obstacle) = looked.fault().and_then(Fault::recovery_obstacle) {
             // Ignore a failure, because the next final check stores the obstacle again.
             let _ = keys.store_obstacle(record, Some(obstacle)).await;
         }
         let stored = match &looked {
             Lookup::Found(booking) => match representation::stored_creation(record) {
                 Ok(creation) => {
-                    let (response, effect) =
-                        booked(&self.settings().public_base, record, creation, booking.clone());
+                    let (response, effect) = booking_response_and_effect(
+                        &self.settings().public_base,
+                        record,
+                        creation,
+                        booking.clone(),
+                    );
                     let found = keys.find_late(record, &response, &effect, retention_ms).await;
                     if matches!(found, Ok(Transition::Applied)) {
                         self.counts().add(counts::BOOKINGS);
@@ -114,7 +120,7 @@ impl Settler {
             Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_) => {
                 keys.confirm_absence(record, retention_ms).await.map(|_| None)
             }
-            Lookup::Pending(_) => keys.reopen(record).await.map(|()| None),
+            Lookup::Pending(_) => keys.undo_release(record).await.map(|()| None),
             Lookup::Held | Lookup::Declined | Lookup::Lost | Lookup::Unknown(_) => {
                 tracing::warn!(
                     reference = %record.reference,

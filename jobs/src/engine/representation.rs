@@ -37,7 +37,7 @@ pub enum ShownStatus {
     Cancelled,
 }
 
-// The document shows the doc comments. The order of the members is part of the bytes, and so of
+// The document shows the doc comments. The order of the fields is part of the bytes, and so of
 // every entity tag.
 /// A reservation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Object)]
@@ -107,7 +107,7 @@ pub struct ReservationListBody {
 }
 
 /// A problem document (RFC 9457). The API sends its other problems in this form too, with more
-/// members at the end.
+/// fields at the end.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct Problem {
     pub r#type: String,
@@ -315,12 +315,12 @@ pub fn rejected(public_base: &str, reservation_id: &str, refusal: &Refusal) -> A
     let detail =
         refusal.detail.as_deref().unwrap_or("The booking system refused this request for good.");
     let detail = format!("{detail} Sending it again gives this answer again.");
-    rejection(public_base, reservation_id, refusal, detail)
+    rejected_with_detail(public_base, reservation_id, refusal, detail)
 }
 
 /// Like [`rejected`], but does not call the refusal of an order permanent, because a corrected
 /// request may replace it.
-pub(crate) fn refusal_of(
+pub(crate) fn rejected_for_key(
     key: &Record,
     public_base: &str,
     refusal: &Refusal,
@@ -329,10 +329,15 @@ pub(crate) fn refusal_of(
         return rejected(public_base, &key.reservation_id, refusal);
     }
     let detail = refusal.detail.as_deref().unwrap_or("The booking system refused this order.");
-    rejection(public_base, &key.reservation_id, refusal, format!("{detail} Nothing is booked."))
+    rejected_with_detail(
+        public_base,
+        &key.reservation_id,
+        refusal,
+        format!("{detail} Nothing is booked."),
+    )
 }
 
-fn rejection(
+fn rejected_with_detail(
     public_base: &str,
     reservation_id: &str,
     refusal: &Refusal,

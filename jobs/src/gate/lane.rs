@@ -3,7 +3,7 @@
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::LazyLock;
 
-use super::Kind;
+use super::CallKind;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Priority {
@@ -16,16 +16,16 @@ pub enum Priority {
     Background,
 }
 
-/// Calls of one lane wait in the order of their arrival. Lanes share the turns evenly.
+/// Calls of one lane wait in the order of their arrival. Lanes share the slots evenly.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Lane {
     pub(super) account: u64,
     pub(super) item: u64,
-    pub(super) purpose: Purpose,
+    pub(super) purpose: LanePurpose,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) enum Purpose {
+pub(super) enum LanePurpose {
     /// A creation or a change.
     Send,
     Cancellation,
@@ -38,7 +38,7 @@ pub(super) enum Purpose {
 /// The calls that share a circuit breaker, and so its probes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Circuit {
-    FirstSends,
+    FirstWrites,
     /// Repeated writes. They have their own circuit, so that one request that always fails cannot
     /// use up the probes of new requests.
     Repetitions,
@@ -50,7 +50,7 @@ pub(super) enum Circuit {
 }
 
 impl Circuit {
-    pub(super) const fn is_of_sends(self) -> bool {
+    pub(super) const fn is_for_writes(self) -> bool {
         !matches!(self, Self::Lookups | Self::Reads)
     }
 }
@@ -62,10 +62,10 @@ fn hash(name: &str) -> u64 {
 
 impl Lane {
     #[must_use]
-    pub fn new(account: &str, item_code: &str, kind: Kind) -> Self {
+    pub fn new(account: &str, item_code: &str, kind: CallKind) -> Self {
         let purpose = match kind {
-            Kind::Send => Purpose::Send,
-            Kind::Lookup => Purpose::Lookup,
+            CallKind::Send => LanePurpose::Send,
+            CallKind::Lookup => LanePurpose::Lookup,
         };
         Self { account: hash(account), item: hash(item_code), purpose }
     }
@@ -75,22 +75,22 @@ impl Lane {
     #[doc(hidden)]
     #[must_use]
     pub fn of_cancellations(account: &str, item_code: &str) -> Self {
-        Self { purpose: Purpose::Cancellation, ..Self::new(account, item_code, Kind::Send) }
+        Self { purpose: LanePurpose::Cancellation, ..Self::new(account, item_code, CallKind::Send) }
     }
 
     /// Returns the lane for an account's tickets and refreshes. It uses the account as the item, so
     /// that each account's reads get their own circuit breaker.
     pub(super) fn of_reads(account: &str) -> Self {
-        Self { account: hash(account), item: hash(account), purpose: Purpose::Read }
+        Self { account: hash(account), item: hash(account), purpose: LanePurpose::Read }
     }
 
     pub(super) const fn circuit(self, priority: Priority) -> Circuit {
         match (self.purpose, priority) {
-            (Purpose::Send, Priority::Settling) => Circuit::Repetitions,
-            (Purpose::Send, _) => Circuit::FirstSends,
-            (Purpose::Cancellation, _) => Circuit::Cancellations,
-            (Purpose::Lookup, _) => Circuit::Lookups,
-            (Purpose::Read, _) => Circuit::Reads,
+            (LanePurpose::Send, Priority::Settling) => Circuit::Repetitions,
+            (LanePurpose::Send, _) => Circuit::FirstWrites,
+            (LanePurpose::Cancellation, _) => Circuit::Cancellations,
+            (LanePurpose::Lookup, _) => Circuit::Lookups,
+            (LanePurpose::Read, _) => Circuit::Reads,
         }
     }
 }

@@ -25,71 +25,71 @@
 use std::time::Duration;
 
 use super::incident::Incident;
-use super::latency::{Latency, SAMPLE};
-use super::losses::Losses;
-use super::signal::Ending;
+use super::latency::{LatencyStats, SAMPLE_SIZE};
+use super::losses::LossTracker;
+use super::signal::CallOutcome;
 
-const FIRST: f64 = 8.0;
-const MOST: f64 = 10_000.0;
+const INITIAL_LIMIT: f64 = 8.0;
+const MAX_LIMIT: f64 = 10_000.0;
 /// The most by which one round multiplies or divides the limit.
-const STEP: f64 = 3.0;
+const MAX_GROWTH_FACTOR: f64 = 3.0;
 /// The growth factor that a trial may use even if an overloaded system would then time out. Without
 /// this risk, the limit of a slow system could never grow.
-const RISK: f64 = 1.65;
+const RISKY_GROWTH_FACTOR: f64 = 1.65;
 
 /// The share by which the first trial exceeds the limit after lost calls, and after a queue.
 const GROWTH_AFTER_LOSS: f64 = 0.013;
 const GROWTH_AFTER_QUEUE: f64 = 0.065;
 /// After a round without queueing, `growth` is multiplied by a factor in this range.
-const GROWTH_RISES_BY: (f64, f64) = (1.05, 2.0);
+const GROWTH_ACCELERATION_RANGE: (f64, f64) = (1.05, 2.0);
 /// Above this `growth`, the system counts as having spare capacity. That takes about ten rounds
 /// without queueing.
-const GROWTH_WHEN_CLEAR: f64 = 65.0;
+const SPARE_CAPACITY_GROWTH: f64 = 65.0;
 
 /// A trial that is this many times slower than the baseline shows that the system queues our calls.
-const QUEUED: f64 = 1.1;
+const QUEUEING_RATIO: f64 = 1.1;
 /// Lowering the limit to this share would visibly reduce the latency, if our load were its cause.
-const HALVED: f64 = 0.55;
+const HALVED_LIMIT_RATIO: f64 = 0.55;
 /// Two rounds take equally long if their ratio lies in this range.
-const AS_LONG: std::ops::Range<f64> = 0.85..1.1;
+const SAME_LATENCY_RATIO: std::ops::Range<f64> = 0.85..1.1;
 
 /// This share of `BOOKING_TIMEOUT` is added to each latency, so that tiny delays do not look like
 /// queueing.
-const TINY: f64 = 0.005;
+const LATENCY_FLOOR_SHARE: f64 = 0.005;
 /// If the baseline is below this share of `BOOKING_TIMEOUT`, an extra round to verify it is cheap.
-const QUICK: f64 = 0.2;
+const QUICK_BASELINE_SHARE: f64 = 0.2;
 /// A latency above this share of `BOOKING_TIMEOUT` risks timeouts. A gateway error that takes this
 /// long counts as a timeout.
-const NEAR_TIMEOUT: f64 = 0.4;
+const NEAR_TIMEOUT_SHARE: f64 = 0.4;
 /// A trial is sized to end within this share of `BOOKING_TIMEOUT`, even if the system has no spare
 /// capacity.
-const SAFE: f64 = 0.6;
+const SAFE_TIMEOUT_SHARE: f64 = 0.6;
 
 #[derive(Debug)]
-pub(super) struct Limit {
+pub(super) struct AdaptiveLimit {
     /// The number of concurrent calls that the system has served without queueing.
     proven: f64,
     /// The number of concurrent calls that this round tries.
     trial: f64,
-    phase: Phase,
+    phase: GrowthPhase,
     /// `BOOKING_TIMEOUT` in seconds.
     timeout: f64,
     /// How long bookings take while we do not overload the system.
-    baseline: Latency,
-    stepped_back: Option<StepBack>,
+    baseline: LatencyStats,
+    stepped_back: Option<StateBeforeDrop>,
     /// The number of the first round after the limit last dropped. Losses from earlier rounds must
     /// not lower it again.
     shrunk_in: u64,
-    losses: Losses,
+    losses: LossTracker,
     /// Whether the last write with a response was slower than the baseline and near the timeout.
     was_slow: bool,
     incident: Incident,
-    round: Round,
+    round: TrialRound,
 }
 
 /// How far the next trial may go.
 #[derive(Debug, Clone, Copy, PartialEq)]
-enum Phase {
+enum GrowthPhase {
     /// The system's capacity is unknown, so trials are as large as is safe.
     SlowStart,
     /// Queueing or lost calls have shown the capacity. A trial exceeds the limit by at most the
@@ -97,7 +97,7 @@ enum Phase {
     Careful { growth: f64 },
 }
 
-impl Phase {
+impl GrowthPhase {
     const fn growth(self) -> f64 {
         match self {
             Self::SlowStart => f64::INFINITY,
@@ -105,13 +105,13 @@ impl Phase {
         }
     }
 
-    fn step(self) -> f64 {
-        STEP.min(1.0 + self.growth())
+    fn growth_factor(self) -> f64 {
+        MAX_GROWTH_FACTOR.min(1.0 + self.growth())
     }
 
     fn speed_up(&mut self, factor: f64) {
         if let Self::Careful { growth } = self {
-            *growth *= factor.clamp(GROWTH_RISES_BY.0, GROWTH_RISES_BY.1);
+            *growth *= factor.clamp(GROWTH_ACCELERATION_RANGE.0, GROWTH_ACCELERATION_RANGE.1);
         }
     }
 }
@@ -119,14 +119,14 @@ impl Phase {
 /// The state before the limit dropped. The next round compares with it to see whether the drop
 /// helped.
 #[derive(Debug, Clone, Copy)]
-struct StepBack {
+struct StateBeforeDrop {
     proven: f64,
     /// The mean latency of that round, if latency caused the drop.
     seconds: Option<f64>,
 }
 
 #[derive(Debug, Default)]
-struct Round {
+struct TrialRound {
     number: u64,
     /// Set if this round only measures the baseline again. It holds the limit to use if the
     /// baseline is confirmed.
@@ -139,25 +139,25 @@ struct Round {
     /// Sampled calls that are still in flight. The round waits for them, because otherwise only the
     /// quick ones would count.
     open: u32,
-    times: Latency,
+    times: LatencyStats,
     slowest: f64,
 }
 
-impl Round {
+impl TrialRound {
     fn sampled(&self) -> f64 {
         f64::from(self.open) + self.times.count
     }
 
     /// Whether the trial has yet to reach its size, or to sample enough calls. The first round
     /// needs only four samples, so that the first eight calls complete it.
-    fn is_trying(&self) -> bool {
+    fn needs_more_calls(&self) -> bool {
         !self.was_full || self.sampled() < if self.number == 0 { 4.0 } else { 6.0 }
     }
 }
 
 /// How the result of one call is counted. This is decided when the call begins.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Role {
+pub(super) struct SampleRole {
     round: u64,
     /// The call measures the baseline, because few other calls were in flight.
     is_baseline: bool,
@@ -168,14 +168,14 @@ pub(super) struct Role {
 
 /// A drop of the limit, for the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Fall {
+pub(super) struct LimitDrop {
     pub(super) from: usize,
     pub(super) to: usize,
-    pub(super) reason: Reason,
+    pub(super) reason: DropReason,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Reason {
+pub(super) enum DropReason {
     Queue,
     Slower,
     Timeouts,
@@ -183,7 +183,7 @@ pub(super) enum Reason {
     RateLimit,
 }
 
-impl Reason {
+impl DropReason {
     pub(super) const fn as_str(self) -> &'static str {
         match self {
             Self::Queue => "bookings take longer than their baseline latency",
@@ -195,38 +195,38 @@ impl Reason {
     }
 }
 
-impl Limit {
+impl AdaptiveLimit {
     pub(super) fn new(timeout: Duration) -> Self {
         Self {
-            proven: FIRST,
-            trial: FIRST,
-            phase: Phase::SlowStart,
+            proven: INITIAL_LIMIT,
+            trial: INITIAL_LIMIT,
+            phase: GrowthPhase::SlowStart,
             timeout: timeout.as_secs_f64(),
-            baseline: Latency::default(),
+            baseline: LatencyStats::default(),
             stepped_back: None,
             shrunk_in: 0,
-            losses: Losses::default(),
+            losses: LossTracker::default(),
             was_slow: false,
             incident: Incident::default(),
-            round: Round::default(),
+            round: TrialRound::default(),
         }
     }
 
     /// Returns the current limit. Once the trial's calls have begun, it returns to the proven
     /// limit, so that a trial that was too large adds no more load.
     pub(super) fn value(&self) -> usize {
-        (if self.round.is_trying() { self.trial } else { self.proven }).round() as usize
+        (if self.round.needs_more_calls() { self.trial } else { self.proven }).round() as usize
     }
 
     /// Whether the system seems to have spare capacity: the last trial passed, and many rounds have
     /// shown no queueing or loss.
-    pub(super) const fn sees_no_queue(&self) -> bool {
+    pub(super) const fn has_spare_capacity(&self) -> bool {
         self.round.follows_clear_trial
     }
 
     /// Records the start of a call. `running` counts the calls in flight, including this one.
-    /// [`Limit::ended`] must follow.
-    pub(super) fn began(&mut self, running: usize, may_book: bool) -> Role {
+    /// [`AdaptiveLimit::call_ended`] must follow.
+    pub(super) fn call_began(&mut self, running: usize, may_book: bool) -> SampleRole {
         let running = running as f64;
         let trial = self.trial.round();
         let round = &mut self.round;
@@ -234,58 +234,69 @@ impl Limit {
         // longest queue.
         let is_near = may_book && running > (trial - 4.0).clamp(trial / 2.0, trial * 2.0 / 3.0);
         round.near += f64::from(is_near);
-        let is_due = round.sampled() < (round.near * 3.0 * SAMPLE / trial).min(SAMPLE);
-        let is_sample = is_near && is_due && round.is_trying();
+        let is_due = round.sampled() < (round.near * 3.0 * SAMPLE_SIZE / trial).min(SAMPLE_SIZE);
+        let is_sample = is_near && is_due && round.needs_more_calls();
         round.open += u32::from(is_sample);
         round.was_full |= running >= trial;
-        let is_baseline = running * 2.0 <= self.proven.round().min(FIRST);
+        let is_baseline = running * 2.0 <= self.proven.round().min(INITIAL_LIMIT);
         let is_beyond_proof = running > self.proven.round();
-        Role { round: round.number, is_baseline, is_sample, is_beyond_proof }
+        SampleRole { round: round.number, is_baseline, is_sample, is_beyond_proof }
     }
 
-    pub(super) fn ended(&mut self, role: Role, ending: Ending, now: Duration) -> Option<Fall> {
+    pub(super) fn call_ended(
+        &mut self,
+        role: SampleRole,
+        ending: CallOutcome,
+        now: Duration,
+    ) -> Option<LimitDrop> {
         let from = self.trial.round() as usize;
-        let reason = self.learn(role, ending, now)?;
-        Some(Fall { from, to: self.value(), reason }).filter(|fall| fall.to < from)
+        let reason = self.update(role, ending, now)?;
+        Some(LimitDrop { from, to: self.value(), reason }).filter(|fall| fall.to < from)
     }
 
-    /// Returns to slow start if this response ends an incident. Unlike [`Limit::ended`], it is also
-    /// called for the probes of circuit breakers.
-    pub(super) fn send_ended(&mut self, ending: Ending, now: Duration) {
-        let (Ending::Booked(took) | Ending::Answered(took)) = ending else { return };
-        let is_quick = took.as_secs_f64() <= NEAR_TIMEOUT * self.timeout;
-        self.was_slow = !is_quick && took.as_secs_f64() > QUEUED * self.baseline.seconds();
-        if self.incident.send_answered(ending == Ending::Booked(took), is_quick, now) {
-            self.phase = Phase::SlowStart;
+    /// Returns to slow start if this response ends an incident. Unlike
+    /// [`AdaptiveLimit::call_ended`], it is also called for the probes of circuit breakers.
+    pub(super) fn recover_after_write(&mut self, ending: CallOutcome, now: Duration) {
+        let (CallOutcome::Booked(took) | CallOutcome::Answered(took)) = ending else { return };
+        let is_quick = took.as_secs_f64() <= NEAR_TIMEOUT_SHARE * self.timeout;
+        self.was_slow = !is_quick
+            && took.as_secs_f64() > QUEUEING_RATIO * self.baseline.geometric_mean_seconds();
+        if self.incident.record_write_response(ending == CallOutcome::Booked(took), is_quick, now) {
+            self.phase = GrowthPhase::SlowStart;
         }
         // Raise a very low limit by one per response, up to the initial limit. Rounds end only
         // under heavy booking load, so the limit would otherwise stay low. A jump to eight would
         // lose six calls at a proxy that allows two.
-        if self.phase == Phase::SlowStart && self.proven < FIRST && !self.was_slow {
-            self.proven = (self.proven + 1.0).min(FIRST);
+        if self.phase == GrowthPhase::SlowStart && self.proven < INITIAL_LIMIT && !self.was_slow {
+            self.proven = (self.proven + 1.0).min(INITIAL_LIMIT);
             self.trial = self.trial.max(self.proven);
         }
     }
 
     /// Updates the limit with the result of a call. Returns the reason if it lowered the limit.
-    fn learn(&mut self, role: Role, ending: Ending, now: Duration) -> Option<Reason> {
+    fn update(
+        &mut self,
+        role: SampleRole,
+        ending: CallOutcome,
+        now: Duration,
+    ) -> Option<DropReason> {
         let is_sample = role.is_sample && role.round == self.round.number;
         self.round.open -= u32::from(is_sample);
         self.measure(role, ending, is_sample);
         if role.round >= self.shrunk_in {
-            if let Some(reason) = self.loss_of(ending) {
+            if let Some(reason) = self.loss_reason(ending) {
                 // Tolerate a few stray failures, unless earlier losses have already made the limit
                 // very low.
-                let may_be_chance = self.proven >= FIRST / 2.0;
-                if self.incident.call_lost(now)
-                    && self.losses.call_lost(reason, self.proven.round(), may_be_chance)
+                let may_be_chance = self.proven >= INITIAL_LIMIT / 2.0;
+                if self.incident.record_lost_call(now)
+                    && self.losses.record_lost_call(reason, self.proven.round(), may_be_chance)
                 {
-                    self.fall(role, reason, now);
+                    self.drop_after_losses(role, reason, now);
                     return Some(reason);
                 }
-            } else if ending.answered_in().is_some() {
-                self.losses.call_answered();
-                self.send_ended(ending, now);
+            } else if ending.latency().is_some() {
+                self.losses.repay_error_debt();
+                self.recover_after_write(ending, now);
             }
         }
         if !is_sample || self.round.open > 0 || self.round.times.count < 4.0 {
@@ -293,32 +304,32 @@ impl Limit {
         }
         match self.round.checks_for {
             Some(enough) => {
-                self.check_baseline(self.round.times, enough);
+                self.finish_baseline_round(self.round.times, enough);
                 None
             }
-            None => self.judge(self.round.times),
+            None => self.evaluate_round(self.round.times),
         }
     }
 
     /// Adds the call to the baseline and to its round.
-    fn measure(&mut self, role: Role, ending: Ending, is_sample: bool) {
+    fn measure(&mut self, role: SampleRole, ending: CallOutcome, is_sample: bool) {
         match ending {
-            Ending::Booked(took) => {
-                let seconds = took.as_secs_f64() + TINY * self.timeout;
+            CallOutcome::Booked(took) => {
+                let seconds = took.as_secs_f64() + LATENCY_FLOOR_SHARE * self.timeout;
                 if role.is_baseline {
                     self.baseline.add(seconds);
                 }
-                self.note_room(role);
+                self.credit_success(role);
                 if is_sample {
                     self.round.times.add(seconds);
                     self.round.slowest = self.round.slowest.max(seconds);
                 }
             }
-            Ending::Answered(_) | Ending::LookedUp(_) | Ending::Silent => {
+            CallOutcome::Answered(_) | CallOutcome::LookedUp(_) | CallOutcome::NoSignal => {
                 // Count these responses as spare capacity only under light load. An overloaded
                 // system may still refuse and look up quickly.
-                if role.is_baseline && ending != Ending::Silent {
-                    self.note_room(role);
+                if role.is_baseline && ending != CallOutcome::NoSignal {
+                    self.credit_success(role);
                 }
                 // Make the trial fill up again. This slot was not used for a booking, so the trial
                 // has not yet shown that many concurrent bookings.
@@ -334,61 +345,68 @@ impl Limit {
     /// trial is filling, because an overloaded system times out after its other calls have
     /// succeeded. Light load earns at most 24 credits, so that it cannot hide the losses of the
     /// next traffic spike.
-    fn note_room(&mut self, role: Role) {
-        let load = if role.is_baseline { self.trial.min(FIRST) } else { self.trial };
-        self.losses.room_shown(if self.round.is_trying() { STEP * load } else { 0.0 });
+    fn credit_success(&mut self, role: SampleRole) {
+        let load = if role.is_baseline { self.trial.min(INITIAL_LIMIT) } else { self.trial };
+        self.losses.credit_success(if self.round.needs_more_calls() {
+            MAX_GROWTH_FACTOR * load
+        } else {
+            0.0
+        });
     }
 
     /// Returns why this result suggests an overload, or `None` if it does not.
-    fn loss_of(&self, ending: Ending) -> Option<Reason> {
+    fn loss_reason(&self, ending: CallOutcome) -> Option<DropReason> {
         match ending {
-            Ending::GatewayError(took) if took.as_secs_f64() < NEAR_TIMEOUT * self.timeout => {
-                Some(Reason::Errors)
+            CallOutcome::GatewayError(took)
+                if took.as_secs_f64() < NEAR_TIMEOUT_SHARE * self.timeout =>
+            {
+                Some(DropReason::Errors)
             }
-            Ending::Unavailable(_) => Some(Reason::Errors),
-            Ending::GatewayError(_) | Ending::TimedOut => Some(Reason::Timeouts),
-            Ending::Busy(_) => Some(Reason::RateLimit),
+            CallOutcome::Unavailable(_) => Some(DropReason::Errors),
+            CallOutcome::GatewayError(_) | CallOutcome::TimedOut => Some(DropReason::Timeouts),
+            CallOutcome::Busy(_) => Some(DropReason::RateLimit),
             _ => None,
         }
     }
 
-    fn fall(&mut self, role: Role, reason: Reason, now: Duration) {
+    fn drop_after_losses(&mut self, role: SampleRole, reason: DropReason, now: Duration) {
         // Timeouts suggest an overload only if responses were slow before, or the call exceeded the
         // proven limit. Otherwise the system probably hangs.
-        let follows_queue = reason == Reason::Timeouts && (self.was_slow || role.is_beyond_proof);
-        self.incident.fell(follows_queue, Duration::from_secs_f64(self.timeout), now);
-        self.phase = Phase::Careful { growth: GROWTH_AFTER_LOSS };
-        self.losses = Losses::default();
-        self.step_back((self.trial / 2.0).min(self.proven), None);
+        let follows_queue =
+            reason == DropReason::Timeouts && (self.was_slow || role.is_beyond_proof);
+        self.incident.record_limit_drop(follows_queue, Duration::from_secs_f64(self.timeout), now);
+        self.phase = GrowthPhase::Careful { growth: GROWTH_AFTER_LOSS };
+        self.losses = LossTracker::default();
+        self.lower_limit((self.trial / 2.0).min(self.proven), None);
     }
 
     /// Lowers the baseline and the limit if this round was clearly faster than the baseline. Our
     /// own process may have been busy during the first measurement, and a baseline that is too high
     /// would hide queueing permanently.
-    fn check_baseline(&mut self, times: Latency, mut enough: f64) {
-        if self.baseline.slower_than(times) > QUEUED {
-            enough *= times.seconds() / self.baseline.seconds();
+    fn finish_baseline_round(&mut self, times: LatencyStats, mut enough: f64) {
+        if self.baseline.slowdown_lower_bound(times) > QUEUEING_RATIO {
+            enough *= times.geometric_mean_seconds() / self.baseline.geometric_mean_seconds();
             self.baseline = times;
         }
-        self.next_round(enough.max(FIRST), 1.0);
+        self.next_round(enough.max(INITIAL_LIMIT), 1.0);
     }
 
-    fn judge(&mut self, times: Latency) -> Option<Reason> {
-        self.follow_slower_system(times);
-        let speed = self.baseline.seconds() / times.seconds();
+    fn evaluate_round(&mut self, times: LatencyStats) -> Option<DropReason> {
+        self.raise_baseline_if_slower(times);
+        let speed = self.baseline.geometric_mean_seconds() / times.geometric_mean_seconds();
         // By Little's law, this many concurrent calls give the same throughput without queueing.
         let enough = self.trial * speed.min(1.0);
-        let our_step = if self.round.number == 0 { FIRST } else { STEP };
+        let our_step = if self.round.number == 0 { INITIAL_LIMIT } else { MAX_GROWTH_FACTOR };
         if speed < 1.0 / (our_step + 1.0) {
             // Start over. Our trial is too small to explain such a slowdown, so the system itself
             // has changed.
-            self.baseline = Latency::default();
-            self.phase = Phase::SlowStart;
-            self.step_back(self.proven.min(FIRST), None);
-            Some(Reason::Slower)
-        } else if times.slower_than(self.baseline) > QUEUED {
+            self.baseline = LatencyStats::default();
+            self.phase = GrowthPhase::SlowStart;
+            self.lower_limit(self.proven.min(INITIAL_LIMIT), None);
+            Some(DropReason::Slower)
+        } else if times.slowdown_lower_bound(self.baseline) > QUEUEING_RATIO {
             self.shrink(times, enough);
-            Some(Reason::Queue)
+            Some(DropReason::Queue)
         } else {
             self.grow(times, enough);
             None
@@ -398,17 +416,18 @@ impl Limit {
     /// Raises the baseline, but only if our own load cannot be the cause of the latency. A plain
     /// moving average would rise with an overload, and several processes would push each other into
     /// timeouts.
-    fn follow_slower_system(&mut self, times: Latency) {
+    fn raise_baseline_if_slower(&mut self, times: LatencyStats) {
         if let Some(before) = self.stepped_back.take() {
             // If halving the limit left the latency unchanged, the system is simply slower. A
             // smaller drop proves nothing, and a higher latency may come from another process's
             // load.
-            let is_as_slow =
-                before.seconds.is_some_and(|s| AS_LONG.contains(&(times.seconds() / s)));
-            if self.proven <= before.proven * HALVED && is_as_slow {
+            let is_as_slow = before.seconds.is_some_and(|s| {
+                SAME_LATENCY_RATIO.contains(&(times.geometric_mean_seconds() / s))
+            });
+            if self.proven <= before.proven * HALVED_LIMIT_RATIO && is_as_slow {
                 self.baseline = times;
-                self.phase = Phase::SlowStart;
-            } else if self.proven <= FIRST {
+                self.phase = GrowthPhase::SlowStart;
+            } else if self.proven <= INITIAL_LIMIT {
                 self.baseline = times;
             }
         }
@@ -417,52 +436,62 @@ impl Limit {
         }
     }
 
-    fn shrink(&mut self, times: Latency, enough: f64) {
-        let is_quick = self.baseline.seconds() < QUICK * self.timeout;
-        if self.phase == Phase::SlowStart && enough > FIRST && is_quick {
-            self.next_round(FIRST, 1.0);
+    fn shrink(&mut self, times: LatencyStats, enough: f64) {
+        let is_quick = self.baseline.geometric_mean_seconds() < QUICK_BASELINE_SHARE * self.timeout;
+        if self.phase == GrowthPhase::SlowStart && enough > INITIAL_LIMIT && is_quick {
+            self.next_round(INITIAL_LIMIT, 1.0);
             self.shrunk_in = self.round.number;
             self.round.checks_for = Some(enough);
         } else {
-            let floor = self.proven.min(if self.margin(times) < 1.0 { FIRST / 2.0 } else { FIRST });
-            let to = if self.trial <= FIRST { floor } else { enough.max(floor) };
-            self.step_back(to, Some(times.seconds()));
+            let floor = self.proven.min(if self.timeout_margin(times) < 1.0 {
+                INITIAL_LIMIT / 2.0
+            } else {
+                INITIAL_LIMIT
+            });
+            let to = if self.trial <= INITIAL_LIMIT { floor } else { enough.max(floor) };
+            self.lower_limit(to, Some(times.geometric_mean_seconds()));
         }
-        self.phase = Phase::Careful { growth: self.phase.growth().min(GROWTH_AFTER_QUEUE) };
+        self.phase = GrowthPhase::Careful { growth: self.phase.growth().min(GROWTH_AFTER_QUEUE) };
     }
 
-    fn grow(&mut self, times: Latency, enough: f64) {
-        let is_quicker = times.seconds() < self.baseline.seconds();
-        if is_quicker || (self.phase.step() >= RISK && times.slower_than(self.baseline) <= 1.0) {
+    fn grow(&mut self, times: LatencyStats, enough: f64) {
+        let is_quicker = times.geometric_mean_seconds() < self.baseline.geometric_mean_seconds();
+        if is_quicker
+            || (self.phase.growth_factor() >= RISKY_GROWTH_FACTOR
+                && times.slowdown_lower_bound(self.baseline) <= 1.0)
+        {
             self.baseline.merge(times);
         }
         // Find the growth factor that avoids timeouts. Without spare capacity, the latency would
         // grow by the same factor.
-        let safe = SAFE * self.timeout / self.round.slowest;
+        let safe = SAFE_TIMEOUT_SHARE * self.timeout / self.round.slowest;
         // The first round does not count as a trial, because a system with exactly eight workers
         // passes it too.
-        let was_trial = self.trial > self.proven.max(FIRST);
-        self.next_round(enough.max(self.proven), safe.max(RISK).min(self.phase.step()));
-        self.round.follows_clear_trial = was_trial && self.phase.growth() > GROWTH_WHEN_CLEAR;
-        self.phase.speed_up(self.margin(times));
+        let was_trial = self.trial > self.proven.max(INITIAL_LIMIT);
+        self.next_round(
+            enough.max(self.proven),
+            safe.max(RISKY_GROWTH_FACTOR).min(self.phase.growth_factor()),
+        );
+        self.round.follows_clear_trial = was_trial && self.phase.growth() > SPARE_CAPACITY_GROWTH;
+        self.phase.speed_up(self.timeout_margin(times));
     }
 
     /// Returns the factor by which the latency can grow until it is near the timeout. Below 1, it
     /// is near already.
-    fn margin(&self, times: Latency) -> f64 {
-        NEAR_TIMEOUT * self.timeout / times.seconds()
+    fn timeout_margin(&self, times: LatencyStats) -> f64 {
+        NEAR_TIMEOUT_SHARE * self.timeout / times.geometric_mean_seconds()
     }
 
-    fn step_back(&mut self, to: f64, seconds: Option<f64>) {
-        self.stepped_back = Some(StepBack { proven: self.proven, seconds });
+    fn lower_limit(&mut self, to: f64, seconds: Option<f64>) {
+        self.stepped_back = Some(StateBeforeDrop { proven: self.proven, seconds });
         self.next_round(to, 1.0);
         self.shrunk_in = self.round.number;
     }
 
     fn next_round(&mut self, proven: f64, step: f64) {
-        self.round = Round { number: self.round.number + 1, ..Round::default() };
+        self.round = TrialRound { number: self.round.number + 1, ..TrialRound::default() };
         self.losses.round_ended();
         self.proven = proven.max(1.0);
-        self.trial = (self.proven * step).min(MOST);
+        self.trial = (self.proven * step).min(MAX_LIMIT);
     }
 }

@@ -3,15 +3,15 @@
 //! A write is *lost* if it times out or gets 429, 502, 503 or 504. Each loss adds a debt that later
 //! responses pay off, so stray failures do not add up.
 
-use super::limit::Reason;
+use super::limit::DropReason;
 
 /// The debt per lost call: this many good responses pay it off.
-const LOSS: f64 = 10.0;
+const DEBT_PER_LOSS: f64 = 10.0;
 /// This many quick 502, 503 or 504 responses are tolerated as chance.
-const STRAY_ERRORS: f64 = 3.0;
+const TOLERATED_GATEWAY_ERRORS: f64 = 3.0;
 
 #[derive(Debug, Default)]
-pub(super) struct Losses {
+pub(super) struct LossTracker {
     /// The debt from quick 502, 503 and 504 responses. It carries over between rounds, because a
     /// small round would never collect enough.
     owed_for_errors: f64,
@@ -21,16 +21,16 @@ pub(super) struct Losses {
     credit: f64,
 }
 
-impl Losses {
+impl LossTracker {
     /// Pays off one unit of the debt from quick errors.
-    pub(super) fn call_answered(&mut self) {
+    pub(super) fn repay_error_debt(&mut self) {
         self.owed_for_errors = (self.owed_for_errors - 1.0).max(0.0);
     }
 
     /// Records a response that shows spare capacity. It adds to the credit until that reaches
-    /// `in_advance`. After that, it pays off the debt from timeouts and 429s.
-    pub(super) fn room_shown(&mut self, in_advance: f64) {
-        if self.credit < in_advance {
+    /// `max_credit`. After that, it pays off the debt from timeouts and 429s.
+    pub(super) fn credit_success(&mut self, max_credit: f64) {
+        if self.credit < max_credit {
             self.credit += 1.0;
         } else {
             self.owed_in_round = (self.owed_in_round - 1.0).max(0.0);
@@ -40,13 +40,18 @@ impl Losses {
     /// Records a lost call, and returns whether the limit should drop. Losses up to a tenth of
     /// `limit` are always tolerated. With `may_be_chance`, so are three quick errors, or one
     /// timeout or 429.
-    pub(super) fn call_lost(&mut self, reason: Reason, limit: f64, may_be_chance: bool) -> bool {
-        let chance = if may_be_chance { LOSS } else { 0.0 };
+    pub(super) fn record_lost_call(
+        &mut self,
+        reason: DropReason,
+        limit: f64,
+        may_be_chance: bool,
+    ) -> bool {
+        let chance = if may_be_chance { DEBT_PER_LOSS } else { 0.0 };
         let (owed, excused) = match reason {
-            Reason::Errors => (&mut self.owed_for_errors, STRAY_ERRORS * chance),
+            DropReason::Errors => (&mut self.owed_for_errors, TOLERATED_GATEWAY_ERRORS * chance),
             _ => (&mut self.owed_in_round, self.credit.max(chance)),
         };
-        *owed += LOSS;
+        *owed += DEBT_PER_LOSS;
         *owed > excused.max(limit)
     }
 

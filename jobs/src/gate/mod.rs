@@ -9,15 +9,15 @@
 //! waiting. No crate fits: those that adapt a limit are layers around a call, but a worker needs
 //! its slot *before* it claims a key and checks its lease.
 
+mod circuit_breaker;
 mod counting;
-mod gated;
 mod incident;
 mod lane;
 mod latency;
 mod limit;
+mod limited_adapter;
 mod losses;
 mod pace;
-mod pause;
 mod queue;
 mod schedule;
 mod settings;
@@ -37,41 +37,41 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 pub use lane::{Lane, Priority};
-pub use settings::{Concurrency, GateSettings, Rate, RateOrOff};
-pub use signal::{CallResult, Kind, Signal};
+pub use settings::{Concurrency, LimiterSettings, Rate, RateOrOff};
+pub use signal::{CallKind, CallResult, LoadSignal};
 
-use crate::process::metrics::{Seconds, Source, gauge};
-use limit::{Fall, Reason};
+use crate::process::metrics::{DurationHistograms, MetricsSource, gauge};
+use limit::{DropReason, LimitDrop};
 use queue::PlaceId;
-use schedule::{Call, Schedule};
-use signal::Ending;
+use schedule::{FinishedCall, SlotScheduler};
+use signal::CallOutcome;
 
-/// The longest `Retry-After` that the gate asks for.
-const RETRY_WITHIN_S: u64 = 60;
+/// The longest `Retry-After` that the limiter asks for.
+const MAX_RETRY_AFTER_S: u64 = 60;
 
 const WARN_EVERY: Duration = Duration::from_secs(60);
 
 /// Hands out slots for calls to the booking system. Clones share one queue and one limit.
 #[derive(Debug, Clone)]
-pub struct Gate(Arc<Inner>);
+pub struct ConcurrencyLimiter(Arc<LimiterInner>);
 
 #[derive(Debug)]
-struct Inner {
+struct LimiterInner {
     started: Instant,
     waited: Histogram,
     /// A wait from this length on may warn that the limit is too low. It is a quarter of
     /// `BOOKING_TIMEOUT`.
     long_wait: Duration,
-    state: Mutex<State>,
+    state: Mutex<LimiterState>,
 }
 
 #[derive(Debug)]
-struct State {
-    schedule: Schedule<Waiter>,
+struct LimiterState {
+    schedule: SlotScheduler<Waiter>,
     /// When the pending timer fires to hand out slots.
     wakes_at: Option<Duration>,
     is_closed: bool,
-    /// How long the last call waited for its turn.
+    /// How long the last call waited for a slot.
     last_wait: Duration,
     warns_at: Duration,
 }
@@ -80,52 +80,55 @@ struct State {
 struct Waiter {
     sender: oneshot::Sender<()>,
     since: Instant,
-    /// Whether the waiter stays in the queue during shutdown ([`Place::keep_through_stop`]).
+    /// Whether the waiter stays in the queue during shutdown
+    /// ([`QueuePlace::keep_during_shutdown`]).
     is_kept: bool,
 }
 
-impl Gate {
+impl ConcurrencyLimiter {
     #[must_use]
-    pub fn new(settings: &GateSettings) -> Self {
-        let state = Mutex::new(State {
-            schedule: Schedule::new(settings),
+    pub fn new(settings: &LimiterSettings) -> Self {
+        let state = Mutex::new(LimiterState {
+            schedule: SlotScheduler::new(settings),
             wakes_at: None,
             is_closed: false,
             last_wait: Duration::ZERO,
             warns_at: Duration::ZERO,
         });
-        let waited = Seconds.new_metric();
+        let waited = DurationHistograms.new_metric();
         let long_wait = settings.timeout / 4;
-        Self(Arc::new(Inner { started: Instant::now(), waited, long_wait, state }))
+        Self(Arc::new(LimiterInner { started: Instant::now(), waited, long_wait, state }))
     }
 
-    /// Joins the queue. The turn may come at once.
+    /// Joins the queue. The slot may be granted immediately.
     #[must_use]
-    pub fn line_up(&self, lane: Lane, priority: Priority) -> Place {
-        self.line_up_since(lane, priority, Instant::now())
+    pub fn enqueue(&self, lane: Lane, priority: Priority) -> QueuePlace {
+        self.enqueue_since(lane, priority, Instant::now())
     }
 
     /// Joins the queue ahead of those in its lane who came after `arrived`.
     #[doc(hidden)]
     #[must_use]
-    pub fn line_up_since(&self, lane: Lane, priority: Priority, arrived: Instant) -> Place {
+    pub fn enqueue_since(&self, lane: Lane, priority: Priority, arrived: Instant) -> QueuePlace {
         let (sender, receiver) = oneshot::channel();
         let since = Instant::now();
         let waiter = Waiter { sender, since, is_kept: false };
-        let id = self.change(|state, _| state.schedule.queue.push(lane, priority, arrived, waiter));
-        Place { gate: self.clone(), id, since, receiver, waited: None, call: None }
+        let id = self.update_and_grant_slots(|state, _| {
+            state.schedule.queue.push(lane, priority, arrived, waiter)
+        });
+        QueuePlace { limiter: self.clone(), id, since, receiver, waited: None, call: None }
     }
 
-    /// Waits for a turn. `None`: there was none in time, or the process stops.
-    pub async fn turn(&self, lane: Lane, priority: Priority, within: Duration) -> Option<Turn> {
-        tokio::time::timeout(within, self.line_up(lane, priority).turn()).await.ok()?
+    /// Waits for a slot. `None`: there was none in time, or the process stops.
+    pub async fn slot(&self, lane: Lane, priority: Priority, within: Duration) -> Option<Slot> {
+        tokio::time::timeout(within, self.enqueue(lane, priority).slot()).await.ok()?
     }
 
     /// Begins the shutdown, and dismisses the waiting calls. Two kinds stay: calls that settle a
     /// key while their circuit breaker lets them through, and places marked by
-    /// [`Place::keep_through_stop`].
+    /// [`QueuePlace::keep_during_shutdown`].
     pub fn close(&self) {
-        self.change(|state, _| state.is_closed = true);
+        self.update_and_grant_slots(|state, _| state.is_closed = true);
     }
 
     /// Returns a random `Retry-After` for a caller who got no slot. It spreads over only a quarter
@@ -133,47 +136,55 @@ impl Gate {
     /// would leave the booking system idle.
     #[must_use]
     pub fn retry_after_s(&self) -> u64 {
-        let (closed_for, needs) = self.lock().schedule.backlog(self.0.started.elapsed());
-        let earliest = (closed_for.as_secs() + 1).min(RETRY_WITHIN_S / 2);
+        let (closed_for, needs) =
+            self.lock().schedule.blocked_and_drain_times(self.0.started.elapsed());
+        let earliest = (closed_for.as_secs() + 1).min(MAX_RETRY_AFTER_S / 2);
         rand::random_range(
-            earliest..=earliest.saturating_add((needs.as_secs() / 4).max(1)).min(RETRY_WITHIN_S),
+            earliest..=earliest.saturating_add((needs.as_secs() / 4).max(1)).min(MAX_RETRY_AFTER_S),
         )
     }
 
     /// Returns how long this lane's circuit breaker has been open, or `None` if it is closed.
-    pub(crate) fn paused_for(&self, lane: Lane) -> Option<Duration> {
-        let since = self.lock().schedule.pauses.since(lane.item, lane.circuit(Priority::New))?;
+    pub(crate) fn breaker_open_for(&self, lane: Lane) -> Option<Duration> {
+        let since =
+            self.lock().schedule.breakers.opened_at(lane.item, lane.circuit(Priority::New))?;
         Some(self.0.started.elapsed().saturating_sub(since))
     }
 
     /// Returns the time until the item's own circuit breaker allows the next probe. It is zero if
     /// that breaker is closed.
-    pub(crate) fn item_held_for(&self, lane: Lane) -> Duration {
-        let probe_at =
-            self.lock().schedule.pauses.item_probes_at(lane.item, lane.circuit(Priority::New));
+    pub(crate) fn item_blocked_for(&self, lane: Lane) -> Duration {
+        let probe_at = self
+            .lock()
+            .schedule
+            .breakers
+            .next_item_probe_at(lane.item, lane.circuit(Priority::New));
         probe_at.unwrap_or_default().saturating_sub(self.0.started.elapsed())
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, LimiterState> {
         self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Applies `change` under the lock, and then hands out every slot that has become available.
-    fn change<T>(&self, change: impl FnOnce(&mut State, Duration) -> T) -> T {
+    fn update_and_grant_slots<T>(
+        &self,
+        change: impl FnOnce(&mut LimiterState, Duration) -> T,
+    ) -> T {
         let mut state = self.lock();
         let now = self.0.started.elapsed();
         let result = change(&mut state, now);
-        self.give_turns(&mut state, now);
+        self.grant_slots(&mut state, now);
         result
     }
 
-    fn give_turns(&self, state: &mut State, now: Duration) {
-        while let Some((waiter, _)) = state.schedule.next(now) {
+    fn grant_slots(&self, state: &mut LimiterState, now: Duration) {
+        while let Some((waiter, _)) = state.schedule.grant_next(now) {
             state.last_wait = waiter.since.elapsed();
             // This cannot fail, because a place leaves the queue before it drops its receiver.
             let _ = waiter.sender.send(());
         }
-        if self.is_too_narrow(state) && now >= state.warns_at {
+        if self.is_limit_too_low(state) && now >= state.warns_at {
             state.warns_at = now + WARN_EVERY;
             tracing::warn!(
                 limit = state.schedule.limit(),
@@ -183,34 +194,34 @@ impl Gate {
             );
         }
         if state.is_closed {
-            let Schedule { queue, pauses, .. } = &mut state.schedule;
-            queue.dismiss(|lane, priority, waiter| {
-                let is_held = pauses.holds(lane.item, lane.circuit(priority), now);
+            let SlotScheduler { queue, breakers: pauses, .. } = &mut state.schedule;
+            queue.retain_waiters(|lane, priority, waiter| {
+                let is_held = pauses.blocks(lane.item, lane.circuit(priority), now);
                 waiter.is_kept || (priority == Priority::Settling && !is_held)
             });
         }
         if state.schedule.queue.waiting() > 0
-            && let Some(opens_at) = state.schedule.opens_at(now)
+            && let Some(opens_at) = state.schedule.unblocks_at(now)
             && state.wakes_at.is_none_or(|at| at <= now || opens_at < at)
         {
             state.wakes_at = Some(opens_at);
-            let gate = self.clone();
+            let limiter = self.clone();
             tokio::spawn(async move {
-                tokio::time::sleep_until(gate.0.started + opens_at).await;
-                gate.change(|_, _| ());
+                tokio::time::sleep_until(limiter.0.started + opens_at).await;
+                limiter.update_and_grant_slots(|_, _| ());
             });
         }
     }
 
-    fn is_too_narrow(&self, state: &State) -> bool {
-        state.last_wait >= self.0.long_wait && state.schedule.is_too_narrow()
+    fn is_limit_too_low(&self, state: &LimiterState) -> bool {
+        state.last_wait >= self.0.long_wait && state.schedule.is_limit_too_low()
     }
 }
 
-impl Source for Gate {
+impl MetricsSource for ConcurrencyLimiter {
     fn register(&self, registry: &mut Registry) {
         let state = self.lock();
-        let Schedule { queue, pauses, .. } = &state.schedule;
+        let SlotScheduler { queue, breakers: pauses, .. } = &state.schedule;
         for (name, help, value) in [
             (
                 "limit",
@@ -231,7 +242,7 @@ impl Source for Gate {
             (
                 "too_narrow",
                 "1 while calls wait long although the booking system shows no queue",
-                Some(self.is_too_narrow(&state).into()),
+                Some(self.is_limit_too_low(&state).into()),
             ),
         ] {
             if let Some(value) = value {
@@ -251,27 +262,33 @@ impl Source for Gate {
     }
 }
 
-/// The name of [`Place`] in 0.5.0.
-pub use self::Place as Ticket;
+/// The name of [`QueuePlace`] in 0.5.0.
+pub use self::QueuePlace as Ticket;
 
-/// A place in the queue. Dropping it gives up the place, or the turn.
+// Programs written for earlier releases use these names.
+pub use self::{
+    CallKind as Kind, ConcurrencyLimiter as Gate, LimiterSettings as GateSettings,
+    LoadSignal as Signal, QueuePlace as Place, Slot as Turn,
+};
+
+/// A place in the queue. Dropping it gives up the place, or the slot.
 #[derive(Debug)]
-pub struct Place {
-    gate: Gate,
+pub struct QueuePlace {
+    limiter: ConcurrencyLimiter,
     id: PlaceId,
     since: Instant,
     receiver: oneshot::Receiver<()>,
     /// How long the place waited for its slot. `None` while it still waits.
     waited: Option<Duration>,
-    call: Option<Call>,
+    call: Option<FinishedCall>,
 }
 
-impl Place {
-    pub(crate) const fn since(&self) -> Instant {
+impl QueuePlace {
+    pub(crate) const fn enqueued_at(&self) -> Instant {
         self.since
     }
 
-    pub fn has_turn(&mut self) -> bool {
+    pub fn has_slot(&mut self) -> bool {
         if self.receiver.try_recv().is_ok() {
             self.waited = Some(self.since.elapsed());
         }
@@ -281,7 +298,7 @@ impl Place {
     /// Waits for a slot, and returns false if the process shuts down first. Cancelling this future
     /// keeps the place in the queue.
     pub async fn wait(&mut self) -> bool {
-        if !self.has_turn() && !self.receiver.is_terminated() {
+        if !self.has_slot() && !self.receiver.is_terminated() {
             self.waited = (&mut self.receiver).await.ok().map(|()| self.since.elapsed());
         }
         self.waited.is_some()
@@ -291,31 +308,33 @@ impl Place {
     /// shutdown has dismissed it already, it rejoins. The owner must drop it when the grace period
     /// ends.
     #[doc(hidden)]
-    pub fn keep_through_stop(&mut self) {
-        self.gate.clone().change(|state, _| {
+    pub fn keep_during_shutdown(&mut self) {
+        self.limiter.clone().update_and_grant_slots(|state, _| {
             // Replacing the channel cannot lose a slot, because slots are handed out under this
             // lock.
-            if !self.has_turn() {
+            if !self.has_slot() {
                 let (sender, receiver) = oneshot::channel();
                 let waiter = Waiter { sender, since: self.since, is_kept: true };
-                state.schedule.queue.put(self.id, waiter);
+                state.schedule.queue.upsert_waiter(self.id, waiter);
                 self.receiver = receiver;
             }
         });
     }
 
     /// Waits for the slot and returns it, or `None` if the process shuts down first.
-    pub async fn turn(mut self) -> Option<Turn> {
-        self.wait().await.then_some(Turn(self))
+    pub async fn slot(mut self) -> Option<Slot> {
+        self.wait().await.then_some(Slot(self))
     }
 }
 
-impl Drop for Place {
+impl Drop for QueuePlace {
     fn drop(&mut self) {
-        let fall = self.gate.change(|state, now| state.schedule.ended(self.id, self.call, now));
+        let fall = self.limiter.update_and_grant_slots(|state, now| {
+            state.schedule.release_place(self.id, self.call, now)
+        });
         match fall {
             // Log this without a warning, because it is routine during a traffic spike.
-            Some(Fall { from, to, reason: reason @ Reason::Queue }) => {
+            Some(LimitDrop { from, to, reason: reason @ DropReason::Queue }) => {
                 tracing::info!(
                     from,
                     to,
@@ -323,7 +342,7 @@ impl Drop for Place {
                     "the gate has lowered its limit"
                 );
             }
-            Some(Fall { from, to, reason }) => {
+            Some(LimitDrop { from, to, reason }) => {
                 tracing::warn!(
                     from,
                     to,
@@ -338,36 +357,40 @@ impl Drop for Place {
 
 /// The right to make one call now.
 #[derive(Debug)]
-pub struct Turn(Place);
+pub struct Slot(QueuePlace);
 
-impl Turn {
+impl Slot {
     /// Whether this call probes an open circuit breaker, and so will probably fail.
     #[must_use]
     pub fn is_probe(&self) -> bool {
-        self.0.gate.lock().schedule.is_probe(self.0.id)
+        self.0.limiter.lock().schedule.is_probe(self.0.id)
     }
 
     /// Makes the call, and learns from its result and its duration.
     pub async fn call<R: CallResult>(self, call: impl Future<Output = R>) -> R {
-        self.make(call, true).await
+        self.run_call(call, true).await
     }
 
-    /// As [`Turn::call`], for a cancellation.
-    pub(crate) async fn cancel<R: CallResult>(self, call: impl Future<Output = R>) -> R {
-        self.make(call, false).await
+    /// Like [`Slot::call`], for a cancellation.
+    pub(crate) async fn run_cancellation_call<R: CallResult>(
+        self,
+        call: impl Future<Output = R>,
+    ) -> R {
+        self.run_call(call, false).await
     }
 
-    async fn make<R: CallResult>(mut self, call: impl Future<Output = R>, may_book: bool) -> R {
+    async fn run_call<R: CallResult>(mut self, call: impl Future<Output = R>, may_book: bool) -> R {
         let place = &mut self.0;
-        place.gate.0.waited.observe(place.waited.unwrap_or_default().as_secs_f64());
+        place.limiter.0.waited.observe(place.waited.unwrap_or_default().as_secs_f64());
         // Record the call before it starts, so that it counts towards the rate even if this future
         // is dropped.
-        place.call = Some(Call { kind: R::KIND, ending: Ending::Silent, requests: 1 });
+        place.call =
+            Some(FinishedCall { kind: R::KIND, ending: CallOutcome::NoSignal, requests: 1 });
         let began = Instant::now();
-        let (result, traffic) = crate::booking::traffic::of(call).await;
-        let ending = Ending::of(&result, began.elapsed(), may_book);
-        let ending = traffic.retry_after.map_or(ending, Ending::Busy);
-        place.call = Some(Call { kind: R::KIND, ending, requests: traffic.requests });
+        let (result, traffic) = crate::booking::traffic::measure(call).await;
+        let ending = CallOutcome::of(&result, began.elapsed(), may_book);
+        let ending = traffic.retry_after.map_or(ending, CallOutcome::Busy);
+        place.call = Some(FinishedCall { kind: R::KIND, ending, requests: traffic.requests });
         result
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::Rate;
 
 #[derive(Debug)]
-pub(super) struct Pace {
+pub(super) struct RateLimiter {
     /// The time between two calls under sustained load. It is zero without a rate.
     interval: Duration,
     /// How far calls may run ahead of the interval after a quiet time.
@@ -16,7 +16,7 @@ pub(super) struct Pace {
     paid_at: Duration,
 }
 
-impl Pace {
+impl RateLimiter {
     pub(super) fn new(rate: Option<Rate>) -> Self {
         let (interval, burst) = rate.map_or_else(Default::default, |Rate { count, period }| {
             // Allow a burst of 5%, and space the other calls so that the total stays within the
@@ -33,17 +33,17 @@ impl Pace {
     }
 
     /// No call may begin before this time.
-    pub(super) const fn opens_at(&self) -> Duration {
+    pub(super) const fn next_call_at(&self) -> Duration {
         self.paid_at.saturating_sub(self.burst)
     }
 
     /// Counts HTTP requests against the rate. One call of an adapter may need several.
-    pub(super) fn count(&mut self, requests: u32, now: Duration) {
+    pub(super) fn consume(&mut self, requests: u32, now: Duration) {
         self.paid_at = self.paid_at.max(now) + self.interval * requests;
     }
 
     /// Refunds a slot that made no call, for example because its request turned out to be a replay.
-    pub(super) const fn unused(&mut self) {
+    pub(super) const fn refund(&mut self) {
         self.paid_at = self.paid_at.saturating_sub(self.interval);
     }
 }

@@ -1,8 +1,8 @@
 //! Chooses the call that gets the next slot. It uses no clock and no network.
 //!
-//! Calls wait in *lanes*, one per account, item and purpose. The account with the fewest calls
-//! under way goes first, and within it the lane with the fewest. So a rush takes only the turns
-//! that nobody else wants.
+//! Calls wait in *lanes*, one per account, item and purpose. The account with the fewest calls in
+//! flight goes first, and within it the lane with the fewest. So a traffic spike takes only the
+//! slots that nobody else wants.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -12,38 +12,38 @@ use super::{Lane, Priority};
 
 /// After this many consecutive slots for [`Priority::Settling`], one goes to a new request, so that
 /// new requests do not starve.
-const SETTLING_IN_A_ROW: u32 = 3;
+const MAX_SETTLING_IN_A_ROW: u32 = 3;
 
 /// A fair queue of waiters of type `W`.
 #[derive(Debug)]
-pub(super) struct Queue<W> {
+pub(super) struct FairQueue<W> {
     lanes: HashMap<Lane, LaneState<W>>,
-    accounts: HashMap<u64, Account>,
+    accounts: HashMap<u64, AccountState>,
     /// A sequence number that rises with each arrival and each slot.
     counter: u64,
     waiting: usize,
     running: usize,
-    /// Lanes with a call under way.
+    /// Lanes with a call in flight.
     running_lanes: usize,
     settling_in_a_row: u32,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Share {
+struct SlotUsage {
     running: usize,
     /// The queue's `counter` at the last slot, or at the arrival. The lowest one wins a tie.
     since: u64,
 }
 
 #[derive(Debug)]
-struct Account {
-    share: Share,
+struct AccountState {
+    share: SlotUsage,
     lanes: usize,
 }
 
 #[derive(Debug)]
 struct LaneState<W> {
-    share: Share,
+    share: SlotUsage,
     /// One queue per [`Priority`], each in the order of arrival.
     waiting: [BTreeMap<(Instant, u64), W>; 3],
 }
@@ -57,17 +57,17 @@ pub(super) struct PlaceId {
     pub(super) number: u64,
 }
 
-/// How many calls may be under way.
+/// How many calls may be in flight.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Room {
+pub(super) enum SlotLimit {
     Unlimited,
-    Exactly(usize),
+    Hard(usize),
     /// A soft limit. If a few lanes hold all slots, their calls may be hanging. Other lanes then
     /// get one extra slot each, up to half of the limit.
-    About(usize),
+    Soft(usize),
 }
 
-impl<W> Queue<W> {
+impl<W> FairQueue<W> {
     pub(super) fn new() -> Self {
         Self {
             lanes: HashMap::new(),
@@ -101,16 +101,19 @@ impl<W> Queue<W> {
     ) -> PlaceId {
         self.counter += 1;
         let id = PlaceId { lane, priority, arrived, number: self.counter };
-        self.put(id, waiter);
+        self.upsert_waiter(id, waiter);
         id
     }
 
     /// Inserts or replaces the waiter of a place that has no slot yet, even if the place was
     /// dismissed.
-    pub(super) fn put(&mut self, id: PlaceId, waiter: W) {
-        let share = Share { running: 0, since: self.counter };
+    pub(super) fn upsert_waiter(&mut self, id: PlaceId, waiter: W) {
+        let share = SlotUsage { running: 0, since: self.counter };
         let state = self.lanes.entry(id.lane).or_insert_with(|| {
-            self.accounts.entry(id.lane.account).or_insert(Account { share, lanes: 0 }).lanes += 1;
+            self.accounts
+                .entry(id.lane.account)
+                .or_insert(AccountState { share, lanes: 0 })
+                .lanes += 1;
             LaneState { share, waiting: Default::default() }
         });
         let replaced = state.waiting[id.priority as usize].insert((id.arrived, id.number), waiter);
@@ -126,7 +129,7 @@ impl<W> Queue<W> {
     }
 
     /// Removes every waiter for which `may_stay` returns false.
-    pub(super) fn dismiss(&mut self, may_stay: impl Fn(Lane, Priority, &W) -> bool) {
+    pub(super) fn retain_waiters(&mut self, may_stay: impl Fn(Lane, Priority, &W) -> bool) {
         for (lane, state) in &mut self.lanes {
             for priority in [Priority::Settling, Priority::New, Priority::Background] {
                 self.waiting -= state.waiting[priority as usize]
@@ -142,13 +145,13 @@ impl<W> Queue<W> {
     /// Gives a slot to the next waiter that no circuit breaker blocks, if the limit allows it.
     pub(super) fn pop(
         &mut self,
-        room: Room,
+        room: SlotLimit,
         is_held: impl Fn(Lane, Priority) -> bool,
     ) -> Option<(W, PlaceId)> {
         let (limit, has_spare) = match room {
-            Room::Unlimited => (usize::MAX, false),
-            Room::Exactly(limit) => (limit, false),
-            Room::About(limit) => (limit, self.running_lanes <= (limit / 2).max(1)),
+            SlotLimit::Unlimited => (usize::MAX, false),
+            SlotLimit::Hard(limit) => (limit, false),
+            SlotLimit::Soft(limit) => (limit, self.running_lanes <= (limit / 2).max(1)),
         };
         let is_full = self.running >= limit;
         if is_full && !has_spare {
@@ -165,7 +168,7 @@ impl<W> Queue<W> {
             });
             first.map(|(lane, _)| (*lane, priority))
         };
-        let order = if self.settling_in_a_row < SETTLING_IN_A_ROW {
+        let order = if self.settling_in_a_row < MAX_SETTLING_IN_A_ROW {
             [Priority::Settling, Priority::New]
         } else {
             [Priority::New, Priority::Settling]
@@ -188,13 +191,13 @@ impl<W> Queue<W> {
         self.running += 1;
         self.running_lanes += usize::from(state.share.running == 0);
         for share in [&mut state.share, &mut account.share] {
-            *share = Share { running: share.running + 1, since: self.counter };
+            *share = SlotUsage { running: share.running + 1, since: self.counter };
         }
         Some((waiter, PlaceId { lane, priority, arrived, number }))
     }
 
-    /// Frees a slot that [`Queue::pop`] handed out.
-    pub(super) fn ended(&mut self, lane: Lane) {
+    /// Frees a slot that [`FairQueue::pop`] handed out.
+    pub(super) fn free_slot(&mut self, lane: Lane) {
         let (Some(state), Some(account)) =
             (self.lanes.get_mut(&lane), self.accounts.get_mut(&lane.account))
         else {

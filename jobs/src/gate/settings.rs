@@ -5,7 +5,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 #[derive(Debug, Clone, Copy)]
-pub struct GateSettings {
+pub struct LimiterSettings {
     pub concurrency: Concurrency,
     pub rate: Option<Rate>,
     /// `BOOKING_TIMEOUT`.

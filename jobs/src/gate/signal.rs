@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use entity::tables::reservation::Details;
 
-use crate::booking::adapter::{Fault, Lookup, Sent};
-use crate::booking::freshness::Stamp;
+use crate::booking::adapter::{Fault, Lookup, WriteReply};
+use crate::booking::freshness::LookupStamp;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Signal {
+pub enum LoadSignal {
     /// The system responded after this time, with a success or a refusal.
     Answered(Duration),
     /// No response in time, or 502, 503 or 504.
@@ -20,16 +20,16 @@ pub enum Signal {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Kind {
+pub enum CallKind {
     Send,
     Lookup,
 }
 
 /// The result of a call to an adapter.
 pub trait CallResult {
-    const KIND: Kind;
+    const KIND: CallKind;
 
-    fn signal(&self, took: Duration) -> Signal;
+    fn signal(&self, took: Duration) -> LoadSignal;
 
     /// Why the call failed, if it did.
     #[doc(hidden)]
@@ -39,16 +39,16 @@ pub trait CallResult {
 
     #[doc(hidden)]
     fn has_booked(&self) -> bool {
-        Self::KIND == Kind::Send
+        Self::KIND == CallKind::Send
     }
 }
 
-/// A finer classification than [`Signal`], which the limit and the circuit breakers need.
+/// A finer classification than [`LoadSignal`], which the limit and the circuit breakers need.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Ending {
+pub(super) enum CallOutcome {
     Booked(Duration),
-    /// A refusal, a cancellation or "pending". Its latency is not measured, because it may be far
-    /// quicker than a booking.
+    /// A refusal, a cancellation or "pending". Trials do not sample its latency, because it may be
+    /// far quicker than a booking.
     Answered(Duration),
     /// A successful lookup. It does not prove that writes work.
     LookedUp(Duration),
@@ -67,11 +67,11 @@ pub(super) enum Ending {
     Unavailable(Duration),
     NoConnection,
     /// The call says nothing about the booking system.
-    Silent,
+    NoSignal,
 }
 
-impl Ending {
-    pub(super) const fn answered_in(self) -> Option<Duration> {
+impl CallOutcome {
+    pub(super) const fn latency(self) -> Option<Duration> {
         match self {
             Self::Booked(took) | Self::Answered(took) | Self::LookedUp(took) => Some(took),
             _ => None,
@@ -83,22 +83,24 @@ impl Ending {
         let signal = match result.fault() {
             // "Pending" and "exists" come from a working system, so they reset the count of
             // failures.
-            Some(Fault::Undecided | Fault::Exists) => Signal::Answered(took),
+            Some(Fault::Undecided | Fault::Exists) => LoadSignal::Answered(took),
             _ => result.signal(took),
         };
         match (signal, result.fault()) {
-            (Signal::Answered(took), _) if may_book && result.has_booked() => Self::Booked(took),
-            (Signal::Answered(took), _) if R::KIND == Kind::Lookup => Self::LookedUp(took),
-            (Signal::Answered(took), _) => Self::Answered(took),
-            (Signal::Busy(retry_after), _) => Self::Busy(retry_after),
+            (LoadSignal::Answered(took), _) if may_book && result.has_booked() => {
+                Self::Booked(took)
+            }
+            (LoadSignal::Answered(took), _) if R::KIND == CallKind::Lookup => Self::LookedUp(took),
+            (LoadSignal::Answered(took), _) => Self::Answered(took),
+            (LoadSignal::Busy(retry_after), _) => Self::Busy(retry_after),
             (_, Some(Fault::Status { status: 503, retry_after: Some(retry_after) })) => {
                 Self::Unavailable(*retry_after)
             }
-            (Signal::Failed, Some(Fault::Status { .. })) => Self::GatewayError(took),
-            (Signal::Failed, _) => Self::TimedOut,
+            (LoadSignal::Failed, Some(Fault::Status { .. })) => Self::GatewayError(took),
+            (LoadSignal::Failed, _) => Self::TimedOut,
             (_, Some(Fault::NoConnection(_))) => Self::NoConnection,
-            (_, Some(fault)) if is_of_a_broken_system(fault) => Self::NoUsableResponse,
-            (Signal::None, _) => Self::Silent,
+            (_, Some(fault)) if indicates_outage(fault) => Self::NoUsableResponse,
+            (LoadSignal::None, _) => Self::NoSignal,
         }
     }
 }
@@ -106,33 +108,33 @@ impl Ending {
 /// Whether this fault counts towards opening a circuit breaker. An unexpected 200 or a redirect
 /// counts, because it may be a maintenance page. A 202, a 4xx or a lookup with several bookings
 /// does not, because a working system may send those.
-fn is_of_a_broken_system(fault: &Fault) -> bool {
+fn indicates_outage(fault: &Fault) -> bool {
     match fault {
         Fault::Disconnected
         | Fault::Status { status: 200 | 300..400 | 500.., .. }
         | Fault::ContentCoding(_) => true,
-        Fault::Unreadable(_) => *fault != Fault::SEVERAL,
+        Fault::Unreadable(_) => *fault != Fault::SEVERAL_BOOKINGS,
         _ => false,
     }
 }
 
-impl<T> CallResult for Sent<T> {
-    const KIND: Kind = Kind::Send;
+impl<T> CallResult for WriteReply<T> {
+    const KIND: CallKind = CallKind::Send;
 
-    fn signal(&self, took: Duration) -> Signal {
+    fn signal(&self, took: Duration) -> LoadSignal {
         match self {
             // The adapter refused without calling the booking system.
-            Self::Refused(refusal) if refusal.status.is_none() => Signal::None,
+            Self::Refused(refusal) if refusal.status.is_none() => LoadSignal::None,
             Self::Done { .. }
             | Self::Pending { .. }
             | Self::Declined
             | Self::Refused(_)
-            | Self::Spent => Signal::Answered(took),
+            | Self::Spent => LoadSignal::Answered(took),
             Self::NoEffect(Fault::Busy { retry_after_s }) => {
-                Signal::Busy(Duration::from_secs(*retry_after_s))
+                LoadSignal::Busy(Duration::from_secs(*retry_after_s))
             }
-            Self::NoEffect(_) => Signal::None,
-            Self::Unknown(why) => inconclusive(why),
+            Self::NoEffect(_) => LoadSignal::None,
+            Self::Unknown(why) => load_signal_for_fault(why),
         }
     }
 
@@ -146,10 +148,10 @@ impl<T> CallResult for Sent<T> {
 }
 
 impl CallResult for Lookup {
-    const KIND: Kind = Kind::Lookup;
+    const KIND: CallKind = CallKind::Lookup;
 
-    fn signal(&self, took: Duration) -> Signal {
-        self.fault().map_or(Signal::Answered(took), inconclusive)
+    fn signal(&self, took: Duration) -> LoadSignal {
+        self.fault().map_or(LoadSignal::Answered(took), load_signal_for_fault)
     }
 
     fn fault(&self) -> Option<&Fault> {
@@ -157,10 +159,10 @@ impl CallResult for Lookup {
     }
 }
 
-impl CallResult for (Lookup, Stamp) {
-    const KIND: Kind = Kind::Lookup;
+impl CallResult for (Lookup, LookupStamp) {
+    const KIND: CallKind = CallKind::Lookup;
 
-    fn signal(&self, took: Duration) -> Signal {
+    fn signal(&self, took: Duration) -> LoadSignal {
         self.0.signal(took)
     }
 
@@ -170,10 +172,10 @@ impl CallResult for (Lookup, Stamp) {
 }
 
 impl<T> CallResult for Result<T, Fault> {
-    const KIND: Kind = Kind::Lookup;
+    const KIND: CallKind = CallKind::Lookup;
 
-    fn signal(&self, took: Duration) -> Signal {
-        self.fault().map_or(Signal::Answered(took), inconclusive)
+    fn signal(&self, took: Duration) -> LoadSignal {
+        self.fault().map_or(LoadSignal::Answered(took), load_signal_for_fault)
     }
 
     fn fault(&self) -> Option<&Fault> {
@@ -182,18 +184,18 @@ impl<T> CallResult for Result<T, Fault> {
 }
 
 impl CallResult for Option<Details> {
-    const KIND: Kind = Kind::Lookup;
+    const KIND: CallKind = CallKind::Lookup;
 
-    fn signal(&self, took: Duration) -> Signal {
-        if self.is_some() { Signal::Answered(took) } else { Signal::None }
+    fn signal(&self, took: Duration) -> LoadSignal {
+        if self.is_some() { LoadSignal::Answered(took) } else { LoadSignal::None }
     }
 }
 
-fn inconclusive(why: &Fault) -> Signal {
+fn load_signal_for_fault(why: &Fault) -> LoadSignal {
     match why {
-        Fault::TimedOut | Fault::Status { status: 502..=504, .. } => Signal::Failed,
-        Fault::Busy { retry_after_s } => Signal::Busy(Duration::from_secs(*retry_after_s)),
-        Fault::Status { status: 429, .. } => Signal::Busy(Duration::from_secs(1)),
-        _ => Signal::None,
+        Fault::TimedOut | Fault::Status { status: 502..=504, .. } => LoadSignal::Failed,
+        Fault::Busy { retry_after_s } => LoadSignal::Busy(Duration::from_secs(*retry_after_s)),
+        Fault::Status { status: 429, .. } => LoadSignal::Busy(Duration::from_secs(1)),
+        _ => LoadSignal::None,
     }
 }

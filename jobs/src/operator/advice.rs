@@ -12,7 +12,7 @@ use super::{Cause, Operator, PARKED};
 use crate::engine::representation;
 
 /// The most reservations of one order that are searched for the item.
-const ORDER_LIMIT: u64 = 1000;
+const MAX_RESERVATIONS_PER_ORDER: u64 = 1000;
 
 impl Operator {
     pub(super) async fn advice_for(
@@ -20,7 +20,7 @@ impl Operator {
         broken: &broken_promise::Model,
     ) -> Result<Cause, StoreError> {
         // The keys are read before the reservations, so a request that ends meanwhile is seen.
-        let advice = if self.is_under_way(broken).await? {
+        let advice = if self.has_similar_unsettled_key(broken).await? {
             Cause::new(
                 "request_under_way",
                 "this request or a similar one is under way now, so wait for its outcome",
@@ -35,7 +35,7 @@ impl Operator {
                 "its order has the reservation {id} of the same item, so first compare its times \
                  and quantity with what the caller wants"
             );
-            Cause::about("order_has_reservation", &id, text)
+            Cause::with_value("order_has_reservation", &id, text)
         } else if self.was_parked(broken).await? {
             Cause::new(
                 "ask_after_restore",
@@ -53,7 +53,10 @@ impl Operator {
     }
 
     /// Looks for the same key, a change of the same reservation, or the same item of the order.
-    async fn is_under_way(&self, broken: &broken_promise::Model) -> Result<bool, StoreError> {
+    async fn has_similar_unsettled_key(
+        &self,
+        broken: &broken_promise::Model,
+    ) -> Result<bool, StoreError> {
         if broken.operation != Operation::Create {
             return Ok(self.keys.find_unsettled_change(&broken.reservation_id).await?.is_some());
         }
@@ -66,7 +69,9 @@ impl Operator {
             let has_item = |key: &Record| {
                 representation::stored_details(key).ok().map(|it| it.item_code) == broken.item_code
             };
-            keys.extend(self.keys.unsettled_of_order(&order).await?.into_iter().filter(has_item));
+            keys.extend(
+                self.keys.unsettled_keys_of_order(&order).await?.into_iter().filter(has_item),
+            );
         }
         let mut states = keys.iter().map(Record::key_state);
         Ok(states.any(|state| matches!(state, KeyState::InProgress | KeyState::OutcomeUnknown)))
@@ -86,7 +91,13 @@ impl Operator {
             return Ok(None);
         };
         let db = self.keys.db();
-        let all = reservation::confirmed_of_order(db, &broken.account, number, ORDER_LIMIT).await?;
+        let all = reservation::confirmed_of_order(
+            db,
+            &broken.account,
+            number,
+            MAX_RESERVATIONS_PER_ORDER,
+        )
+        .await?;
         Ok(all.into_iter().filter(|one| one.details.item_code == *item).map(|one| one.id).max())
     }
 

@@ -3,29 +3,29 @@
 
 use chrono::{DateTime, Utc};
 use entity::database::StoreError;
-use entity::key::{Marks, Obstacle, Operation, Record, State};
+use entity::key::{KeyMarks, Operation, Record, RecoveryObstacle, State};
 use entity::tables::operator_action::OperatorAction;
-use entity::tables::standing_booking::{self, Listed};
+use entity::tables::standing_booking::{self, UncancelledBooking};
 use entity::tables::{broken_promise, reservation};
 use entity::timestamp::Timestamp;
 use poem_openapi::Object;
 use serde_json::Value;
 
-use super::cancel::{NotDone, cause_of};
-use super::story::{FailureCause, id_of};
+use super::cancel::{CancelError, cancellation_failure_cause};
+use super::reservation_detail::{FailureCause, normalize_id};
 use super::{Cause, Operator};
 
-/// The list has at most this many bookings, as many broken promises, and as many keys.
-const SHOWN: u32 = 50;
+/// The list has at most this many bookings, as many given-up requests, and as many keys.
+const MAX_ENTRIES: u32 = 50;
 /// An unknown key that is older than this will hardly settle by itself.
-const PATIENCE_MS: i64 = 600_000;
+const ESCALATE_AFTER_MS: i64 = 600_000;
 
 /// What needs a person: refused cancellations, failing ones, broken promises, and then keys. The
 /// oldest of each kind come first.
 #[derive(Debug, Object)]
 #[oai(rename = "AttentionList")]
-pub struct Attention {
-    pub items: Vec<Entry>,
+pub struct AttentionList {
+    pub items: Vec<AttentionEntry>,
     /// There are more than 50 bookings, broken promises or keys.
     pub more: bool,
     /// The number of `broken_promise` entries that the list leaves out. Absent if it has them all.
@@ -37,7 +37,7 @@ pub struct Attention {
 /// does not settle.
 #[derive(Debug, Object)]
 #[oai(rename = "AttentionEntry")]
-pub struct Entry {
+pub struct AttentionEntry {
     /// `not_cancelled` (the service has given up), `cancellation_failing` (the service goes on),
     /// `broken_promise`, `outcome_unknown` or `waiting`. The first three can be dismissed.
     pub kind: String,
@@ -53,10 +53,10 @@ pub struct Entry {
     pub cause: FailureCause,
 }
 
-impl Entry {
-    fn of_booking(listed: Listed) -> Self {
+impl AttentionEntry {
+    fn of_booking(listed: UncancelledBooking) -> Self {
         let cause = match listed.last_failure {
-            Some(failure) => cause_of(&failure),
+            Some(failure) => cancellation_failure_cause(&failure),
             None if listed.is_refused => Cause::new(
                 "reason_not_stored",
                 "no reason is stored: the cancellation was refused, or the booking came later",
@@ -76,7 +76,7 @@ impl Entry {
         }
     }
 
-    fn of_broken_promise(broken: broken_promise::Model, cause: Cause) -> Self {
+    fn of_given_up_request(broken: broken_promise::Model, cause: Cause) -> Self {
         Self {
             kind: "broken_promise".into(),
             since: Timestamp::from_millis(broken.broken_at_ms).into(),
@@ -90,25 +90,25 @@ impl Entry {
         }
     }
 
-    fn of_key(key: Record, marks: &Marks) -> Self {
+    fn of_key(key: Record, marks: &KeyMarks) -> Self {
         let request: Value = serde_json::from_slice(&key.request).unwrap_or_default();
-        let member = |name: &str| request[name].as_str().map(str::to_owned);
+        let field = |name: &str| request[name].as_str().map(str::to_owned);
         let cause = match (marks.obstacle, &key.state) {
             _ if marks.is_parked => Cause::parked(),
-            (Some(Obstacle::SeveralBookings), _) => Cause::new(
+            (Some(RecoveryObstacle::SeveralBookings), _) => Cause::new(
                 "booked_twice",
                 "the booking system has a second booking with this reference; cancel that one there",
             ),
-            (Some(Obstacle::Vanished), _) => Cause::new(
+            (Some(RecoveryObstacle::Vanished), _) => Cause::new(
                 "waiting_booking_vanished",
                 "the booking waited for approval, and the search no longer shows it; staff may have \
                  moved or deleted it",
             ),
-            (Some(Obstacle::OtherValues), _) => Cause::new(
+            (Some(RecoveryObstacle::OtherValues), _) => Cause::new(
                 "approved_otherwise",
                 "the booking was approved with other times or another quantity than were asked for",
             ),
-            (Some(Obstacle::NotWithdrawn), _) => Cause::new(
+            (Some(RecoveryObstacle::NotWithdrawn), _) => Cause::new(
                 "not_withdrawn",
                 "the booking waits for approval, and its cancellation does not get through; the \
                  service keeps trying",
@@ -131,8 +131,8 @@ impl Entry {
             since: Timestamp::from_millis(key.created_at_ms).into(),
             account: key.account,
             reservation_id: key.reservation_id,
-            client_reference: member("client_reference"),
-            item_code: member("item_code"),
+            client_reference: field("client_reference"),
+            item_code: field("item_code"),
             key: Some(key.reference),
             cause: (&cause).into(),
             text: cause.text,
@@ -142,30 +142,45 @@ impl Entry {
 
 #[doc(hidden)]
 impl Operator {
-    pub async fn attention(&self) -> Result<Attention, StoreError> {
+    pub async fn attention_list(&self) -> Result<AttentionList, StoreError> {
         let db = self.keys.db();
-        let shown = SHOWN as usize;
-        let bookings = standing_booking::list(db, (SHOWN + 1).into()).await?;
-        let promises = broken_promise::list(db, (SHOWN + 1).into()).await?;
-        let keys = self.keys.for_a_person(PATIENCE_MS, SHOWN + 1).await?;
-        let more = bookings.len().max(promises.len()).max(keys.len()) > shown;
-        let all_promises =
-            if promises.len() > shown { broken_promise::count(db).await? } else { 0 };
-        let more_broken_promises = Some(all_promises - i64::from(SHOWN)).filter(|more| *more > 0);
-        let mut items = Vec::from_iter(bookings.into_iter().take(shown).map(Entry::of_booking));
-        for broken in promises.into_iter().take(shown) {
+        let shown = MAX_ENTRIES as usize;
+        let bookings = standing_booking::list(db, (MAX_ENTRIES + 1).into()).await?;
+        let accepted_requests = broken_promise::list(db, (MAX_ENTRIES + 1).into()).await?;
+        let keys = self.keys.list_needing_operator(ESCALATE_AFTER_MS, MAX_ENTRIES + 1).await?;
+        let more = bookings.len().max(accepted_requests.len()).max(keys.len()) > shown;
+        let all_accepted_requests =
+            if accepted_requests.len() > shown { broken_promise::count(db).await? } else { 0 };
+        let more_given_up_requests =
+            Some(all_accepted_requests - i64::from(MAX_ENTRIES)).filter(|more| *more > 0);
+        let mut items =
+            Vec::from_iter(bookings.into_iter().take(shown).map(AttentionEntry::of_booking));
+        for broken in accepted_requests.into_iter().take(shown) {
             let operation = broken.operation;
             let cause = self.advice_for(&broken).await?;
-            items.push(self.named(operation, Entry::of_broken_promise(broken, cause)).await?);
+            items.push(
+                self.with_reservation_details(
+                    operation,
+                    AttentionEntry::of_given_up_request(broken, cause),
+                )
+                .await?,
+            );
         }
         for (key, marks) in keys.into_iter().take(shown) {
-            items.push(self.named(key.operation, Entry::of_key(key, &marks)).await?);
+            items.push(
+                self.with_reservation_details(key.operation, AttentionEntry::of_key(key, &marks))
+                    .await?,
+            );
         }
-        Ok(Attention { items, more, more_broken_promises })
+        Ok(AttentionList { items, more, more_broken_promises: more_given_up_requests })
     }
 
     /// The request of a change or a cancellation names neither its order nor its item.
-    async fn named(&self, operation: Operation, mut entry: Entry) -> Result<Entry, StoreError> {
+    async fn with_reservation_details(
+        &self,
+        operation: Operation,
+        mut entry: AttentionEntry,
+    ) -> Result<AttentionEntry, StoreError> {
         let what = match operation {
             Operation::Create => return Ok(entry),
             Operation::Change => "change",
@@ -179,7 +194,7 @@ impl Operator {
         Ok(entry)
     }
 
-    /// Takes the cancellation of a reservation off the list, or else its broken promises. Returns
+    /// Takes the cancellation of a reservation off the list, or else its given-up requests. Returns
     /// what stays as it is. A cancellation that has not been refused is still tried.
     pub async fn dismiss(
         &self,
@@ -187,9 +202,9 @@ impl Operator {
         reason: String,
         operator: String,
         dry_run: bool,
-    ) -> Result<&'static str, NotDone> {
+    ) -> Result<&'static str, CancelError> {
         let db = self.keys.db();
-        let booked = self.booked(id).await;
+        let booked = self.find_booked_reservation(id).await;
         let action =
             (!dry_run).then(|| OperatorAction { said: "dismissed".into(), reason, operator });
         if let Ok(seen) = &booked
@@ -197,7 +212,7 @@ impl Operator {
         {
             return Ok("the booking stands");
         }
-        if broken_promise::dismiss(db, &id_of(id), action.as_ref()).await? {
+        if broken_promise::dismiss(db, &normalize_id(id), action.as_ref()).await? {
             return Ok("the request was not carried out");
         }
         booked?;

@@ -11,7 +11,7 @@ use entity::timestamp::Timestamp;
 use program::StopSignal;
 use program::terminal::show;
 
-use crate::booking::adapter::{Adapter, Fault, Lookup, Sent};
+use crate::booking::adapter::{Adapter, Fault, Lookup, WriteReply};
 use crate::booking::rest::{CHECK_CREDENTIALS, Mapping};
 use crate::booking::{Booking, Context, Created, NewBooking, Refusal, transcript};
 use crate::engine::settle::SettleSettings;
@@ -19,7 +19,7 @@ use crate::process::boot_clock::BootInstant;
 
 const HOUR_US: i64 = 3_600_000_000;
 /// A room's mailbox decides sooner, and the check does not wait for a person.
-const DECISION_MS: i64 = 60_000;
+const APPROVAL_TIMEOUT_MS: i64 = 60_000;
 /// The guest of the bookings. The name is not ASCII, because some systems return it in another
 /// character set.
 pub(crate) const GUEST: &str = "Connection Check Jörg";
@@ -27,7 +27,7 @@ const ASCII_GUEST: &str = "Connection Check";
 
 /// What a check that has passed has to add.
 #[derive(Default)]
-pub(crate) struct Findings {
+pub(crate) struct CheckFindings {
     /// The system refused [`GUEST`], and booked a name in ASCII.
     pub(crate) needs_ascii: bool,
     /// Nobody decided about the booking or its change.
@@ -53,25 +53,28 @@ pub(crate) async fn run(
     clash: bool,
     mapping: Option<&Mapping>,
     stop: &mut StopSignal,
-) -> Result<Findings, Vec<String>> {
-    let check = Check { system, settings, mapping };
-    let mut trials = book.map(|(details, extras)| [(); 5].map(|()| Trial::new(details, extras)));
-    let mut findings = Findings::default();
+) -> Result<CheckFindings, Vec<String>> {
+    let check = BookingCheck { system, settings, mapping };
+    let mut trials =
+        book.map(|(details, extras)| [(); 5].map(|()| TrialBooking::new(details, extras)));
+    let mut findings = CheckFindings::default();
     let (mut wrong, doubts) = transcript::record(async {
         let steps = async {
-            check.read(items).await?;
+            check.run_read_only_checks(items).await?;
             let Some([first, in_ascii, rival, successor, second]) = &mut trials else {
                 return Ok(());
             };
-            let booked = match check.book(first).await {
+            let booked = match check.book_and_verify(first).await {
                 Err(why) if first.was_refused && first.details.reserved_by == GUEST => {
-                    step(format_args!("For \"{GUEST}\", {why}. Trying a name in ASCII"));
+                    print_step(format_args!("For \"{GUEST}\", {why}. Trying a name in ASCII"));
                     for trial in [&mut *in_ascii, &mut *rival, &mut *successor, &mut *second] {
                         trial.details.reserved_by = ASCII_GUEST.into();
                     }
-                    check.book(in_ascii).await?;
+                    check.book_and_verify(in_ascii).await?;
                     // The search has shown a later booking, so it would show this one too.
-                    if settings.capabilities.lookup && !has_ended(&check.look_up(first).await) {
+                    if settings.capabilities.lookup
+                        && !is_absent_or_inactive(&check.look_up(first).await)
+                    {
                         return Err(format!("{why}, but the lookup does not confirm that"));
                     }
                     findings.needs_ascii = true;
@@ -81,7 +84,7 @@ pub(crate) async fn run(
             };
             // A booking that waits need not block its slot.
             if clash && !booked.is_pending {
-                findings.clash_refused_in_ms = check.clash(rival).await?;
+                findings.clash_refused_in_ms = check.try_conflicting_booking(rival).await?;
                 check.expect_booking(booked).await?;
             }
             check.read_and_change(booked).await?;
@@ -91,13 +94,13 @@ pub(crate) async fn run(
                 booked.may_exist = false;
                 return Ok(());
             }
-            if check.lacks_find() {
-                check.cancel_by_id(booked, successor).await?;
+            if check.mapping_lacks_lookup() {
+                check.cancel_and_check_id_reuse(booked, successor).await?;
             } else {
                 check.cancel_twice(booked).await?;
             }
             if settings.capabilities.idempotent {
-                check.book_two_copies(second).await
+                check.check_concurrent_duplicates(second).await
             } else {
                 Ok(())
             }
@@ -128,7 +131,7 @@ pub(crate) async fn run(
     if wrong.is_empty() { Ok(findings) } else { Err(wrong) }
 }
 
-struct Check<'a> {
+struct BookingCheck<'a> {
     system: &'a dyn Adapter,
     settings: &'a SettleSettings,
     /// A mapping lists the changes that the system can make, and sends no others.
@@ -136,7 +139,7 @@ struct Check<'a> {
 }
 
 /// A reference that the check tries to book.
-struct Trial {
+struct TrialBooking {
     reference: String,
     details: Details,
     extras: Extras,
@@ -156,7 +159,7 @@ struct Trial {
     is_pending: bool,
 }
 
-impl Trial {
+impl TrialBooking {
     fn new(details: &Details, extras: &Extras) -> Self {
         Self {
             reference: new_key(),
@@ -183,8 +186,10 @@ impl Trial {
         }
     }
 
-    fn note(&mut self, result: &Sent<Booking>) {
-        if let Sent::Done { result: booking, .. } | Sent::Pending { booking, .. } = result {
+    fn record_booking_id(&mut self, result: &WriteReply<Booking>) {
+        if let WriteReply::Done { result: booking, .. } | WriteReply::Pending { booking, .. } =
+            result
+        {
             self.ids.insert(booking.booking_id.clone());
         }
     }
@@ -194,22 +199,22 @@ fn new_key() -> String {
     uuid::Uuid::now_v7().to_string()
 }
 
-fn step(what: impl Display) {
+fn print_step(what: impl Display) {
     show(&what.to_string());
 }
 
-impl Check<'_> {
+impl BookingCheck<'_> {
     fn can_cancel(&self) -> bool {
         self.mapping.is_none_or(Mapping::has_cancel)
     }
 
-    fn lacks_find(&self) -> bool {
+    fn mapping_lacks_lookup(&self) -> bool {
         self.mapping.is_some_and(|mapping| !mapping.has_find())
     }
 
-    async fn read(&self, items: &[Details]) -> Result<(), String> {
+    async fn run_read_only_checks(&self, items: &[Details]) -> Result<(), String> {
         if self.mapping.is_none() || !items.is_empty() {
-            step("Checking the address and the credentials");
+            print_step("Checking the address and the credentials");
         }
         self.system.check().await.map_err(|error| error.to_string())?;
         if self.mapping.is_none() && items.is_empty() {
@@ -225,11 +230,12 @@ impl Check<'_> {
         if !self.settings.capabilities.lookup {
             return Ok(());
         }
-        step(format_args!(
+        print_step(format_args!(
             "Looking up an unused reference{}",
             details.map(|one| format!(" for {}", one.item_code)).unwrap_or_default()
         ));
-        match self.look_up_uncached(&Context { details, ..Context::new(&new_key()) }).await {
+        match self.look_up_rejecting_cached(&Context { details, ..Context::new(&new_key()) }).await
+        {
             Lookup::NotFound => Ok(()),
             Lookup::Unknown(why) => {
                 Err(format!("a lookup does not tell that an unused reference is absent: {why}"))
@@ -239,29 +245,37 @@ impl Check<'_> {
     }
 
     /// Sends the first request of a trial.
-    async fn request(&self, trial: &mut Trial) -> Sent<Booking> {
-        step(format_args!("Booking under the reference {}", self.system.form_of(&trial.reference)));
+    async fn send_first_request(&self, trial: &mut TrialBooking) -> WriteReply<Booking> {
+        print_step(format_args!(
+            "Booking under the reference {}",
+            self.system.form_of(&trial.reference)
+        ));
         trial.may_exist = true;
         let result = self.create(trial, false).await;
-        trial.may_exist = !matches!(result, Sent::Refused(Refusal { status: None, .. }));
+        trial.may_exist = !matches!(result, WriteReply::Refused(Refusal { status: None, .. }));
         // A wrong rule may call a booking refused, so the lookup of the cleanup has to agree.
-        trial.was_declined = matches!(result, Sent::Refused(_) | Sent::NoEffect(_));
-        trial.was_refused = matches!(result, Sent::Refused(_));
-        trial.note(&result);
+        trial.was_declined = matches!(result, WriteReply::Refused(_) | WriteReply::NoEffect(_));
+        trial.was_refused = matches!(result, WriteReply::Refused(_));
+        trial.record_booking_id(&result);
         result
     }
 
-    /// Leaves a booking that stands, or that waits for approval.
-    async fn book(&self, trial: &mut Trial) -> Result<(), String> {
-        let result = self.request(trial).await;
-        if self.mapping.is_some() && result == Sent::NoEffect(Fault::NotAccepted { status: 401 }) {
-            return Err(format!("the booking gave {}; {CHECK_CREDENTIALS}", said(&result)));
+    /// Leaves a booking that is active, or that waits for approval.
+    async fn book_and_verify(&self, trial: &mut TrialBooking) -> Result<(), String> {
+        let result = self.send_first_request(trial).await;
+        if self.mapping.is_some()
+            && result == WriteReply::NoEffect(Fault::NotAccepted { status: 401 })
+        {
+            return Err(format!(
+                "the booking gave {}; {CHECK_CREDENTIALS}",
+                describe_result(&result)
+            ));
         }
-        if !has_arrived(&result) {
-            return Err(format!("the booking gave {}", said(&result)));
+        if !was_received(&result) {
+            return Err(format!("the booking gave {}", describe_result(&result)));
         }
-        if self.lacks_find()
-            && let Sent::Done { result: booking, .. } = &result
+        if self.mapping_lacks_lookup()
+            && let WriteReply::Done { result: booking, .. } = &result
         {
             let fields = booking.shown.differences(&trial.details).join(", ");
             if !fields.is_empty() {
@@ -272,30 +286,32 @@ impl Check<'_> {
         // Only now is there certainly a booking that a search without its filter would return.
         self.expect_absence(Some(&trial.details)).await?;
         if self.settings.capabilities.idempotent {
-            step("Sending the same booking again");
+            print_step("Sending the same booking again");
             let result = self.create(trial, true).await;
-            trial.note(&result);
+            trial.record_booking_id(&result);
             self.expect_booking(trial).await?;
             // Any other refusal, such as "full" or 429, says nothing about the next repetition.
             if !matches!(
                 result,
-                Sent::Done { .. } | Sent::Pending { .. } | Sent::Unknown(Fault::Exists)
+                WriteReply::Done { .. }
+                    | WriteReply::Pending { .. }
+                    | WriteReply::Unknown(Fault::Exists)
             ) {
-                let advice = if self.lacks_find() {
+                let advice = if self.mapping_lacks_lookup() {
                     "; write `deduplicates = false`"
                 } else {
-                    self.of_mapping("; add a rule `exists`, or write `deduplicates = false`")
+                    self.advice_if_mapping("; add a rule `exists`, or write `deduplicates = false`")
                 };
                 return Err(format!(
                     "the repeated booking gave {}, which does not prove that the system \
                      deduplicates{advice}",
-                    said(&result)
+                    describe_result(&result)
                 ));
             }
-            if !self.settings.capabilities.lookup && !matches!(result, Sent::Done { .. }) {
+            if !self.settings.capabilities.lookup && !matches!(result, WriteReply::Done { .. }) {
                 return Err(format!(
                     "without a lookup, a repeated request must return its booking, but it gave {}",
-                    said(&result)
+                    describe_result(&result)
                 ));
             }
         }
@@ -304,39 +320,43 @@ impl Check<'_> {
 
     /// Asks for a slot that another trial holds. Returns how long the refusal took, or `None` if
     /// nobody decided.
-    async fn clash(&self, rival: &mut Trial) -> Result<Option<i64>, String> {
-        step("Asking for the same slot again, which the system must refuse");
+    async fn try_conflicting_booking(
+        &self,
+        rival: &mut TrialBooking,
+    ) -> Result<Option<i64>, String> {
+        print_step("Asking for the same slot again, which the system must refuse");
         let began = BootInstant::now();
         let has_lookup = self.settings.capabilities.lookup;
         let twice = || {
-            let advice = self.of_mapping(", or `state` in [booking] does not read its answer");
+            let advice =
+                self.advice_if_mapping(", or `state` in [booking] does not read its answer");
             format!(
                 "one slot is booked under two references, so two callers would both be confirmed: \
                  the system accepts overlaps{advice}"
             )
         };
-        let found = match self.request(rival).await {
-            Sent::Done { .. } => return Err(twice()),
-            Sent::Refused(_) => {
+        let found = match self.send_first_request(rival).await {
+            WriteReply::Done { .. } => return Err(twice()),
+            WriteReply::Refused(_) => {
                 let took_ms = began.elapsed_ms();
-                if has_lookup && !has_ended(&self.look_up(rival).await) {
+                if has_lookup && !is_absent_or_inactive(&self.look_up(rival).await) {
                     return Err("the second booking of the slot gave a refusal, but the lookup \
                                 does not confirm that"
                         .into());
                 }
                 return Ok(Some(took_ms));
             }
-            result if has_lookup && has_arrived(&result) => {
+            result if has_lookup && was_received(&result) => {
                 self.look_up_until(rival, "it is refused", |found| {
                     matches!(found, Lookup::Found(_) | Lookup::Refused(_))
                 })
                 .await
             }
             other => {
-                let advice = self.of_mapping("; add a rule `refused` for this response");
+                let advice = self.advice_if_mapping("; add a rule `refused` for this response");
                 return Err(format!(
                     "the second booking of the slot gave {}{advice}",
-                    said(&other)
+                    describe_result(&other)
                 ));
             }
         };
@@ -358,11 +378,11 @@ impl Check<'_> {
     }
 
     /// Callers cannot read or change a booking that waits for approval.
-    async fn read_and_change(&self, trial: &mut Trial) -> Result<(), String> {
+    async fn read_and_change(&self, trial: &mut TrialBooking) -> Result<(), String> {
         if self.settings.capabilities.lookup && !trial.is_pending {
-            step("Reading it for a caller");
+            print_step("Reading it for a caller");
             match self.system.inspect(&trial.context()).await {
-                Ok(found) => step(match found.and_then(|found| found.details) {
+                Ok(found) => print_step(match found.and_then(|found| found.details) {
                     Some(details) => format!(
                         "    details: {}",
                         Vec::from_iter(details.into_iter().map(|(name, _)| name)).join(", ")
@@ -374,8 +394,8 @@ impl Check<'_> {
         }
         let booked = trial.details.clone();
         let mut is_refused = false;
-        for member in ["note", "quantity", "period"] {
-            is_refused |= !trial.is_pending && self.change(trial, member).await?;
+        for field in ["note", "quantity", "period"] {
+            is_refused |= !trial.is_pending && self.change_and_verify(trial, field).await?;
         }
         if is_refused && self.mapping.is_some() && trial.details == booked {
             return Err(
@@ -389,13 +409,20 @@ impl Check<'_> {
 
     /// Cancels without lookups, and tests `reuses_ids = false` with a second booking. The repeated
     /// cancellation comes after that test, because with a reused id it could hit a guest's booking.
-    async fn cancel_by_id(&self, first: &mut Trial, successor: &mut Trial) -> Result<(), String> {
+    async fn cancel_and_check_id_reuse(
+        &self,
+        first: &mut TrialBooking,
+        successor: &mut TrialBooking,
+    ) -> Result<(), String> {
         let key = new_key();
         self.cancel_active(first, &key).await?;
-        step("Booking once more, which must give another id");
-        let result = self.request(successor).await;
-        if !matches!(result, Sent::Done { .. }) {
-            return Err(format!("the booking after the cancellation gave {}", said(&result)));
+        print_step("Booking once more, which must give another id");
+        let result = self.send_first_request(successor).await;
+        if !matches!(result, WriteReply::Done { .. }) {
+            return Err(format!(
+                "the booking after the cancellation gave {}",
+                describe_result(&result)
+            ));
         }
         if successor.ids == first.ids {
             return Err("the system gave the id of the cancelled booking to the next one, so a \
@@ -403,26 +430,26 @@ impl Check<'_> {
                         wrong: add [find], or remove [cancel]"
                 .into());
         }
-        step("Repeating the first cancellation");
+        print_step("Repeating the first cancellation");
         let repeated = self.system.cancel(&first.context(), &key).await;
-        if !matches!(repeated, Sent::Done { .. }) {
+        if !matches!(repeated, WriteReply::Done { .. }) {
             return Err(format!(
                 "the second cancellation gave {}; add a rule `done` whose `when` recognises a \
                  booking that is cancelled already",
-                said(&repeated)
+                describe_result(&repeated)
             ));
         }
         self.cancel_active(successor, &new_key()).await
     }
 
-    async fn cancel_active(&self, trial: &mut Trial, key: &str) -> Result<(), String> {
-        step("Cancelling");
+    async fn cancel_active(&self, trial: &mut TrialBooking, key: &str) -> Result<(), String> {
+        print_step("Cancelling");
         let result = self.system.cancel(&trial.context(), key).await;
         if !self.has_cancelled(&result) {
             return Err(format!(
                 "the cancellation of an active booking gave {}; it needs a 2xx that a rule calls \
                  `done`, so check the path and the rules of [cancel]",
-                said(&result)
+                describe_result(&result)
             ));
         }
         trial.may_exist = false;
@@ -431,31 +458,31 @@ impl Check<'_> {
 
     /// Whether a call has cancelled an active booking. Without `[find]` only a 2xx shows that,
     /// because a 404 that the file calls `done` may come from a wrong path.
-    fn has_cancelled(&self, result: &Sent) -> bool {
-        matches!(result, Sent::Done { status, .. } if *status < 300 || !self.lacks_find())
+    fn has_cancelled(&self, result: &WriteReply) -> bool {
+        matches!(result, WriteReply::Done { status, .. } if *status < 300 || !self.mapping_lacks_lookup())
     }
 
     /// A proxy may send a request twice. The engine believes a refusal if a lookup then finds
     /// nothing.
-    async fn book_two_copies(&self, trial: &mut Trial) -> Result<(), String> {
-        step(format_args!(
+    async fn check_concurrent_duplicates(&self, trial: &mut TrialBooking) -> Result<(), String> {
+        print_step(format_args!(
             "Sending two copies at once under the reference {}",
             self.system.form_of(&trial.reference)
         ));
         trial.may_exist = true;
         let copy = async || {
             let result = self.create(trial, true).await;
-            let is_believed = matches!(result, Sent::Refused(_))
+            let is_believed = matches!(result, WriteReply::Refused(_))
                 && (!self.settings.capabilities.lookup
                     || self.look_up(trial).await == Lookup::NotFound);
             (result, is_believed)
         };
         let ((one, one_is_believed), (other, other_is_believed)) = tokio::join!(copy(), copy());
-        trial.note(&one);
-        trial.note(&other);
+        trial.record_booking_id(&one);
+        trial.record_booking_id(&other);
         if one_is_believed && other_is_believed {
             trial.was_declined = true;
-            return Err(format!("both copies gave {}", said(&one)));
+            return Err(format!("both copies gave {}", describe_result(&one)));
         }
         self.expect_booking(trial).await?;
         if one_is_believed || other_is_believed {
@@ -467,7 +494,7 @@ impl Check<'_> {
         Ok(())
     }
 
-    async fn create(&self, trial: &Trial, used_before: bool) -> Sent<Booking> {
+    async fn create(&self, trial: &TrialBooking, used_before: bool) -> WriteReply<Booking> {
         let reference = &*trial.reference;
         let details = &trial.details;
         let new = NewBooking {
@@ -480,32 +507,37 @@ impl Check<'_> {
         let context =
             Context { awaits_decision: self.settings.capabilities.lookup, ..trial.context() };
         match self.system.create(&new, &context).await {
-            Sent::Done { status, result: Created::Booked(result) } => Sent::Done { status, result },
-            Sent::Done { result: Created::Held, .. } => self.system.confirm(&new, &context).await,
-            Sent::Refused(refusal) => Sent::Refused(refusal),
-            Sent::Pending { status, booking, is_shown } => {
-                Sent::Pending { status, booking, is_shown }
+            WriteReply::Done { status, result: Created::Booked(result) } => {
+                WriteReply::Done { status, result }
             }
-            Sent::Declined => Sent::Declined,
-            Sent::Spent => Sent::Spent,
-            Sent::NoEffect(why) => Sent::NoEffect(why),
-            Sent::Unknown(why) => Sent::Unknown(why),
+            WriteReply::Done { result: Created::Held, .. } => {
+                self.system.confirm(&new, &context).await
+            }
+            WriteReply::Refused(refusal) => WriteReply::Refused(refusal),
+            WriteReply::Pending { status, booking, is_shown } => {
+                WriteReply::Pending { status, booking, is_shown }
+            }
+            WriteReply::Declined => WriteReply::Declined,
+            WriteReply::Spent => WriteReply::Spent,
+            WriteReply::NoEffect(why) => WriteReply::NoEffect(why),
+            WriteReply::Unknown(why) => WriteReply::Unknown(why),
         }
     }
 
-    const fn of_mapping(&self, advice: &'static str) -> &'static str {
+    const fn advice_if_mapping(&self, advice: &'static str) -> &'static str {
         if self.mapping.is_some() { advice } else { "" }
     }
 
     /// Asks once, and takes "not found" as it is: the check itself allows for lag.
-    async fn look_up(&self, trial: &Trial) -> Lookup {
+    async fn look_up(&self, trial: &TrialBooking) -> Lookup {
         let context = Context { is_recent: false, booking_id: None, ..trial.context() };
-        self.look_up_uncached(&Context { awaits_decision: true, ..context }).await
+        self.look_up_rejecting_cached(&Context { awaits_decision: true, ..context }).await
     }
 
     /// The service could write nothing after a cached search, so the check names the cache.
-    async fn look_up_uncached(&self, context: &Context<'_>) -> Lookup {
-        let (found, stamp) = crate::booking::age::stamped(0, self.system.look_up(context)).await;
+    async fn look_up_rejecting_cached(&self, context: &Context<'_>) -> Lookup {
+        let (found, stamp) =
+            crate::booking::age::with_lookup_stamp(0, self.system.look_up(context)).await;
         if stamp.may_write_to_id() { found } else { Lookup::Unknown(Fault::Cached) }
     }
 
@@ -513,7 +545,7 @@ impl Check<'_> {
     /// which the system may lag or decide.
     async fn look_up_until(
         &self,
-        trial: &Trial,
+        trial: &TrialBooking,
         what: &str,
         wanted: impl Fn(&Lookup) -> bool,
     ) -> Lookup {
@@ -525,7 +557,7 @@ impl Check<'_> {
             // After a withdrawal, a search that still shows it as pending lags.
             let waits = matches!(found, Lookup::Pending(_)) && !trial.is_pending;
             if waits {
-                left_ms = left_ms.min(DECISION_MS - began.elapsed_ms());
+                left_ms = left_ms.min(APPROVAL_TIMEOUT_MS - began.elapsed_ms());
                 pause_ms = pause_ms.min(3_000);
             }
             if wanted(&found)
@@ -538,16 +570,19 @@ impl Check<'_> {
                 true => "It waits for approval. The check waits".into(),
                 false => format!("This does not show that {what}. The system may lag"),
             };
-            step(format_args!("{why} for {} s more; Ctrl-C gives up", (left_ms + 999) / 1000));
+            print_step(format_args!(
+                "{why} for {} s more; Ctrl-C gives up",
+                (left_ms + 999) / 1000
+            ));
             tokio::time::sleep(Duration::from_millis(left_ms.min(pause_ms).unsigned_abs())).await;
             pause_ms *= 4;
         }
     }
 
     /// Expects exactly one booking, which shows what was sent. It may still wait for approval.
-    async fn expect_booking(&self, trial: &mut Trial) -> Result<(), String> {
+    async fn expect_booking(&self, trial: &mut TrialBooking) -> Result<(), String> {
         if trial.ids.len() <= 1 && self.settings.capabilities.lookup {
-            step("Looking it up");
+            print_step("Looking it up");
             let differences = |booking: &Booking| booking.shown.differences(&trial.details);
             // Only after a change can a system that lags show other values.
             let is_final = |booking: &Booking| !trial.was_found || differences(booking).is_empty();
@@ -569,7 +604,7 @@ impl Check<'_> {
                         .into());
                 }
                 Lookup::NotFound => {
-                    let advice = self.of_mapping(
+                    let advice = self.advice_if_mapping(
                         "; compare [find] with where [create] and [change] put the reference",
                     );
                     return Err(format!(
@@ -605,7 +640,7 @@ impl Check<'_> {
             0 => Err("no response names the booking".into()),
             1 => Ok(()),
             _ => {
-                let advice = self.of_mapping("; write `deduplicates = false`");
+                let advice = self.advice_if_mapping("; write `deduplicates = false`");
                 Err(format!(
                     "one reference has the bookings {:?}: the system does not deduplicate, or \
                      shows another id{advice}",
@@ -617,11 +652,15 @@ impl Check<'_> {
 
     /// The system may refuse a change. If it accepts it, the booking must show it, also after a
     /// repetition. Returns whether it refused.
-    async fn change(&self, trial: &mut Trial, member: &str) -> Result<bool, String> {
+    async fn change_and_verify(
+        &self,
+        trial: &mut TrialBooking,
+        field: &str,
+    ) -> Result<bool, String> {
         let mut after = trial.details.clone();
         let later =
             |time: Option<Timestamp>| Timestamp::from_micros(time?.micros() + 24 * HOUR_US).ok();
-        match member {
+        match field {
             "note" => after.note = Some("Changed by a check of the connection".into()),
             "quantity" => after.quantity = if after.quantity > 1 { after.quantity - 1 } else { 2 },
             _ => (after.starts_at, after.ends_at) = (later(after.starts_at), later(after.ends_at)),
@@ -629,41 +668,45 @@ impl Check<'_> {
         if after == trial.details {
             return Ok(false);
         }
-        step(format_args!("Changing the {member}, twice"));
+        print_step(format_args!("Changing the {field}, twice"));
         let key = new_key();
         match self.system.change(&trial.context(), &key, &after).await {
-            Sent::Done { .. } | Sent::Unknown(Fault::Undecided) => {
+            WriteReply::Done { .. } | WriteReply::Unknown(Fault::Undecided) => {
                 let _ = self.system.change(&trial.context(), &key, &after).await;
                 trial.details = after;
                 trial.was_changed = true;
             }
-            refused @ Sent::Refused(_) => {
-                step(format_args!("    callers get {}", said(&refused)));
-                return Ok(!matches!(refused, Sent::Refused(Refusal { status: None, .. })));
+            refused @ WriteReply::Refused(_) => {
+                print_step(format_args!("    callers get {}", describe_result(&refused)));
+                return Ok(!matches!(refused, WriteReply::Refused(Refusal { status: None, .. })));
             }
-            other => return Err(format!("the change of the {member} gave {}", said(&other))),
+            other => {
+                return Err(format!("the change of the {field} gave {}", describe_result(&other)));
+            }
         }
         self.expect_booking(trial).await.map(|()| false)
     }
 
-    async fn cancel_twice(&self, trial: &mut Trial) -> Result<(), String> {
-        step(match trial.is_pending {
+    async fn cancel_twice(&self, trial: &mut TrialBooking) -> Result<(), String> {
+        print_step(match trial.is_pending {
             true => "Nobody has decided. Withdrawing it, twice",
             false => "Cancelling, twice",
         });
         let key = new_key();
         let first = self.system.cancel(&trial.context(), &key).await;
-        if !matches!(first, Sent::Done { .. } | Sent::Unknown(Fault::Undecided)) {
-            return Err(format!("the cancellation gave {}", said(&first)));
+        if !matches!(first, WriteReply::Done { .. } | WriteReply::Unknown(Fault::Undecided)) {
+            return Err(format!("the cancellation gave {}", describe_result(&first)));
         }
         // Staff may have moved it out of the search, and may still approve it.
-        if trial.is_pending && matches!(&first, Sent::Done { result, .. } if result.was_absent) {
+        if trial.is_pending
+            && matches!(&first, WriteReply::Done { result, .. } if result.was_absent)
+        {
             return Err("the booking left the search before it was withdrawn".into());
         }
         let mut is_kept = false;
         if self.settings.capabilities.lookup {
-            let found = self.look_up_until(trial, "it has ended", has_ended).await;
-            if !has_ended(&found) {
+            let found = self.look_up_until(trial, "it has ended", is_absent_or_inactive).await;
+            if !is_absent_or_inactive(&found) {
                 return Err("a lookup does not show that the booking is cancelled".into());
             }
             is_kept = found != Lookup::NotFound;
@@ -676,32 +719,32 @@ impl Check<'_> {
                 );
             }
             (Some(false), true) if self.mapping.is_some_and(|it| it.forgets_cancelled) => {}
-            (Some(false), true) => step(
+            (Some(false), true) => print_step(
                 "    The system keeps cancelled bookings: write `keeps_cancelled = true`, or \
                  `false` if it forgets them later, as Google Calendar does",
             ),
-            (Some(false), false) => step(
+            (Some(false), false) => print_step(
                 "    The system hides cancelled bookings, so an absent one counts as cancelled",
             ),
             (Some(true), true) | (None, _) => {}
         }
         match self.system.cancel(&trial.context(), &key).await {
-            Sent::Done { .. } => Ok(()),
+            WriteReply::Done { .. } => Ok(()),
             // The engine then looks the booking up.
-            Sent::Refused(_) if self.settings.capabilities.lookup => Ok(()),
-            second => Err(format!("the second cancellation gave {}", said(&second))),
+            WriteReply::Refused(_) if self.settings.capabilities.lookup => Ok(()),
+            second => Err(format!("the second cancellation gave {}", describe_result(&second))),
         }
     }
 
-    /// Cancels what is left of a trial. Returns false if a booking may still stand.
-    async fn clean_up(&self, trial: &Trial) -> bool {
-        step(format_args!("Cleaning up {}", self.system.form_of(&trial.reference)));
+    /// Cancels what is left of a trial. Returns false if a booking may still be active.
+    async fn clean_up(&self, trial: &TrialBooking) -> bool {
+        print_step(format_args!("Cleaning up {}", self.system.form_of(&trial.reference)));
         let has_lookup = self.settings.capabilities.lookup;
         let mut ids: Vec<_> = trial.ids.iter().map(|id| Some(id.as_str())).collect();
         if ids.is_empty() {
             // No response has named it, but it may exist. A lookup that has never found it proves
             // little.
-            if has_lookup && has_ended(&self.look_up(trial).await) {
+            if has_lookup && is_absent_or_inactive(&self.look_up(trial).await) {
                 return trial.was_found || trial.was_declined;
             }
             ids.push(None);
@@ -718,41 +761,48 @@ impl Check<'_> {
             is_cancelled &= self.has_cancelled(&result);
         }
         if has_lookup && !self.can_cancel() {
-            return trial.was_found && has_ended(&self.look_up(trial).await);
+            return trial.was_found && is_absent_or_inactive(&self.look_up(trial).await);
         }
         if has_lookup {
-            return has_ended(&self.look_up_until(trial, "it has ended", has_ended).await)
-                && (is_cancelled || trial.was_found);
+            return is_absent_or_inactive(
+                &self.look_up_until(trial, "it has ended", is_absent_or_inactive).await,
+            ) && (is_cancelled || trial.was_found);
         }
         is_cancelled || trial.was_declined
     }
 }
 
 /// Whether the system has the request, so that a lookup must show it.
-const fn has_arrived(result: &Sent<Booking>) -> bool {
+const fn was_received(result: &WriteReply<Booking>) -> bool {
     matches!(
         result,
-        Sent::Done { .. } | Sent::Pending { .. } | Sent::Unknown(Fault::Undecided | Fault::Exists)
+        WriteReply::Done { .. }
+            | WriteReply::Pending { .. }
+            | WriteReply::Unknown(Fault::Undecided | Fault::Exists)
     )
 }
 
-const fn has_ended(found: &Lookup) -> bool {
+const fn is_absent_or_inactive(found: &Lookup) -> bool {
     matches!(found, Lookup::NotFound | Lookup::Refused(_) | Lookup::HoldCancelled | Lookup::Spent)
 }
 
-fn said<T>(result: &Sent<T>) -> String {
+fn describe_result<T>(result: &WriteReply<T>) -> String {
     match result {
-        Sent::Done { status, .. } => format!("status {status}"),
-        Sent::Refused(refusal) => match refusal.detail.as_ref().or(refusal.reason_text.as_ref()) {
-            Some(text) => format!("a refusal: {text}"),
-            None => "a refusal".into(),
-        },
-        Sent::Pending { .. } => "a booking that waits for approval".into(),
-        Sent::Declined => "a refusal".into(),
-        Sent::Spent => "an expired hold".into(),
-        Sent::NoEffect(why @ Fault::NotAccepted { .. }) => format!("\"misconfigured\" ({why})"),
-        Sent::NoEffect(Fault::Busy { .. }) => "\"busy\"".into(),
-        Sent::NoEffect(why) => format!("no effect ({why})"),
-        Sent::Unknown(why) => format!("an unknown outcome ({why})"),
+        WriteReply::Done { status, .. } => format!("status {status}"),
+        WriteReply::Refused(refusal) => {
+            match refusal.detail.as_ref().or(refusal.reason_text.as_ref()) {
+                Some(text) => format!("a refusal: {text}"),
+                None => "a refusal".into(),
+            }
+        }
+        WriteReply::Pending { .. } => "a booking that waits for approval".into(),
+        WriteReply::Declined => "a refusal".into(),
+        WriteReply::Spent => "an expired hold".into(),
+        WriteReply::NoEffect(why @ Fault::NotAccepted { .. }) => {
+            format!("\"misconfigured\" ({why})")
+        }
+        WriteReply::NoEffect(Fault::Busy { .. }) => "\"busy\"".into(),
+        WriteReply::NoEffect(why) => format!("no effect ({why})"),
+        WriteReply::Unknown(why) => format!("an unknown outcome ({why})"),
     }
 }

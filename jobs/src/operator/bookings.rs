@@ -10,15 +10,18 @@ use entity::tables::reservation::{self, Details, Reservation, Status};
 
 use super::{Operator, OperatorError};
 use crate::booking::adapter::{Fault, Lookup};
-use crate::booking::freshness::Stamp;
+use crate::booking::freshness::LookupStamp;
 use crate::booking::{Booking, Context, lookups};
 use crate::engine::representation;
-use crate::engine::settle::booked;
+use crate::engine::settle::booking_response_and_effect;
 use crate::process::boot_clock::millis;
+
+// Programs written for earlier releases use these names.
+pub use self::{ListedBooking as Listed, ListedStatus as Standing};
 
 /// A booking as the booking system lists it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Listed {
+pub struct ListedBooking {
     /// The reservation's id.
     pub reference: String,
     pub booking_id: String,
@@ -26,7 +29,7 @@ pub struct Listed {
 
 /// The status of a booking in the booking system's list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Standing<'a> {
+pub enum ListedStatus<'a> {
     Confirmed,
     Cancelled,
     /// Such as an expired hold, or a word that we do not know.
@@ -37,13 +40,13 @@ pub enum Standing<'a> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Difference {
     /// There is no reservation.
-    Missing(Listed),
+    Missing(ListedBooking),
     /// The reservation has this booking id instead.
-    OtherBooking(Listed, String),
+    OtherBooking(ListedBooking, String),
     /// It is no longer confirmed there, and the reservation still is.
-    NotConfirmed(Listed),
+    NotConfirmed(ListedBooking),
     /// It is still confirmed there, and the reservation is cancelled.
-    NotCancelled(Listed),
+    NotCancelled(ListedBooking),
 }
 
 /// A reference as we write it. The service makes only UUIDs of version 7.
@@ -60,23 +63,28 @@ impl Operator {
     /// [`OperatorError`]
     pub async fn compare(
         &self,
-        listed: Listed,
-        standing: Standing<'_>,
+        listed: ListedBooking,
+        standing: ListedStatus<'_>,
     ) -> Result<Option<Difference>, OperatorError> {
         Ok(match reservation::find_any(self.keys.db(), &listed.reference).await? {
-            None if standing == Standing::Cancelled => None,
+            None if standing == ListedStatus::Cancelled => None,
             None => {
                 let key = self.keys.find_by_reference(&listed.reference).await?;
-                (!self.is_left_to_job(key.as_ref()).await?).then_some(Difference::Missing(listed))
+                (!self.awaits_release_job(key.as_ref()).await?)
+                    .then_some(Difference::Missing(listed))
             }
             Some(ours) if ours.booking_id != listed.booking_id => {
                 Some(Difference::OtherBooking(listed, ours.booking_id))
             }
-            Some(ours) if standing != Standing::Confirmed && ours.status == Status::Confirmed => {
+            Some(ours)
+                if standing != ListedStatus::Confirmed && ours.status == Status::Confirmed =>
+            {
                 let is_changing = self.is_changing(&listed.reference).await?;
                 (!is_changing).then_some(Difference::NotConfirmed(listed))
             }
-            Some(ours) if standing == Standing::Confirmed && ours.status == Status::Cancelled => {
+            Some(ours)
+                if standing == ListedStatus::Confirmed && ours.status == Status::Cancelled =>
+            {
                 Some(Difference::NotCancelled(listed))
             }
             Some(_) => None,
@@ -84,7 +92,7 @@ impl Operator {
     }
 
     /// Returns the quantity of a confirmed reservation, if its booking has another one and no
-    /// change is under way.
+    /// change is in progress.
     ///
     /// # Errors
     /// The database cannot be read.
@@ -108,35 +116,38 @@ impl Operator {
     ///
     /// # Errors
     /// [`OperatorError`]
-    pub async fn not_listed(&self, list: &[Listed]) -> Result<Vec<Listed>, OperatorError> {
+    pub async fn not_listed(
+        &self,
+        list: &[ListedBooking],
+    ) -> Result<Vec<ListedBooking>, OperatorError> {
         let references = || list.iter().map(|listed| &listed.reference);
         let (Some(oldest), Some(newest)) = (references().min(), references().max()) else {
             return Ok(Vec::new());
         };
-        self.not_listed_between(list, oldest, newest).await
+        self.find_unlisted_between(list, oldest, newest).await
     }
 
-    /// As [`Operator::not_listed`], for reservations whose ids are greater than `oldest` and no
+    /// Like [`Operator::not_listed`], for reservations whose ids are greater than `oldest` and no
     /// greater than `newest`.
-    pub(super) async fn not_listed_between(
+    pub(super) async fn find_unlisted_between(
         &self,
-        list: &[Listed],
+        list: &[ListedBooking],
         oldest: &str,
         newest: &str,
-    ) -> Result<Vec<Listed>, OperatorError> {
-        const PAGE: u64 = 1000;
+    ) -> Result<Vec<ListedBooking>, OperatorError> {
+        const PAGE_SIZE: u64 = 1000;
         let booked: HashSet<&str> = list.iter().map(|listed| &*listed.booking_id).collect();
         let mut after = oldest.to_owned();
         let mut missing = Vec::new();
         loop {
-            let page = reservation::confirmed(self.keys.db(), &after, newest, PAGE).await?;
+            let page = reservation::confirmed(self.keys.db(), &after, newest, PAGE_SIZE).await?;
             let Some((last, _)) = page.last() else { return Ok(missing) };
             after.clone_from(last);
             let lacks = |(_, booking_id): &(String, String)| !booked.contains(&**booking_id);
             missing.extend(
                 page.into_iter()
                     .filter(lacks)
-                    .map(|(reference, booking_id)| Listed { reference, booking_id }),
+                    .map(|(reference, booking_id)| ListedBooking { reference, booking_id }),
             );
         }
     }
@@ -146,26 +157,28 @@ impl Operator {
     /// is the reference under which it knows the booking, if that is not the reservation's id. It
     /// does not know the caller's own `client_reference`.
     ///
-    /// If the booking has a released or parked key, its request fills in the rest, and the key is completed.
+    /// If the booking has a released or parked key, its request fills in the rest, and the key is
+    /// completed.
     ///
     /// # Errors
     /// [`OperatorError`]
     pub async fn adopt(
         &self,
-        listed: Listed,
+        listed: ListedBooking,
         booked_as: Option<&str>,
         account: String,
         client_reference: Option<String>,
         given: Option<Details>,
         action: Option<&OperatorAction>,
     ) -> Result<Details, OperatorError> {
-        let Listed { reference, booking_id } = listed;
+        let ListedBooking { reference, booking_id } = listed;
         let booking = self.adapter()?;
         let known_as = match booked_as {
             Some(reference) => reference.to_owned(),
-            None => self.booked_as(&reference).await?,
+            None => self.current_booking_reference(&reference).await?,
         };
-        let key = self.released_key(&reference, &account, client_reference.as_deref()).await?;
+        let key =
+            self.find_adoptable_key(&reference, &account, client_reference.as_deref()).await?;
         let requested = key.as_ref().map(|(_, (details, _))| details);
         let record = key.as_ref().map(|(record, _)| record);
         let now_ms = record.map_or(0, |record| record.now_ms);
@@ -174,13 +187,13 @@ impl Operator {
             ..Context::of(&known_as, given.as_ref().or(requested), None)
         };
         let (found, stamp) = lookups::look_up(&*booking, &context, now_ms).await;
-        self.check_age(stamp, record).await?;
+        self.ensure_lookup_is_fresh(stamp, record).await?;
         let shown = match found {
             Lookup::Found(found) if found.booking_id == booking_id => {
                 // Nobody has to type the note.
                 let mut others =
                     given.as_ref().map(|given| found.shown.differences(given)).unwrap_or_default();
-                others.retain(|member| *member != "note");
+                others.retain(|field| *field != "note");
                 // An adapter that describes its bookings gets a better message below.
                 if !others.is_empty()
                     && lookups::describe(&*booking, &known_as, now_ms).await.0.is_none()
@@ -195,7 +208,7 @@ impl Operator {
             Lookup::Found(found) => {
                 return Err(OperatorError::NoSuchBooking(format!("it has {}", found.booking_id)));
             }
-            Lookup::Unknown(why) => return Err(no_clear_answer(&why)),
+            Lookup::Unknown(why) => return Err(inconclusive_lookup_error(&why)),
             _ => return Err(OperatorError::NoSuchBooking("it has none that is confirmed".into())),
         };
         if reservation::find_any(self.keys.db(), &reference).await?.is_some() {
@@ -211,7 +224,7 @@ impl Operator {
                 && given.as_ref().is_none_or(|given| size(given) == size(requested))
         });
         let (described, stamp) = lookups::describe(&*booking, &known_as, now_ms).await;
-        self.check_age(stamp, record).await?;
+        self.ensure_lookup_is_fresh(stamp, record).await?;
         let described = match (described, given) {
             (Some(shown), Some(given)) if shown != given => {
                 return Err(OperatorError::DescribedOtherwise);
@@ -231,7 +244,8 @@ impl Operator {
         new.extras = request.1.clone();
         new.created_at_ms = seen.created_at_ms;
         let booking = Booking { booking_id: new.booking_id.clone(), shown };
-        let (response, _) = booked(&self.settings.public_base, &seen, request, booking);
+        let (response, _) =
+            booking_response_and_effect(&self.settings.public_base, &seen, request, booking);
         let retention_ms = millis(self.settings.retention);
         let key = ReleasedKey { seen: &seen, response: &response, retention_ms };
         let is_stored = self.keys.adopt_with_key(&new, booked_as, Some(key), action).await?;
@@ -239,27 +253,32 @@ impl Operator {
     }
 
     /// Refuses a lookup that may show a booking which has since been changed or cancelled.
-    async fn check_age(&self, stamp: Stamp, key: Option<&Record>) -> Result<(), OperatorError> {
+    async fn ensure_lookup_is_fresh(
+        &self,
+        stamp: LookupStamp,
+        key: Option<&Record>,
+    ) -> Result<(), OperatorError> {
         let cancelled_at_ms = match key {
             Some(key) if self.may_be_cancelled(key).await? => key.last_possible_send_ms(),
             Some(_) | None => None,
         };
-        if !stamp.may_adopt(cancelled_at_ms, self.settings.timing.settles_after_ms()) {
-            return Err(no_clear_answer(&Fault::Cached));
+        if !stamp.may_adopt(cancelled_at_ms, self.settings.timing.in_flight_window_ms()) {
+            return Err(inconclusive_lookup_error(&Fault::Cached));
         }
         Ok(())
     }
 
-    /// The released or parked key of this reservation, and its request. The operator must not contradict it:
-    /// the caller's retry would get a reservation that it cannot read, or book its order again.
-    async fn released_key(
+    /// The released or parked key of this reservation, and its request. The operator must not
+    /// contradict it: the caller's retry would get a reservation that it cannot read, or book its
+    /// order again.
+    async fn find_adoptable_key(
         &self,
         reference: &str,
         account: &str,
         order: Option<&str>,
     ) -> Result<Option<(Record, (Details, Extras))>, OperatorError> {
         let key = self.keys.find_by_reference(reference).await?;
-        if self.is_left_to_job(key.as_ref()).await? {
+        if self.awaits_release_job(key.as_ref()).await? {
             return Err(OperatorError::KeyExists);
         }
         let Some(key) =
@@ -267,7 +286,7 @@ impl Operator {
         else {
             return Ok(None);
         };
-        self.check_in_flight(&key, true).await.map_err(|error| match error {
+        self.ensure_no_conflicting_call(&key, true).await.map_err(|error| match error {
             // That error advises `--force`, which an adoption does not have.
             OperatorError::MayStillArrive { seconds } => OperatorError::NoSuchBooking(format!(
                 "our cancellation may still arrive in the next {seconds} s"
@@ -286,15 +305,15 @@ impl Operator {
         Err(OperatorError::NoSuchBooking(other))
     }
 
-    /// Whether a change or a cancellation is under way, which may remove a difference. A parked one
-    /// never will.
+    /// Whether a change or a cancellation is in progress, which may remove a difference. A parked
+    /// one never will.
     async fn is_changing(&self, id: &str) -> Result<bool, OperatorError> {
-        self.is_left_to_job(self.keys.find_unsettled_change(id).await?.as_ref()).await
+        self.awaits_release_job(self.keys.find_unsettled_change(id).await?.as_ref()).await
     }
 
     /// Whether the release job still has to settle this key. It will make the reservation if there
     /// is a booking.
-    async fn is_left_to_job(&self, key: Option<&Record>) -> Result<bool, OperatorError> {
+    async fn awaits_release_job(&self, key: Option<&Record>) -> Result<bool, OperatorError> {
         let Some(key) = key else { return Ok(false) };
         Ok(match key.state {
             State::InProgress { .. } => true,
@@ -305,7 +324,7 @@ impl Operator {
     }
 }
 
-fn no_clear_answer(why: &Fault) -> OperatorError {
+fn inconclusive_lookup_error(why: &Fault) -> OperatorError {
     OperatorError::NoSuchBooking(format!("it gave no clear answer ({why})"))
 }
 

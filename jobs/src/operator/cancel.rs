@@ -4,26 +4,26 @@
 use entity::database::StoreError;
 use entity::key::Record;
 use entity::tables::change_history;
-use entity::tables::failed_cancellation::{Failure, REFUSED};
+use entity::tables::failed_cancellation::{CancellationFailure, REFUSED};
 use entity::tables::operator_action::{self, OperatorAction};
 use entity::tables::reservation::{self, Reservation, Status};
 
-use super::story::id_of;
+use super::reservation_detail::normalize_id;
 use super::{Cause, Operator, OperatorError};
 use crate::booking::adapter::{self, Adapter, BookingState, Fault};
-use crate::booking::freshness::Stamp;
+use crate::booking::freshness::LookupStamp;
 use crate::booking::{Context, Standing, lookups};
-use crate::engine::cancel::{CancelKey, Cancelled, WithdrawnBy};
+use crate::engine::cancel::{CancelKey, CancellationOutcome, WithdrawnBy};
 use crate::engine::settle::Settler;
 use crate::process::boot_clock::millis;
 
-/// The words for the audit.
-const REQUESTED: &str = "cancel requested";
-pub(super) const CANCELLED_HERE: &str = "cancelled here";
+/// The words for the audit log.
+const AUDIT_CANCEL_REQUESTED: &str = "cancel requested";
+pub(super) const AUDIT_CANCELLED_LOCALLY: &str = "cancelled here";
 
 /// Why a reservation stays as it is.
 #[derive(Debug, thiserror::Error)]
-pub enum NotDone {
+pub enum CancelError {
     #[error("there is no reservation with this id")]
     NotFound,
     #[error(transparent)]
@@ -33,7 +33,7 @@ pub enum NotDone {
     Store(#[from] StoreError),
 }
 
-impl NotDone {
+impl CancelError {
     #[must_use]
     pub fn busy() -> Self {
         busy().into()
@@ -66,8 +66,8 @@ impl Cancellable {
 impl Operator {
     /// Finds a reservation that has or had a booking.
     #[doc(hidden)]
-    pub async fn booked(&self, id: &str) -> Result<Reservation, NotDone> {
-        let id = id_of(id);
+    pub async fn find_booked_reservation(&self, id: &str) -> Result<Reservation, CancelError> {
+        let id = normalize_id(id);
         let key = self.keys.find_by_reference(&id).await?.filter(|key| key.reservation_id == id);
         match reservation::find_any(self.keys.db(), &id).await? {
             Some(reservation) => Ok(reservation),
@@ -75,23 +75,23 @@ impl Operator {
                 let text = "no booking of this reservation is confirmed";
                 Err(Cause::new("never_confirmed", text).into())
             }
-            None => Err(NotDone::NotFound),
+            None => Err(CancelError::NotFound),
         }
     }
 
     /// Finds a reservation that may be cancelled now, and that still has the `version` that the
     /// operator saw. Before a cancellation `here_only`, it asks the booking system if it can.
     #[doc(hidden)]
-    pub async fn cancellable(
+    pub async fn find_cancellable(
         &self,
         id: &str,
         version: Option<i64>,
         here_only: bool,
-    ) -> Result<Cancellable, NotDone> {
-        let waiting = self.keys.find_waiting(&id_of(id)).await?;
+    ) -> Result<Cancellable, CancelError> {
+        let waiting = self.keys.find_waiting(&normalize_id(id)).await?;
         let waiting = waiting.filter(|_| !here_only && self.booking.is_some()).map(Box::new);
-        let seen = match (self.booked(id).await, waiting.clone()) {
-            (Err(NotDone::Because(_)), Some(creation)) => {
+        let seen = match (self.find_booked_reservation(id).await, waiting.clone()) {
+            (Err(CancelError::Because(_)), Some(creation)) => {
                 return Ok(Cancellable::Waiting(creation));
             }
             (seen, _) => seen?,
@@ -112,19 +112,19 @@ impl Operator {
             None => false,
         };
         if seen.busy_for_ms.is_some() || is_changing {
-            return Err(NotDone::busy());
+            return Err(CancelError::busy());
         }
         let booking = self.booking.clone().ok_or(Cause::from(&OperatorError::NoBookingSystem))?;
         if here_only && self.settings.capabilities.lookup {
             let booking = adapter::of(booking);
             let history = change_history::of(self.keys.db(), &seen.id).await?;
-            let (is_active, stamp) = stands(&*booking, &seen, history.now_ms).await;
+            let (is_active, stamp) = is_active(&*booking, &seen, history.now_ms).await;
             if is_active {
                 let text = "the booking system still has this booking, so cancel it there too";
                 return Err(Cause::new("booking_stands", text).into());
             }
-            if !stamp.may_cancel_here(&history, millis(booking.habits().lags_for)) {
-                return Err(NotDone::busy());
+            if !stamp.may_cancel_locally(&history, millis(booking.properties().lags_for)) {
+                return Err(CancelError::busy());
             }
         }
         Ok(Cancellable::Booked(Box::new(seen)))
@@ -132,24 +132,24 @@ impl Operator {
 
     /// Cancels the reservation as it was `seen`, and sends nothing to the booking system.
     #[doc(hidden)]
-    pub async fn cancel_here(
+    pub async fn cancel_locally(
         &self,
         seen: &Cancellable,
         reason: String,
         operator: String,
-    ) -> Result<(), NotDone> {
-        let Cancellable::Booked(seen) = seen else { return Err(NotDone::busy()) };
-        let action = OperatorAction { said: CANCELLED_HERE.into(), reason, operator };
+    ) -> Result<(), CancelError> {
+        let Cancellable::Booked(seen) = seen else { return Err(CancelError::busy()) };
+        let action = OperatorAction { said: AUDIT_CANCELLED_LOCALLY.into(), reason, operator };
         let is_stored = self.keys.follow_cancellation(seen, &action).await?;
-        if is_stored { Ok(()) } else { Err(NotDone::busy()) }
+        if is_stored { Ok(()) } else { Err(CancelError::busy()) }
     }
 }
 
 /// The operator may know more than a system that does not answer, but not more than one that shows
 /// a booking.
-async fn stands(booking: &dyn Adapter, seen: &Reservation, now_ms: i64) -> (bool, Stamp) {
+async fn is_active(booking: &dyn Adapter, seen: &Reservation, now_ms: i64) -> (bool, LookupStamp) {
     let context = Context::of(seen.reference(), None, Some(seen));
-    let (standing, mut stamp) = lookups::standing(booking, &context, now_ms).await;
+    let (standing, mut stamp) = lookups::look_up_status(booking, &context, now_ms).await;
     let is_active = match standing {
         Ok(Standing::Other) => {
             let (shown, second) = lookups::inspect(booking, &context, now_ms).await;
@@ -157,7 +157,7 @@ async fn stands(booking: &dyn Adapter, seen: &Reservation, now_ms: i64) -> (bool
             shown.ok().flatten().is_some_and(|shown| shown.state == BookingState::Pending)
         }
         Ok(standing) => matches!(standing, Standing::Booked(_)),
-        Err(why) => why == Fault::SEVERAL,
+        Err(why) => why == Fault::SEVERAL_BOOKINGS,
     };
     (is_active, stamp)
 }
@@ -165,41 +165,49 @@ async fn stands(booking: &dyn Adapter, seen: &Reservation, now_ms: i64) -> (bool
 /// Cancels the booking and its reservation. Returns false if the outcome is not known yet: the
 /// release job goes on.
 ///
-/// The audit row comes first, so no crash leaves a cancellation that nobody answers for. The future
-/// must run to its end, like that of any worker.
+/// The audit entry comes first, so no crash leaves a cancellation that nobody answers for. The
+/// future must run to its end, like that of any worker.
 pub async fn cancel(
     settler: &Settler,
     seen: &Cancellable,
     reason: String,
     operator: String,
-) -> Result<bool, NotDone> {
-    let action = OperatorAction { said: REQUESTED.into(), reason, operator };
-    let announce =
-        |account| operator_action::announce(settler.keys().db(), seen.id(), account, &action);
+) -> Result<bool, CancelError> {
+    let action = OperatorAction { said: AUDIT_CANCEL_REQUESTED.into(), reason, operator };
+    let announce = |account| {
+        operator_action::write_before_action(settler.keys().db(), seen.id(), account, &action)
+    };
     let end = match seen {
         Cancellable::Booked(reservation) => {
             announce(&reservation.account).await?;
-            let end = settler.cancel(reservation).await?;
-            if matches!(end, Cancelled::Refused(_)) {
-                // The refusal may be a stored one. The operator's next try must reach the booking system.
+            let end = settler.cancel_or_withdraw(reservation).await?;
+            if matches!(end, CancellationOutcome::Refused(_)) {
+                // The refusal may be a stored one. The operator's next try must reach the booking
+                // system.
                 let key = CancelKey::of(&reservation.account, &reservation.id);
-                settler.keys().end_refused_cancellation(&key.digest).await?;
+                settler.keys().expire_refused_cancellation(&key.digest).await?;
             }
             end
         }
         Cancellable::Waiting(key) => {
             announce(&key.account).await?;
-            settler.cancel_waiting(key, WithdrawnBy::Service).await?
+            settler.withdraw_and_cancel(key, WithdrawnBy::Service).await?
         }
     };
-    end.failure().map_or(Ok(end == Cancelled::Done), |failure| Err(cause_of(&failure).into()))
+    end.failure().map_or(Ok(end == CancellationOutcome::Done), |failure| {
+        Err(cancellation_failure_cause(&failure).into())
+    })
 }
 
 /// Says why a cancellation failed.
-pub(super) fn cause_of(Failure { cause, detail }: &Failure) -> Cause {
+pub(super) fn cancellation_failure_cause(
+    CancellationFailure { cause, detail }: &CancellationFailure,
+) -> Cause {
     let refused = "the booking system refused the cancellation";
     match (cause.as_str(), detail) {
-        (REFUSED, Some(why)) => Cause::about("refused_because", why, format!("{refused}: {why}")),
+        (REFUSED, Some(why)) => {
+            Cause::with_value("refused_because", why, format!("{refused}: {why}"))
+        }
         (REFUSED, None) => Cause::new(REFUSED, refused),
         ("reservation_busy", _) => busy(),
         ("no_connection", _) => {
@@ -210,7 +218,7 @@ pub(super) fn cause_of(Failure { cause, detail }: &Failure) -> Cause {
         }
         ("call_not_accepted", Some(status)) => {
             let text = format!("the booking system did not accept our call (status {status})");
-            Cause::about("call_not_accepted", status, text)
+            Cause::with_value("call_not_accepted", status, text)
         }
         (cause, why) => {
             let why = why.as_deref().unwrap_or(cause);

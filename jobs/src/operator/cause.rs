@@ -24,7 +24,7 @@ impl Cause {
         Self::new("parked", "the key was parked after a restore, so only a person settles it")
     }
 
-    pub(super) fn about(
+    pub(super) fn with_value(
         code: &'static str,
         value: &(impl ToString + ?Sized),
         text: impl Into<String>,
@@ -44,7 +44,7 @@ pub(crate) struct Contradiction {
 impl Contradiction {
     pub(super) const HELD: Self =
         Self { code: "booking_held", words: "it holds the booking and waits for a confirmation" };
-    pub(super) const NO_ANSWER: Self =
+    pub(super) const INCONCLUSIVE: Self =
         Self { code: "no_clear_answer", words: "it gave no clear answer ({})" };
     pub(super) const BOOKED: Self = Self { code: "booking_exists", words: "it has the booking {}" };
     pub(super) const NOT_BOOKED: Self =
@@ -55,15 +55,15 @@ impl Contradiction {
         Self { code: "change_not_shown", words: "its booking does not show the change" };
     pub(crate) const ALL: [Self; 6] = [
         Self::HELD,
-        Self::NO_ANSWER,
+        Self::INCONCLUSIVE,
         Self::BOOKED,
         Self::NOT_BOOKED,
         Self::CHANGED,
         Self::NOT_CHANGED,
     ];
 
-    pub(super) fn error(self, value: &str) -> Declined {
-        Declined {
+    pub(super) fn error(self, value: &str) -> DeclinedAction {
+        DeclinedAction {
             error: OperatorError::Contradicted(self.words.replace("{}", value)),
             contradiction: Some((self.code, self.words.contains("{}").then(|| value.into()))),
             instead: None,
@@ -74,21 +74,21 @@ impl Contradiction {
 /// An error, with the code that [`OperatorError::Contradicted`] has no room for.
 #[derive(Debug, thiserror::Error)]
 #[error("{}", instead.as_ref().map_or_else(|| error.to_string(), Cause::to_string))]
-pub struct Declined {
+pub struct DeclinedAction {
     pub error: OperatorError,
     contradiction: Option<(&'static str, Option<String>)>,
     /// A cause for which [`OperatorError`] has no variant.
     instead: Option<Cause>,
 }
 
-impl<E: Into<OperatorError>> From<E> for Declined {
+impl<E: Into<OperatorError>> From<E> for DeclinedAction {
     fn from(error: E) -> Self {
         Self { error: error.into(), contradiction: None, instead: None }
     }
 }
 
-impl Declined {
-    pub(super) fn because(nearest: OperatorError, cause: Cause) -> Self {
+impl DeclinedAction {
+    pub(super) fn with_cause(nearest: OperatorError, cause: Cause) -> Self {
         Self { instead: Some(cause), ..nearest.into() }
     }
 

@@ -31,12 +31,12 @@ pub enum KeyTrace {
     Key(Box<Record>),
     /// The key has expired, and its reservation is left.
     Reservation(Box<Reservation>),
-    /// Only the journal remembers the reference.
+    /// Only the call log remembers the reference.
     Journal(String),
 }
 
 impl KeyTrace {
-    /// The reference under which journal and audit know it.
+    /// The reference under which call log and audit log know it.
     #[must_use]
     pub fn reference(&self) -> &str {
         match self {
@@ -54,8 +54,8 @@ pub struct History {
     pub actions: Vec<operator_action::Model>,
 }
 
-/// A [`History`] has at most this many entries of the journal, the newest ones.
-const JOURNAL_LIMIT: u64 = 200;
+/// A [`History`] has at most this many entries of the call log, the newest ones.
+const CALL_LOG_LIMIT: u64 = 200;
 
 impl History {
     /// Says that the last attempt did nothing, and why. The key of such an attempt is deleted, so
@@ -65,7 +65,7 @@ impl History {
         self.why_nothing_was_done().map(|cause| cause.text)
     }
 
-    /// As [`History::nothing_done`], with a code.
+    /// Like [`History::nothing_done`], with a code.
     #[must_use]
     pub fn why_nothing_was_done(&self) -> Option<Cause> {
         let end = self
@@ -76,7 +76,7 @@ impl History {
         let Some(call) = self.journal.iter().rfind(|entry| {
             entry.attempt == end.attempt && entry.what != EntryKind::Attempt.as_str()
         }) else {
-            // Its turn at the gate did not come in time.
+            // It got no slot from the concurrency limiter in time.
             return Some(Cause::new(
                 "not_sent",
                 "nothing was done: the request was not sent to the booking system",
@@ -96,7 +96,7 @@ impl History {
             Ok(NoEffectCause::Busy) => {
                 Cause::new("booking_system_busy", said("the booking system was too busy"))
             }
-            Ok(NoEffectCause::NotAccepted) => Cause::about(
+            Ok(NoEffectCause::NotAccepted) => Cause::with_value(
                 "call_not_accepted",
                 &status,
                 said(&format!("the booking system did not accept our call (status {status})")),
@@ -133,7 +133,7 @@ impl Operator {
             accounts.iter().map(|account| KeyDigest::of_order(account, name)).collect::<Vec<_>>()
         };
         // Spaces and quotes may belong to the reference of an order.
-        if name != typed && !self.stored(&orders_of(typed)).await?.is_empty() {
+        if name != typed && !self.find_by_digests(&orders_of(typed)).await?.is_empty() {
             name = typed;
         }
         let digest = |account: &String| {
@@ -141,8 +141,8 @@ impl Operator {
                 .map(|operation| KeyDigest::of(account, operation, name))
         };
         let digests: Vec<_> = accounts.iter().flat_map(digest).collect();
-        let mut keys = self.stored(&digests).await?;
-        let mut orders = self.stored(&orders_of(name)).await?;
+        let mut keys = self.find_by_digests(&digests).await?;
+        let mut orders = self.find_by_digests(&orders_of(name)).await?;
         // An operator may settle what is found, so of several none is chosen.
         if keys.len() + orders.len() > 1 {
             return Err(OperatorError::Ambiguous);
@@ -170,7 +170,7 @@ impl Operator {
                     .map(|reservation| reservation.id),
             );
         }
-        ordered.extend(self.unsettled_with(name).await?);
+        ordered.extend(self.unsettled_references_for_order(name).await?);
         let id = match ordered.pop() {
             Some(_) if !ordered.is_empty() => return Err(OperatorError::SeveralReservations),
             Some(id) => id,
@@ -203,7 +203,7 @@ impl Operator {
             .into_iter()
             .chain(may_be_order.then(|| KeyDigest::of_order(account, name)))
             .collect();
-        let mut keys = self.stored(&digests).await?;
+        let mut keys = self.find_by_digests(&digests).await?;
         if let Some(key) = keys.pop() {
             return if keys.is_empty() { Ok(key) } else { Err(OperatorError::SeveralReservations) };
         }
@@ -221,7 +221,7 @@ impl Operator {
     }
 
     /// The keys that have these digests.
-    async fn stored(&self, digests: &[KeyDigest]) -> Result<Vec<KeyTrace>, StoreError> {
+    async fn find_by_digests(&self, digests: &[KeyDigest]) -> Result<Vec<KeyTrace>, StoreError> {
         let mut found = Vec::new();
         for digest in digests {
             found.extend(self.keys.find(digest).await?.map(|key| KeyTrace::Key(Box::new(key))));
@@ -231,7 +231,10 @@ impl Operator {
 
     /// The references of keys that may still book for this `client_reference`. Until they have, no
     /// reservation has it.
-    async fn unsettled_with(&self, client_reference: &str) -> Result<Vec<String>, OperatorError> {
+    async fn unsettled_references_for_order(
+        &self,
+        client_reference: &str,
+    ) -> Result<Vec<String>, OperatorError> {
         let mut found = Vec::new();
         let note = |key: Record| {
             let details = representation::stored_details(&key)
@@ -243,7 +246,7 @@ impl Operator {
                 found.push(key.reference);
             }
         };
-        self.each_open_key(note).await?;
+        self.for_each_uncompleted_key(note).await?;
         Ok(found)
     }
 
@@ -259,7 +262,7 @@ impl Operator {
         Ok(is_known.then(|| KeyTrace::Journal(reference.to_owned())))
     }
 
-    /// As [`Operator::find`], but only a key will do.
+    /// Like [`Operator::find`], but only a key will do.
     ///
     /// # Errors
     /// [`OperatorError`]
@@ -277,16 +280,16 @@ impl Operator {
     pub async fn history(&self, reference: &str) -> Result<History, StoreError> {
         // The key is read first, so an attempt that begins meanwhile does not look interrupted.
         let key = self.keys.find_by_reference(reference).await?;
-        let mut journal =
-            attempt_journal::of_reference(self.keys.db(), reference, JOURNAL_LIMIT).await?;
-        let is_cut = journal.len() as u64 == JOURNAL_LIMIT;
+        let mut call_log =
+            attempt_journal::of_reference(self.keys.db(), reference, CALL_LOG_LIMIT).await?;
+        let is_cut = call_log.len() as u64 == CALL_LOG_LIMIT;
         // An attempt without effect has its end twice: under its key, and under its
         // `client_reference`.
-        journal.dedup_by(|one, other| {
+        call_log.dedup_by(|one, other| {
             one.unclaimed.is_some() && other.unclaimed.is_some() && one.attempt == other.attempt
         });
         let actions = operator_action::of_reference(self.keys.db(), reference).await?;
-        let mut history = History { journal, actions };
+        let mut history = History { journal: call_log, actions };
         if let Some(key) = key {
             history.add_interrupted(&key, &self.keys.marks(&key).await?, is_cut);
         }

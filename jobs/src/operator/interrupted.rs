@@ -1,9 +1,9 @@
-//! Shows the attempts that have no end in the journal.
+//! Shows the attempts that have no end in the call log.
 //!
 //! A worker logs a call after its response, so a crash during the call leaves no entry, and an
 //! operator could conclude that nothing was sent. But the key counts every attempt.
 
-use entity::key::{Marks, Record, State};
+use entity::key::{KeyMarks, Record, State};
 use entity::tables::attempt_journal::{Model, SHOWN_PENDING, UNCONFIRMED};
 use entity::tables::call_log_words::EntryKind;
 
@@ -13,7 +13,7 @@ const INTERRUPTED: &str = "interrupted: may have called";
 /// Until its lease is over, a dead worker looks like one that waits for a response.
 const UNFINISHED: &str = "unfinished: may have called";
 /// Only so many of the latest attempts are checked.
-const ATTEMPTS: i64 = 200;
+const MAX_ATTEMPTS: i64 = 200;
 
 impl History {
     /// Returns how long an entry took, or `None` if it was derived and nobody knows.
@@ -23,8 +23,8 @@ impl History {
         (![INTERRUPTED, UNFINISHED].contains(&&*entry.result)).then_some(entry.duration_ms)
     }
 
-    /// `is_cut`: the journal lacks its oldest entries.
-    pub(super) fn add_interrupted(&mut self, key: &Record, marks: &Marks, is_cut: bool) {
+    /// `is_cut`: the call log lacks its oldest entries.
+    pub(super) fn add_interrupted(&mut self, key: &Record, marks: &KeyMarks, is_cut: bool) {
         // The mark proves that no attempt has had an effect.
         if marks.is_unsent {
             return;
@@ -32,7 +32,7 @@ impl History {
         let oldest = self.journal.first().filter(|_| is_cut).map_or(1, |entry| entry.attempt);
         // The rechecks of a key that waits for approval log no end, and never send its request.
         let mut waits = is_cut && marks.is_waiting;
-        for attempt in oldest.max(key.attempt - ATTEMPTS)..=key.attempt {
+        for attempt in oldest.max(key.attempt - MAX_ATTEMPTS)..=key.attempt {
             let entries = || self.journal.iter().filter(|entry| entry.attempt == attempt);
             let said = |words: &str| {
                 self.actions.iter().any(|action| action.attempt == attempt && action.said == words)
@@ -42,14 +42,14 @@ impl History {
             let is_explained =
                 waits || said(PARKED) || entries().any(|it| it.what == EntryKind::Attempt.as_str());
             waits &= !said(&Finding::NotBooked.said(key.operation));
-            if let Some(result) = result_of(key, attempt).filter(|_| !is_explained) {
-                self.insert(key, attempt, result);
+            if let Some(result) = unlogged_attempt_result(key, attempt).filter(|_| !is_explained) {
+                self.insert_derived_entry(key, attempt, result);
             }
         }
     }
 
     /// The entry gets the time of the one before it, because its own is not stored.
-    fn insert(&mut self, key: &Record, attempt: i64, result: &str) {
+    fn insert_derived_entry(&mut self, key: &Record, attempt: i64, result: &str) {
         let before = self.journal.iter().rposition(|entry| entry.attempt <= attempt);
         let entry = Model {
             id: 0,
@@ -69,7 +69,7 @@ impl History {
 }
 
 /// `None`: the key itself shows how this attempt ended.
-fn result_of(key: &Record, attempt: i64) -> Option<&'static str> {
+fn unlogged_attempt_result(key: &Record, attempt: i64) -> Option<&'static str> {
     let lease_until_ms = match key.state {
         _ if attempt < key.attempt => return Some(INTERRUPTED),
         State::InProgress { lease_until_ms, ended_by_worker: false } => lease_until_ms,

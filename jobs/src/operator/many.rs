@@ -1,8 +1,8 @@
-//! An operator settles many keys at once: by the booking system's list of its bookings, or by
+//! An operator settles many keys in one step: by the booking system's list of its bookings, or by
 //! letting the release job look again.
 //!
-//! Each key passes the same checks as if it were the only one, and has its own row in the audit. A
-//! key that changed meanwhile is left as it is.
+//! Each key passes the same checks as if it were the only one, and has its own row in the audit
+//! log. A key that changed meanwhile is left as it is.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,7 @@ use entity::timestamp::Timestamp;
 use futures_util::{StreamExt as _, stream};
 
 use super::booking_list::{BookingList, Export, PARTLY_CANCELLED};
-use super::{Cause, Declined, Finding, Operator, OperatorError};
+use super::{Cause, DeclinedAction, Finding, Operator, OperatorError};
 
 /// What an operator wants for a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,10 +22,10 @@ pub enum Decision {
     LookAgain,
 }
 
-/// Calls to the booking system at once.
-const CALLS: usize = 8;
-/// Keys that are read at once.
-const PAGE: u64 = 500;
+/// The most concurrent calls to the booking system.
+const CONCURRENT_CALLS: usize = 8;
+/// Keys that are read per page.
+const PAGE_SIZE: u64 = 500;
 
 /// What a list says about the keys.
 #[derive(Debug)]
@@ -71,7 +71,7 @@ impl Evidence {
             (_, [] | [_]) if let Some(status) = self.unconfirmed.get(&key.reservation_id) => {
                 let code =
                     if status == PARTLY_CANCELLED { "partly_cancelled" } else { "status_unclear" };
-                Err(Cause::about(
+                Err(Cause::with_value(
                     code,
                     status,
                     format!("its booking has the status {status} there"),
@@ -79,7 +79,7 @@ impl Evidence {
             }
             (_, [_, _, ..]) => {
                 let ids = ids.join(", ");
-                Err(Cause::about(
+                Err(Cause::with_value(
                     "several_bookings",
                     &ids,
                     format!("the list has several bookings for it: {ids}"),
@@ -104,7 +104,7 @@ impl Evidence {
             (Operation::Cancel, []) if is_late => Ok(Finding::Booked(key.reservation_id.clone())),
             (Operation::Create | Operation::Cancel, _) => {
                 let until = Timestamp::from_millis(arrives_until_ms);
-                Err(Cause::about(
+                Err(Cause::with_value(
                     "needs_later_list",
                     &until,
                     format!("only a complete list that was made after {until} can tell"),
@@ -127,7 +127,7 @@ impl Operator {
         self.evidence_of(&Export { list: list.clone(), ..Export::default() }, complete_at).await
     }
 
-    /// As [`Operator::evidence`], for a list with rows that could not be read.
+    /// Like [`Operator::evidence`], for a list with rows that could not be read.
     ///
     /// # Errors
     /// [`OperatorError::Incomplete`]: the list lacks a booking that we know.
@@ -159,7 +159,7 @@ impl Operator {
             }
             // What was booked shortly before the list was made may be missing in it.
             let newest_ms =
-                u64::try_from(at_ms - self.settings.timing.settles_after_ms()).unwrap_or(0);
+                u64::try_from(at_ms - self.settings.timing.in_flight_window_ms()).unwrap_or(0);
             let newest = uuid::Builder::from_unix_timestamp_millis(newest_ms, &[0; 10])
                 .into_uuid()
                 .to_string();
@@ -172,7 +172,7 @@ impl Operator {
                 .filter(|reference| **reference < oldest.reference)
                 .max();
             for lacking in self
-                .not_listed_between(&list.ours, earlier.unwrap_or(&oldest.reference), &newest)
+                .find_unlisted_between(&list.ours, earlier.unwrap_or(&oldest.reference), &newest)
                 .await?
             {
                 // A skipped row explains it, and so does a cancellation whose outcome is unknown.
@@ -211,30 +211,31 @@ impl Operator {
         by: Option<(&str, &str)>,
     ) -> Vec<(Record, Result<Finding, Cause>)> {
         let settle = |key: Record| async move {
-            let settled = match evidence.finding(&key, self.settings.timing.settles_after_ms()) {
+            let settled = match evidence.finding(&key, self.settings.timing.in_flight_window_ms()) {
                 // Many lists leave out what is not approved yet.
                 Ok(Finding::NotBooked) if self.keys.is_waiting(&key).await.unwrap_or(true) => {
                     Err(Cause::new("waits_for_approval", "its booking waits for approval"))
                 }
                 Ok(finding) => {
-                    let done = self.follow(&key, &Decision::Settle(finding.clone()), by).await;
+                    let done =
+                        self.apply_decision(&key, &Decision::Settle(finding.clone()), by).await;
                     done.map(|_| finding).map_err(|error| error.cause())
                 }
                 Err(why) => Err(why),
             };
             (key, settled)
         };
-        stream::iter(keys).map(settle).buffered(CALLS).collect().await
+        stream::iter(keys).map(settle).buffered(CONCURRENT_CALLS).collect().await
     }
 
     /// Does what the operator decided for a key, as it was `seen`. Without a reason and the
     /// operator's name it makes the same checks and changes nothing.
-    pub(crate) async fn follow(
+    pub(crate) async fn apply_decision(
         &self,
         seen: &Record,
         decision: &Decision,
         by: Option<(&str, &str)>,
-    ) -> Result<KeyState, Declined> {
+    ) -> Result<KeyState, DeclinedAction> {
         let action = |said: String| {
             by.map(|(reason, operator)| OperatorAction {
                 said,
@@ -256,16 +257,16 @@ impl Operator {
 
     /// Does what the operator decided for many keys. The results are in their order.
     #[doc(hidden)]
-    pub async fn follow_all(
+    pub async fn apply_decisions(
         &self,
         decisions: Vec<(Record, Decision)>,
         by: Option<(&str, &str)>,
-    ) -> Vec<(Record, Result<KeyState, Declined>)> {
+    ) -> Vec<(Record, Result<KeyState, DeclinedAction>)> {
         let decide = |(key, decision): (Record, Decision)| async move {
-            let done = self.follow(&key, &decision, by).await;
+            let done = self.apply_decision(&key, &decision, by).await;
             (key, done)
         };
-        stream::iter(decisions).map(decide).buffered(CALLS).collect().await
+        stream::iter(decisions).map(decide).buffered(CONCURRENT_CALLS).collect().await
     }
 
     /// Reads the keys after those of the last page; an empty page is the end.
@@ -273,7 +274,7 @@ impl Operator {
     /// # Errors
     /// [`OperatorError`]
     pub async fn next_page(&self, filter: &mut KeyFilter) -> Result<Vec<Record>, OperatorError> {
-        filter.limit = PAGE;
+        filter.limit = PAGE_SIZE;
         let page = self.keys.list(filter).await?;
         filter.after = page.last().map(|key| key.reference.clone());
         Ok(page)
@@ -281,7 +282,7 @@ impl Operator {
 
     /// Visits every key that is not completed, page by page. Such a key has no reservation yet, and
     /// may still get one.
-    pub(super) async fn each_open_key(
+    pub(super) async fn for_each_uncompleted_key(
         &self,
         mut visit: impl FnMut(Record),
     ) -> Result<(), OperatorError> {

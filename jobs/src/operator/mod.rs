@@ -16,9 +16,9 @@ mod interrupted;
 pub mod many;
 pub mod person;
 pub mod refresh;
-mod resolve;
 #[doc(hidden)]
-pub mod story;
+pub mod reservation_detail;
+mod resolve;
 mod versions;
 mod words;
 
@@ -31,7 +31,7 @@ use entity::lifecycle::Keys;
 pub use cause::Cause;
 pub(crate) use cause::Contradiction;
 #[doc(hidden)]
-pub use cause::Declined;
+pub use cause::DeclinedAction;
 
 pub use find::{History, KeyName, KeyTrace};
 // The name of earlier releases.
@@ -57,7 +57,7 @@ pub enum Finding {
 }
 
 impl Finding {
-    /// The words for the audit.
+    /// The words for the audit log.
     #[must_use]
     pub fn said(&self, operation: Operation) -> String {
         match (operation, self) {

@@ -3,18 +3,21 @@
 use std::collections::BTreeSet;
 
 use entity::extras::Extras;
-use entity::lifecycle::{Erased, KeyFilter, Person};
-use entity::search::Wanted;
+use entity::lifecycle::{ErasureCounts, KeyFilter, Person};
+use entity::search::SearchQuery;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details};
 
 use super::{Operator, OperatorError};
 use crate::engine::representation;
 
+// Programs written for earlier releases use this name.
+pub use self::SimilarText as Similar;
+
 /// Text by which a reservation may still name a person: its `reserved_by`, its `note`, its
 /// `contact`, or a name or value of its `metadata`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Similar {
+pub struct SimilarText {
     pub reservation_id: String,
     pub text: String,
 }
@@ -29,14 +32,14 @@ impl Operator {
         &self,
         person: &Person,
         action: Option<&OperatorAction>,
-    ) -> Result<Erased, OperatorError> {
+    ) -> Result<ErasureCounts, OperatorError> {
         let response = representation::erased(&self.settings.public_base);
         let erased = self.keys.erase(person, &response, action).await?;
         match erased {
-            Erased { reservations: 0, keys: 0, .. } => {
-                Err(OperatorError::Nobody(self.similar_names(person).await?))
+            ErasureCounts { reservations: 0, keys: 0, .. } => {
+                Err(OperatorError::Nobody(self.similar_names_hint(person).await?))
             }
-            Erased { unsettled: 1.., .. } if action.is_some() => {
+            ErasureCounts { unsettled: 1.., .. } if action.is_some() => {
                 Err(OperatorError::Unsettled(erased.unsettled))
             }
             _ => Ok(erased),
@@ -49,9 +52,9 @@ impl Operator {
     ///
     /// # Errors
     /// [`OperatorError`]
-    pub async fn similar(&self, name: &str) -> Result<Vec<Similar>, OperatorError> {
-        const PAGE: u64 = 1000;
-        let wanted = Wanted::new(name);
+    pub async fn similar(&self, name: &str) -> Result<Vec<SimilarText>, OperatorError> {
+        const PAGE_SIZE: u64 = 1000;
+        let wanted = SearchQuery::new(name);
         let mut found = BTreeSet::new();
         let mut look_at = |id: &str, details: &Details, extras: &Extras| {
             // A reservation of exactly this name is erased with its note.
@@ -60,21 +63,21 @@ impl Operator {
             }
             let texts = [&details.reserved_by].into_iter().chain(&details.note);
             for text in texts.map(String::as_str).chain(extras.texts()) {
-                if wanted.is_in(text) {
-                    found.insert((!wanted.is_all_of(text), id.to_owned(), text.to_owned()));
+                if wanted.occurs_in(text) {
+                    found.insert((!wanted.matches_whole(text), id.to_owned(), text.to_owned()));
                 }
             }
         };
         let mut after = String::new();
         loop {
-            let page = reservation::page(self.keys.db(), &after, PAGE).await?;
+            let page = reservation::page(self.keys.db(), &after, PAGE_SIZE).await?;
             let Some(last) = page.last() else { break };
             after.clone_from(&last.id);
             page.iter().for_each(|reservation| {
                 look_at(&reservation.id, &reservation.details, &reservation.extras)
             });
         }
-        // A refused request has no reservation, and an earlier note may stand only in the request.
+        // A refused request has no reservation, and an earlier note may appear only in the request.
         let mut filter = KeyFilter::default();
         loop {
             let page = self.next_page(&mut filter).await?;
@@ -89,18 +92,18 @@ impl Operator {
         }
         Ok(found
             .into_iter()
-            .map(|(_, reservation_id, text)| Similar { reservation_id, text })
+            .map(|(_, reservation_id, text)| SimilarText { reservation_id, text })
             .collect())
     }
 
     /// The end of a sentence that says that nobody has this name.
-    async fn similar_names(&self, person: &Person) -> Result<String, OperatorError> {
+    async fn similar_names_hint(&self, person: &Person) -> Result<String, OperatorError> {
         let Person::Name(name) = person else { return Ok(String::new()) };
         let similar = self.similar(name).await?;
         let shown: Vec<_> = similar
             .iter()
             .take(50)
-            .map(|Similar { reservation_id, text }| format!("{text:?} ({reservation_id})"))
+            .map(|SimilarText { reservation_id, text }| format!("{text:?} ({reservation_id})"))
             .collect();
         let more = if similar.len() > shown.len() {
             format!(" and {} more", similar.len() - shown.len())

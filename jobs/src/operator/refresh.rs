@@ -15,56 +15,64 @@ use crate::booking::{BookingSystem, Context, Standing, Unknown, is_same_id, look
 use crate::engine::settle::policy::Timing;
 use crate::process::boot_clock::millis;
 
-/// The words for the audit. The reason of a change that was followed is its new values, as JSON.
-pub(super) const REFRESHED: &str = "refresh";
-pub(super) const FOLLOWED: &str = "followed";
+// Programs written for earlier releases use this name.
+pub use self::RefreshOutcome as Refreshed;
+
+/// The words for the audit log. The reason of a change that was followed is its new values, as
+/// JSON.
+pub(super) const AUDIT_CANCELLATION_SYNCED: &str = "refresh";
+pub(super) const AUDIT_CHANGE_SYNCED: &str = "followed";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Refreshed {
+pub enum RefreshOutcome {
     Same,
     /// The booking system shows it as cancelled or expired.
     Cancelled,
-    /// The names of the members that the booking system shows otherwise.
+    /// The names of the fields that the booking system shows otherwise.
     Differs(Vec<&'static str>),
     NotFound,
-    /// A change of it is under way, or was made meanwhile. The booking may show the old values or
+    /// A change of it is in progress, or was made meanwhile. The booking may show the old values or
     /// the new ones.
     Busy,
     Unanswered(Unknown),
-    /// The names of the members that were taken over.
+    /// The names of the fields that were taken over.
     #[doc(hidden)]
     Changed(Vec<&'static str>),
 }
 
-/// The result of a refresh, with what the released [`Refreshed`] has no room for.
+/// The result of a refresh, with what the released [`RefreshOutcome`] has no room for.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct RefreshReport {
-    pub result: Refreshed,
+    pub result: RefreshOutcome,
     /// The reservation with the values that could be taken over, if there are any.
     pub there: Option<Reservation>,
-    /// The exact cause of [`Refreshed::Unanswered`].
+    /// The exact cause of [`RefreshOutcome::Unanswered`].
     pub fault: Option<Fault>,
 }
 
 impl RefreshReport {
     #[must_use]
-    pub const fn of(result: Refreshed) -> Self {
+    pub const fn of(result: RefreshOutcome) -> Self {
         Self { result, there: None, fault: None }
     }
 
     #[must_use]
-    pub fn unanswered(why: Fault) -> Self {
-        Self { result: Refreshed::Unanswered(why.clone().into()), there: None, fault: Some(why) }
+    pub fn inconclusive(why: Fault) -> Self {
+        Self {
+            result: RefreshOutcome::Unanswered(why.clone().into()),
+            there: None,
+            fault: Some(why),
+        }
     }
 }
 
 #[doc(hidden)]
 #[derive(Debug, Clone, Copy)]
-pub struct Options<'a> {
+pub struct RefreshOptions<'a> {
     pub follows_changes: bool,
-    /// Whom the audit names. Without it, nothing is stored.
+    /// Whom the audit log names. Without it, nothing is stored.
     pub asked_by: Option<&'a str>,
 }
 
@@ -77,27 +85,30 @@ pub struct Refresher {
 }
 
 impl Refresher {
-    /// In a process that also serves callers, `booking` waits at the gate with
+    /// In a process that also serves callers, `booking` waits at the concurrency limiter with
     /// [`Priority::Background`](crate::gate::Priority::Background).
     #[must_use]
     pub fn new(keys: Keys, booking: Arc<dyn BookingSystem>) -> Self {
         let booking = adapter::of(booking);
-        Self { keys, window_ms: millis(booking.habits().lags_for), booking }
+        Self { keys, window_ms: millis(booking.properties().lags_for), booking }
     }
 
     /// Accepts cached responses that are as old as the in-flight window.
     #[doc(hidden)]
     #[must_use]
     pub fn with_timing(self, timing: &Timing) -> Self {
-        Self { window_ms: timing.settles_after_ms(), ..self }
+        Self { window_ms: timing.in_flight_window_ms(), ..self }
     }
 
     /// Asks the booking system, and changes nothing.
     ///
     /// # Errors
     /// [`StoreError`]: nothing is known.
-    pub async fn compare(&self, reservation: &Reservation) -> Result<Refreshed, StoreError> {
-        Ok(self.run(reservation, Options { follows_changes: false, asked_by: None }).await?.result)
+    pub async fn compare(&self, reservation: &Reservation) -> Result<RefreshOutcome, StoreError> {
+        Ok(self
+            .run(reservation, RefreshOptions { follows_changes: false, asked_by: None })
+            .await?
+            .result)
     }
 
     /// Asks the booking system, and stores what the options allow.
@@ -105,98 +116,111 @@ impl Refresher {
     pub async fn run(
         &self,
         seen: &Reservation,
-        Options { follows_changes, asked_by }: Options<'_>,
+        RefreshOptions { follows_changes, asked_by }: RefreshOptions<'_>,
     ) -> Result<RefreshReport, StoreError> {
         if seen.busy_for_ms.is_some() || self.keys.find_unsettled_change(&seen.id).await?.is_some()
         {
-            return Ok(RefreshReport::of(Refreshed::Busy));
+            return Ok(RefreshReport::of(RefreshOutcome::Busy));
         }
         let history = change_history::of(self.keys.db(), &seen.id).await?;
         let context = Context::of(seen.reference(), None, Some(seen));
-        let (standing, stamp) = lookups::standing(&*self.booking, &context, history.now_ms).await;
+        let (standing, stamp) =
+            lookups::look_up_status(&*self.booking, &context, history.now_ms).await;
         if !stamp.may_refresh(self.window_ms) {
             tracing::warn!(reservation = seen.id, why = %Fault::Cached, "cannot refresh");
-            return Ok(RefreshReport::unanswered(Fault::Cached));
+            return Ok(RefreshReport::inconclusive(Fault::Cached));
         }
         let (mut found, there) = match standing {
-            Ok(standing) => Self::read(standing, seen),
-            Err(why) => return Ok(RefreshReport::unanswered(why)),
+            Ok(standing) => Self::diff_with_reservation(standing, seen),
+            Err(why) => return Ok(RefreshReport::inconclusive(why)),
         };
-        // The search may show the values before our last change, or the booking that it has replaced.
-        let may_lag = !stamp.may_follow_staff(&history, millis(self.booking.habits().lags_for));
+        // The search may show the values before our last change, or the booking that it has
+        // replaced.
+        let may_lag =
+            !stamp.may_store_staff_changes(&history, millis(self.booking.properties().lags_for));
         // A change or a cancellation of ours may have caused the difference.
-        if matches!(found, Refreshed::Differs(_) | Refreshed::NotFound)
-            && (!stamp.may_report_difference(&history) || self.was_touched(seen).await?)
+        if matches!(found, RefreshOutcome::Differs(_) | RefreshOutcome::NotFound)
+            && (!stamp.may_report_difference(&history) || self.has_concurrent_change(seen).await?)
         {
-            return Ok(RefreshReport::of(Refreshed::Busy));
+            return Ok(RefreshReport::of(RefreshOutcome::Busy));
         }
         let action = |said: &str, reason: String| {
             asked_by.map(|name| OperatorAction { said: said.into(), reason, operator: name.into() })
         };
         let to_follow = there.as_ref().filter(|_| follows_changes);
-        if (to_follow.is_some() || found == Refreshed::Cancelled) && may_lag {
-            return Ok(RefreshReport::of(Refreshed::Busy));
+        if (to_follow.is_some() || found == RefreshOutcome::Cancelled) && may_lag {
+            return Ok(RefreshReport::of(RefreshOutcome::Busy));
         }
         let mut is_outdated = false;
         if let Some(there) = to_follow {
-            let (names, values): (Vec<_>, Map<String, Value>) =
-                changes(seen, there).map(|(name, value)| (name, (name.to_owned(), value))).unzip();
-            found = Refreshed::Changed(names);
-            if let Some(action) = action(FOLLOWED, Value::from(values).to_string()) {
-                is_outdated = !self.keys.follow_change(seen, there, &action).await?;
+            let (names, values): (Vec<_>, Map<String, Value>) = changed_fields(seen, there)
+                .map(|(name, value)| (name, (name.to_owned(), value)))
+                .unzip();
+            found = RefreshOutcome::Changed(names);
+            if let Some(action) = action(AUDIT_CHANGE_SYNCED, Value::from(values).to_string()) {
+                is_outdated = !self.keys.store_external_change(seen, there, &action).await?;
             }
-        } else if found == Refreshed::Cancelled
-            && let Some(action) =
-                action(REFRESHED, "the booking system shows it as cancelled or expired".into())
+        } else if found == RefreshOutcome::Cancelled
+            && let Some(action) = action(
+                AUDIT_CANCELLATION_SYNCED,
+                "the booking system shows it as cancelled or expired".into(),
+            )
         {
             is_outdated = !self.keys.follow_cancellation(seen, &action).await?;
         }
         Ok(if is_outdated {
-            RefreshReport::of(Refreshed::Busy)
+            RefreshReport::of(RefreshOutcome::Busy)
         } else {
             RefreshReport { result: found, there, fault: None }
         })
     }
 
     /// Compares the result of a lookup with the reservation.
-    fn read(standing: Standing, reservation: &Reservation) -> (Refreshed, Option<Reservation>) {
+    fn diff_with_reservation(
+        standing: Standing,
+        reservation: &Reservation,
+    ) -> (RefreshOutcome, Option<Reservation>) {
         let is_ours = |booking_id: &str| is_same_id(booking_id, &reservation.booking_id);
         let mut there = None;
         let found = match standing {
-            Standing::Ended { booking_id } if is_ours(&booking_id) => Refreshed::Cancelled,
-            Standing::Ended { .. } => Refreshed::Differs(vec!["booking_id", "status"]),
+            Standing::Ended { booking_id } if is_ours(&booking_id) => RefreshOutcome::Cancelled,
+            Standing::Ended { .. } => RefreshOutcome::Differs(vec!["booking_id", "status"]),
             Standing::Booked(booking) => {
-                let mut members = booking.shown.differences(&reservation.details);
+                let mut fields = booking.shown.differences(&reservation.details);
                 // An erasure removes the note only here.
-                members.retain(|member| {
-                    *member != "note" || reservation.details.reserved_by != ERASED_NAME
+                fields.retain(|field| {
+                    *field != "note" || reservation.details.reserved_by != ERASED_NAME
                 });
                 let new_id = (!is_ours(&booking.booking_id)).then_some(booking.booking_id);
-                members.extend(new_id.is_some().then_some("booking_id"));
+                fields.extend(new_id.is_some().then_some("booking_id"));
                 let booking_id = new_id.unwrap_or_else(|| reservation.booking_id.clone());
-                there = booking.shown.taken_over(&reservation.details).map(|details| Reservation {
-                    details,
-                    booking_id,
-                    ..reservation.clone()
-                });
-                if members.is_empty() { Refreshed::Same } else { Refreshed::Differs(members) }
+                there = booking
+                    .shown
+                    .merged_into(&reservation.details)
+                    .map(|details| Reservation { details, booking_id, ..reservation.clone() });
+                if fields.is_empty() {
+                    RefreshOutcome::Same
+                } else {
+                    RefreshOutcome::Differs(fields)
+                }
             }
-            Standing::Other => Refreshed::Differs(vec!["status"]),
-            Standing::NotFound => Refreshed::NotFound,
-            Standing::Unknown(why) => Refreshed::Unanswered(why),
+            Standing::Other => RefreshOutcome::Differs(vec!["status"]),
+            Standing::NotFound => RefreshOutcome::NotFound,
+            Standing::Unknown(why) => RefreshOutcome::Unanswered(why),
         };
         (found, there.filter(|there| there != reservation))
     }
 
     /// Reads the key first: a change that is settled between the two reads shows in the version.
-    async fn was_touched(&self, seen: &Reservation) -> Result<bool, StoreError> {
+    async fn has_concurrent_change(&self, seen: &Reservation) -> Result<bool, StoreError> {
         Ok(self.keys.find_unsettled_change(&seen.id).await?.is_some()
             || reservation::find_any(self.keys.db(), &seen.id)
                 .await?
                 .is_none_or(|now| now.version != seen.version))
     }
 
-    /// As [`Refresher::compare`], and stores a cancellation. The audit names the one who `asked`.
+    /// Like [`Refresher::compare`], and stores a cancellation. The audit log names the one who
+    /// `asked`.
     ///
     /// # Errors
     /// [`StoreError`]: the reservation may have been cancelled. Another refresh does no harm.
@@ -204,14 +228,17 @@ impl Refresher {
         &self,
         reservation: &Reservation,
         asked: &str,
-    ) -> Result<Refreshed, StoreError> {
-        let options = Options { follows_changes: false, asked_by: Some(asked) };
+    ) -> Result<RefreshOutcome, StoreError> {
+        let options = RefreshOptions { follows_changes: false, asked_by: Some(asked) };
         Ok(self.run(reservation, options).await?.result)
     }
 }
 
-/// The members in which `there` differs, with its values.
-fn changes(here: &Reservation, there: &Reservation) -> impl Iterator<Item = (&'static str, Value)> {
+/// The fields in which `there` differs, with its values.
+fn changed_fields(
+    here: &Reservation,
+    there: &Reservation,
+) -> impl Iterator<Item = (&'static str, Value)> {
     let values = |Reservation { details, booking_id, .. }: &Reservation| {
         [
             ("quantity", json!(details.quantity)),

@@ -5,25 +5,25 @@ use std::collections::BTreeMap;
 
 use entity::database::StoreError;
 use entity::key::{KeyState, Operation, Record};
-use entity::lifecycle::{Effect, Transition};
+use entity::lifecycle::{ReservationEffect, Transition};
 use entity::tables::booking_reference;
 use entity::tables::daily_count;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
 
-use super::cause::{Cause, Contradiction, Declined};
+use super::cause::{Cause, Contradiction, DeclinedAction};
 use super::{Finding, Operator, OperatorError};
 use crate::booking::adapter::{Fault, Lookup};
 use crate::booking::shown::{Change, Shown};
 use crate::booking::{Booking, Context, LookupResult, Refusal, Unknown, lookups};
 use crate::engine::representation;
 use crate::engine::settle::counts::{BOOKINGS, CANCELLATIONS, CHANGES, SETTLED};
-use crate::engine::settle::policy::Situation;
-use crate::engine::settle::{booked, cancels_hold};
+use crate::engine::settle::policy::KeySituation;
+use crate::engine::settle::{booking_response_and_effect, may_have_cancelled_hold};
 use crate::process::boot_clock::millis;
 
 /// Whether the lookup timed out, got no slot, or got 429.
-fn is_unheard(why: &Fault) -> bool {
+fn is_timeout_or_throttled(why: &Fault) -> bool {
     matches!(Unknown::from(why.clone()), Unknown::TimedOut | Unknown::Status(429))
 }
 
@@ -33,11 +33,11 @@ impl Operator {
     /// # Errors
     /// [`OperatorError::NoBookingSystem`], or [`StoreError`].
     pub async fn look_up(&self, reservation_id: &str) -> Result<LookupResult, OperatorError> {
-        Ok(self.believed_lookup(reservation_id).await?.into())
+        Ok(self.look_up_rejecting_stale(reservation_id).await?.into())
     }
 
-    /// As [`Operator::look_up`], but an inconclusive result keeps its cause.
-    pub(super) async fn believed_lookup(
+    /// Like [`Operator::look_up`], but an inconclusive result keeps its cause.
+    pub(super) async fn look_up_rejecting_stale(
         &self,
         reservation_id: &str,
     ) -> Result<Lookup, OperatorError> {
@@ -49,7 +49,7 @@ impl Operator {
         };
         let (request, extras) =
             key.as_ref().and_then(|key| representation::stored_creation(key).ok()).unzip();
-        let reference = self.booked_as(reservation_id).await?;
+        let reference = self.current_booking_reference(reservation_id).await?;
         let extras = extras.unwrap_or_default();
         let context =
             Context::of(&reference, request.as_ref(), reservation.as_ref()).or_extras(&extras);
@@ -60,7 +60,8 @@ impl Operator {
         let (now_ms, called_at_ms) =
             key.map_or((0, None), |key| (key.now_ms, key.last_possible_send_ms()));
         let (found, stamp) = lookups::look_up(&*booking, &context, now_ms).await;
-        let is_late = stamp.may_settle_call(called_at_ms, self.settings.timing.settles_after_ms());
+        let is_late =
+            stamp.may_settle_call(called_at_ms, self.settings.timing.in_flight_window_ms());
         let is_believed = match found {
             Lookup::Unknown(_) => true,
             _ if may_be_cancelled => is_late,
@@ -74,27 +75,31 @@ impl Operator {
 
     /// Whether a worker of this key may have cancelled its hold or its pending booking.
     pub(super) async fn may_be_cancelled(&self, key: &Record) -> Result<bool, StoreError> {
-        let row = self.keys.waiting(key).await?;
+        let row = self.keys.find_waiting_row(key).await?;
         Ok(row.is_some_and(|row| row.withdrawn_at_ms.is_some())
-            || cancels_hold(&self.keys.marks(key).await?))
+            || may_have_cancelled_hold(&self.keys.marks(key).await?))
     }
 
     /// The reference under which the booking system knows this reservation.
-    pub(super) async fn booked_as(&self, reservation_id: &str) -> Result<String, StoreError> {
+    pub(super) async fn current_booking_reference(
+        &self,
+        reservation_id: &str,
+    ) -> Result<String, StoreError> {
         let latest = booking_reference::latest(self.keys.db(), reservation_id).await?;
         Ok(latest.unwrap_or_else(|| reservation_id.to_owned()))
     }
 
-    /// Refuses while a call may arrive that would make the operator's finding untrue. A late request
-    /// would book besides the caller's retry, and a late cancellation would remove the booking.
-    pub(super) async fn check_in_flight(
+    /// Refuses while a call may arrive that would make the operator's finding untrue. A late
+    /// request would book besides the caller's retry, and a late cancellation would remove the
+    /// booking.
+    pub(super) async fn ensure_no_conflicting_call(
         &self,
         key: &Record,
         is_booked: bool,
     ) -> Result<(), OperatorError> {
         let arrives_for_ms = key
             .last_possible_send_ms()
-            .map_or(0, |at| at + self.settings.timing.settles_after_ms() - key.now_ms);
+            .map_or(0, |at| at + self.settings.timing.in_flight_window_ms() - key.now_ms);
         if arrives_for_ms > 0 && (!is_booked || self.may_be_cancelled(key).await?) {
             return Err(OperatorError::MayStillArrive { seconds: (arrives_for_ms + 999) / 1000 });
         }
@@ -106,24 +111,24 @@ impl Operator {
     /// # Errors
     /// - [`OperatorError::MayStillArrive`]: it is too early to tell.
     /// - [`OperatorError::Contradicted`]: the booking system says otherwise, or says nothing.
-    async fn check(&self, key: &Record, finding: &Finding) -> Result<(), Declined> {
-        self.check_in_flight(key, *finding != Finding::NotBooked).await?;
+    async fn verify_finding(&self, key: &Record, finding: &Finding) -> Result<(), DeclinedAction> {
+        self.ensure_no_conflicting_call(key, *finding != Finding::NotBooked).await?;
         let answers_lookups = self.settings.capabilities.lookup;
         if self.booking.is_none() && !answers_lookups {
             return Ok(());
         }
-        let found = self.believed_lookup(&key.reservation_id).await?;
+        let found = self.look_up_rejecting_stale(&key.reservation_id).await?;
         match (&found, finding) {
-            // The system was not heard, or not even asked because there was no turn. It may well
+            // The system was not heard, or not even asked because there was no slot. It may well
             // show a booking.
-            (Lookup::Unknown(why), _) if is_unheard(why) => {
-                return Err(Contradiction::NO_ANSWER.error(&why.for_operator()));
+            (Lookup::Unknown(why), _) if is_timeout_or_throttled(why) => {
+                return Err(Contradiction::INCONCLUSIVE.error(&why.operator_message()));
             }
             // Without BOOKING_LOOKUP, only a booking that it shows means something.
             _ if !answers_lookups && !matches!(found, Lookup::Found(_)) => return Ok(()),
             (Lookup::Held, _) => return Err(Contradiction::HELD.error("")),
             (Lookup::Unknown(why), _) => {
-                return Err(Contradiction::NO_ANSWER.error(&why.for_operator()));
+                return Err(Contradiction::INCONCLUSIVE.error(&why.operator_message()));
             }
             (Lookup::Found(found), Finding::Booked(id))
                 if key.operation == Operation::Create && found.booking_id != *id =>
@@ -172,7 +177,7 @@ impl Operator {
         if key.operation != Operation::Change {
             return Ok(Some(key.operation == Operation::Create));
         }
-        let (before, after) = self.before_and_after(key).await?;
+        let (before, after) = self.reservation_and_requested_details(key).await?;
         Ok(match booking.shown.compare(&before.details, &after) {
             // It shows the values before and after, because they are the same.
             _ if before.details == after => None,
@@ -183,7 +188,7 @@ impl Operator {
     }
 
     /// The reservation that this key changes, and what it would then say.
-    async fn before_and_after(
+    async fn reservation_and_requested_details(
         &self,
         key: &Record,
     ) -> Result<(Reservation, Details), OperatorError> {
@@ -202,7 +207,7 @@ impl Operator {
         &self,
         seen: &Record,
         action: Option<&OperatorAction>,
-    ) -> Result<(), Declined> {
+    ) -> Result<(), DeclinedAction> {
         if seen.key_state() != KeyState::OutcomeUnknown {
             return Err(OperatorError::NotUnknown(seen.key_state()).into());
         }
@@ -210,7 +215,7 @@ impl Operator {
             return Err(OperatorError::NothingToAsk.into());
         }
         if self.keys.marks(seen).await?.is_parked {
-            return Err(Declined::because(OperatorError::NothingToAsk, Cause::parked()));
+            return Err(DeclinedAction::with_cause(OperatorError::NothingToAsk, Cause::parked()));
         }
         match action {
             Some(action) if self.keys.look_again(seen, action).await? == Transition::NotApplied => {
@@ -220,9 +225,9 @@ impl Operator {
         }
     }
 
-    /// Settles an `outcome_unknown` key by hand, and stores the `action` in the audit. The key must
-    /// still be as it was `seen`. `force`: even if the booking system says otherwise. Without an
-    /// `action` it makes the same checks and changes nothing.
+    /// Settles an `outcome_unknown` key by hand, and stores the `action` in the audit log. The key
+    /// must still be as it was `seen`. `force`: even if the booking system says otherwise. Without
+    /// an `action` it makes the same checks and changes nothing.
     #[doc(hidden)]
     pub async fn settle(
         &self,
@@ -230,10 +235,10 @@ impl Operator {
         finding: &Finding,
         action: Option<&OperatorAction>,
         force: bool,
-    ) -> Result<KeyState, Declined> {
-        let state = self.next_state(seen, finding, force).await?;
+    ) -> Result<KeyState, DeclinedAction> {
+        let state = self.validate_resolution(seen, finding, force).await?;
         let Some(action) = action else { return Ok(state) };
-        if self.store(seen, finding, action).await? == Transition::NotApplied {
+        if self.store_resolution(seen, finding, action).await? == Transition::NotApplied {
             return Err(OperatorError::Changed.into());
         }
         let OperatorAction { said, reason, operator } = action;
@@ -246,19 +251,20 @@ impl Operator {
             "an operator resolved a key"
         );
         // The key is settled, and these numbers are only for `jobs report`.
-        if let Err(error) = daily_count::add(self.keys.db(), &counts(seen.operation, finding)).await
+        if let Err(error) =
+            daily_count::add(self.keys.db(), &daily_count_increments(seen.operation, finding)).await
         {
             tracing::warn!(%error, "cannot count this for `jobs report`");
         }
         Ok(state)
     }
 
-    async fn next_state(
+    async fn validate_resolution(
         &self,
         seen: &Record,
         finding: &Finding,
         force: bool,
-    ) -> Result<KeyState, Declined> {
+    ) -> Result<KeyState, DeclinedAction> {
         let state = match (seen.key_state(), finding, seen.operation) {
             (KeyState::OutcomeUnknown, Finding::NotBooked, Operation::Create) => KeyState::Released,
             // A change that the booking system has not made counts as refused. The caller may ask
@@ -269,12 +275,12 @@ impl Operator {
             (state, ..) => return Err(OperatorError::NotUnknown(state).into()),
         };
         if !force {
-            self.check(seen, finding).await?;
+            self.verify_finding(seen, finding).await?;
         }
         Ok(state)
     }
 
-    async fn store(
+    async fn store_resolution(
         &self,
         seen: &Record,
         finding: &Finding,
@@ -283,43 +289,51 @@ impl Operator {
         let keys = &self.keys;
         let settings = &self.settings;
         let retention_ms = millis(settings.retention);
-        // The last send may still arrive, whatever the operator found out.
-        let situation = Situation::of(seen, 0, settings.capabilities, &settings.timing);
-        let repeats = self.adapter().ok().is_none_or(|booking| booking.habits().repeats_changes);
+        // The last call may still arrive, whatever the operator found out.
+        let situation = KeySituation::of(seen, 0, settings.capabilities, &settings.timing);
+        let repeats =
+            self.adapter().ok().is_none_or(|booking| booking.properties().repeats_changes);
         let busy_for_ms = situation.delays_next_change_ms(&settings.timing, repeats);
         let (response, effect) = match (seen.operation, finding) {
             (Operation::Create, Finding::NotBooked) => {
                 let final_check =
-                    settings.capabilities.lookup.then(|| settings.timing.settles_after_ms());
+                    settings.capabilities.lookup.then(|| settings.timing.in_flight_window_ms());
                 return Ok(keys
                     .resolve_not_booked(seen, final_check, retention_ms, action)
                     .await?);
             }
             (Operation::Create, Finding::Booked(id)) => {
                 let booking = Booking { booking_id: id.clone(), shown: Shown::default() };
-                booked(&settings.public_base, seen, representation::stored_creation(seen)?, booking)
+                booking_response_and_effect(
+                    &settings.public_base,
+                    seen,
+                    representation::stored_creation(seen)?,
+                    booking,
+                )
             }
             (Operation::Change, Finding::Booked(_)) => {
-                let (before, details) = self.before_and_after(seen).await?;
+                let (before, details) = self.reservation_and_requested_details(seen).await?;
                 let after = Reservation {
                     details,
                     version: before.version + 1,
                     updated_at_ms: seen.created_at_ms,
                     ..before
                 };
-                (representation::changed(&after), Effect::Change { after, busy_for_ms })
+                (representation::changed(&after), ReservationEffect::Change { after, busy_for_ms })
             }
             (Operation::Cancel, Finding::Booked(_)) => {
-                let effect =
-                    Effect::Cancel { id: seen.reservation_id.clone(), at_ms: seen.created_at_ms };
+                let effect = ReservationEffect::Cancel {
+                    id: seen.reservation_id.clone(),
+                    at_ms: seen.created_at_ms,
+                };
                 (representation::cancelled(), effect)
             }
             (Operation::Change | Operation::Cancel, Finding::NotBooked) => {
                 let effect = match busy_for_ms {
                     Some(busy_for_ms) => {
-                        Effect::Delay { id: seen.reservation_id.clone(), busy_for_ms }
+                        ReservationEffect::Delay { id: seen.reservation_id.clone(), busy_for_ms }
                     }
-                    None => Effect::Refused,
+                    None => ReservationEffect::Refused,
                 };
                 (
                     representation::rejected(
@@ -340,7 +354,7 @@ impl Operator {
 }
 
 /// What an operator's decision adds to `jobs report`.
-fn counts(operation: Operation, finding: &Finding) -> BTreeMap<String, i64> {
+fn daily_count_increments(operation: Operation, finding: &Finding) -> BTreeMap<String, i64> {
     let made = match (operation, finding) {
         (Operation::Create, Finding::Booked(_)) => Some(BOOKINGS),
         (Operation::Change, Finding::Booked(_)) => Some(CHANGES),

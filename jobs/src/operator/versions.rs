@@ -2,30 +2,32 @@
 
 use chrono::{DateTime, Utc};
 use entity::tables::reservation::{Reservation, Status};
-use entity::tables::reservation_versions::Version;
+use entity::tables::reservation_versions::ReservationVersion;
 use entity::timestamp::Timestamp;
 use poem_openapi::types::Any;
 use serde_json::{Map, Value, json};
 
-use super::refresh::FOLLOWED;
-use super::story::Step;
+use super::refresh::AUDIT_CHANGE_SYNCED;
+use super::reservation_detail::ReservationEvent;
 
 /// Gives the `creation` its values, and adds the changes whose keys are gone to the `later` steps.
 /// Returns whether the values of some version are known neither way.
-pub(super) fn complete(
+pub(super) fn backfill_history(
     reservation: &Reservation,
-    versions: &[Version],
-    creation: &mut Step,
-    later: &mut Vec<Step>,
+    versions: &[ReservationVersion],
+    creation: &mut ReservationEvent,
+    later: &mut Vec<ReservationEvent>,
 ) -> bool {
-    let time = |version: &Version| DateTime::<Utc>::from(Timestamp::from_millis(version.at_ms));
-    let is_change =
-        |step: &Step| (step.what == "change" && step.result == "done") || step.result == FOLLOWED;
-    // The versions that only a key or the audit tells of, and those that are not kept.
+    let time =
+        |version: &ReservationVersion| DateTime::<Utc>::from(Timestamp::from_millis(version.at_ms));
+    let is_change = |step: &ReservationEvent| {
+        (step.what == "change" && step.result == "done") || step.result == AUDIT_CHANGE_SYNCED
+    };
+    // The versions that only a key or the audit log tells of, and those that are not kept.
     let mut told = later.iter().filter(|step| is_change(step)).count() as i64
         + i64::from(creation.values.is_some());
     let mut lost = 0;
-    let mut before = None::<&Version>;
+    let mut before = None::<&ReservationVersion>;
     // An erasure makes a version with the time and the values of the one before.
     let mut states = versions.chunk_by(|one, next| one.at_ms == next.at_ms).peekable();
     while let Some(same) = states.next() {
@@ -36,27 +38,33 @@ pub(super) fn complete(
         // A cancellation leaves the values as they are.
         if is_first || (is_cancellation && gap == 1 && before.is_none()) {
             told -= i64::from(creation.values.is_some());
-            creation.values = creation.values.take().or_else(|| values(version, None));
+            creation.values = creation.values.take().or_else(|| changed_values(version, None));
         } else {
             lost += gap;
         }
         if !is_first && !is_cancellation {
             let at = time(version);
             let until = states.peek().and_then(|next| next.first()).map(time);
-            let is_this = |step: &&mut Step| match &*step.result {
+            let is_this = |step: &&mut ReservationEvent| match &*step.result {
                 "done" | "erased" => step.what == "change" && step.at == at,
-                FOLLOWED => step.at >= at && until.is_none_or(|until| step.at < until),
+                AUDIT_CHANGE_SYNCED => step.at >= at && until.is_none_or(|until| step.at < until),
                 _ => false,
             };
             let what = "change".into();
             let result = "done".into();
-            let values = values(version, before.filter(|_| gap == 0));
+            let values = changed_values(version, before.filter(|_| gap == 0));
             match later.iter_mut().find(is_this) {
                 Some(step) if step.result == "erased" => {
                     (step.result, step.values) = (result, values)
                 }
                 Some(_) => told -= 1,
-                None => later.push(Step { at, what, result, values, ..Step::default() }),
+                None => later.push(ReservationEvent {
+                    at,
+                    what,
+                    result,
+                    values,
+                    ..ReservationEvent::default()
+                }),
             }
         }
         before = same.last();
@@ -64,10 +72,14 @@ pub(super) fn complete(
     lost > told
 }
 
-/// The members that differ from the version `before`, or without one all that are set.
-fn values(version: &Version, before: Option<&Version>) -> Option<Any<Value>> {
-    let members = |of: &Version| [json!(of.quantity), json!(of.starts_at), json!(of.ends_at)];
-    let pairs = members(version).into_iter().zip(before.map(members).unwrap_or_default());
+/// The fields that differ from the version `before`, or without one all that are set.
+fn changed_values(
+    version: &ReservationVersion,
+    before: Option<&ReservationVersion>,
+) -> Option<Any<Value>> {
+    let fields =
+        |of: &ReservationVersion| [json!(of.quantity), json!(of.starts_at), json!(of.ends_at)];
+    let pairs = fields(version).into_iter().zip(before.map(fields).unwrap_or_default());
     let changed = ["quantity", "starts_at", "ends_at"].into_iter().zip(pairs);
     let changed = changed.filter(|(_, (new, old))| new != old);
     let values: Map<_, _> = changed.map(|(name, (new, _))| (name.to_owned(), new)).collect();

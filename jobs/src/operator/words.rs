@@ -9,14 +9,17 @@ impl OperatorError {
         if let Self::Store(error) = self {
             tracing::warn!(%error, "a database operation failed");
         }
-        self.what()
+        self.problem_text()
     }
 
     pub(super) fn message(&self) -> String {
-        self.advice().map_or_else(|| self.what(), |advice| format!("{}; {advice}", self.what()))
+        self.advice().map_or_else(
+            || self.problem_text(),
+            |advice| format!("{}; {advice}", self.problem_text()),
+        )
     }
 
-    fn what(&self) -> String {
+    fn problem_text(&self) -> String {
         match self {
             Self::NotFound => "there is no such key".into(),
             Self::Expired => "the key has expired".into(),

@@ -7,12 +7,12 @@ use program::StopSignal;
 use tokio::time::{Instant, timeout_at};
 
 /// A fifth of the grace, and at most this, is reserved for the last writes.
-const RESERVED_AT_MOST: Duration = Duration::from_secs(2);
+const MAX_FINAL_WRITE_TIME: Duration = Duration::from_secs(2);
 
 /// The part of the grace that running work may use.
 #[must_use]
 pub fn for_work(grace: Duration) -> Duration {
-    grace - (grace / 5).min(RESERVED_AT_MOST)
+    grace - (grace / 5).min(MAX_FINAL_WRITE_TIME)
 }
 
 /// Waits for `work`, then for `finish`, for at most `grace` in all and until the next signal. If

@@ -12,15 +12,15 @@ use tokio::sync::Mutex;
 
 /// The result of a test write counts for this long, so readiness costs few writes however often it
 /// is asked for.
-const SUCCESS_COUNTS_FOR: Duration = Duration::from_secs(5);
-const FAILURE_COUNTS_FOR: Duration = Duration::from_secs(1);
+const SUCCESS_TTL: Duration = Duration::from_secs(5);
+const FAILURE_TTL: Duration = Duration::from_secs(1);
 
 /// Clones share the results.
 #[derive(Debug, Clone)]
-pub struct Health(Arc<Inner>);
+pub struct Health(Arc<HealthInner>);
 
 #[derive(Debug)]
-struct Inner {
+struct HealthInner {
     keys: Keys,
     /// The last test write.
     tested: Mutex<Option<(Instant, Result<(), StoreError>)>>,
@@ -40,14 +40,18 @@ pub struct Ready {
 struct JobHealth {
     job: String,
     last_success_age_ms: i64,
-    /// The job stands still, or its runs fail.
+    /// The job is stuck, or its runs fail.
     overdue: bool,
 }
 
 impl Health {
     #[must_use]
     pub fn new(keys: Keys) -> Self {
-        Self(Arc::new(Inner { keys, tested: Mutex::default(), suspect: AtomicBool::new(false) }))
+        Self(Arc::new(HealthInner {
+            keys,
+            tested: Mutex::default(),
+            suspect: AtomicBool::new(false),
+        }))
     }
 
     /// Succeeds if a booking could be stored now.
@@ -72,11 +76,11 @@ impl Health {
     /// its result.
     ///
     /// # Errors
-    /// As [`Health::ready`].
+    /// Like [`Health::ready`].
     pub async fn check_writable(&self) -> Result<(), StoreError> {
         let mut tested = self.0.tested.lock().await;
         if let Some((at, result)) = &*tested {
-            let counts_for = if result.is_ok() { SUCCESS_COUNTS_FOR } else { FAILURE_COUNTS_FOR };
+            let counts_for = if result.is_ok() { SUCCESS_TTL } else { FAILURE_TTL };
             if at.elapsed() < counts_for
                 && !(result.is_ok() && (self.is_suspect() || self.0.keys.are_claims_stuck()))
             {
@@ -150,7 +154,7 @@ mod tests {
         .await
         .unwrap();
         // The test write fails later than its failure counts.
-        let acquire_timeout = FAILURE_COUNTS_FOR + Duration::from_millis(500);
+        let acquire_timeout = FAILURE_TTL + Duration::from_millis(500);
         let health = Health::new(Keys::new(
             Database::connect(&DatabaseSettings { acquire_timeout, ..settings }).await.unwrap(),
         ));

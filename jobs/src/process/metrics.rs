@@ -22,10 +22,13 @@ use crate::process::boot_clock::BootInstant;
 use crate::process::recent_calls::RecentCalls;
 use crate::process::{resources, telemetry};
 
+// Programs written for earlier releases use this name.
+pub use self::DurationHistograms as Seconds;
+
 /// A scrape answers within this time, whatever the database does.
-const READ_WITHIN: Duration = Duration::from_secs(1);
+const DATABASE_READ_TIMEOUT: Duration = Duration::from_secs(1);
 /// A request that has not reported its pause for this long waits no more.
-const PAUSE_COUNTS_MS: i64 = 3000;
+const BLOCKED_REPORT_TTL_MS: i64 = 3000;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct AttemptLabels {
@@ -50,16 +53,16 @@ type Label = [(&'static str, String); 1];
 
 /// Makes the histograms of a family.
 #[derive(Debug, Clone, Copy)]
-pub struct Seconds;
+pub struct DurationHistograms;
 
-impl MetricConstructor<Histogram> for Seconds {
+impl MetricConstructor<Histogram> for DurationHistograms {
     fn new_metric(&self) -> Histogram {
         Histogram::new([0.005, 0.025, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0])
     }
 }
 
 /// A part of the process that has metrics of its own. Each scrape asks it.
-pub(crate) trait Source: std::fmt::Debug + Send + Sync {
+pub(crate) trait MetricsSource: std::fmt::Debug + Send + Sync {
     fn register(&self, registry: &mut Registry);
 }
 
@@ -68,14 +71,14 @@ pub(crate) trait Source: std::fmt::Debug + Send + Sync {
 pub struct Metrics {
     attempts: Family<AttemptLabels, Counter>,
     calls: Family<CallLabels, Counter>,
-    call_seconds: Family<CallLabel, Histogram, Seconds>,
+    call_seconds: Family<CallLabel, Histogram, DurationHistograms>,
     recent_calls: RecentCalls,
     final_checks: Family<Label, Counter>,
     webhook_calls: Family<Label, Counter>,
-    broken_promises: Counter,
+    given_up_requests: Counter,
     /// The longest time that a request with a 202 has waited through a pause, and when it said so.
-    paused_promise: Arc<Mutex<Option<(i64, BootInstant)>>>,
-    gate: Option<Arc<dyn Source>>,
+    blocked_accepted: Arc<Mutex<Option<(i64, BootInstant)>>>,
+    limiter: Option<Arc<dyn MetricsSource>>,
 }
 
 impl Default for Metrics {
@@ -83,13 +86,13 @@ impl Default for Metrics {
         let metrics = Self {
             attempts: Family::default(),
             calls: Family::default(),
-            call_seconds: Family::new_with_constructor(Seconds),
+            call_seconds: Family::new_with_constructor(DurationHistograms),
             recent_calls: RecentCalls::default(),
             final_checks: Family::default(),
             webhook_calls: Family::default(),
-            broken_promises: Counter::default(),
-            paused_promise: Arc::default(),
-            gate: None,
+            given_up_requests: Counter::default(),
+            blocked_accepted: Arc::default(),
+            limiter: None,
         };
         // A rate needs a value before the first event.
         for outcome in ["completed", "pending"] {
@@ -114,8 +117,8 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    pub(crate) fn with_gate(gate: impl Source + 'static) -> Self {
-        Self { gate: Some(Arc::new(gate)), ..Self::default() }
+    pub(crate) fn with_limiter(limiter: impl MetricsSource + 'static) -> Self {
+        Self { limiter: Some(Arc::new(limiter)), ..Self::default() }
     }
 
     pub fn attempt_ended(
@@ -139,22 +142,23 @@ impl Metrics {
             .observe(f64::from(i32::try_from(took_ms).unwrap_or(i32::MAX)) / 1000.0);
     }
 
-    pub(crate) fn promise_broken(&self) {
-        self.broken_promises.inc();
+    pub(crate) fn count_given_up(&self) {
+        self.given_up_requests.inc();
     }
 
     /// Each request with a 202 says this every second while it waits through a pause. The database
     /// does not know it, because such a request has not failed by itself.
-    pub(crate) fn promise_is_paused(&self, for_ms: i64) {
-        if for_ms >= self.paused_promise_ms() {
-            *self.paused_promise.lock().unwrap_or_else(PoisonError::into_inner) =
+    pub(crate) fn record_blocked_accepted_request(&self, for_ms: i64) {
+        if for_ms >= self.blocked_accepted_ms() {
+            *self.blocked_accepted.lock().unwrap_or_else(PoisonError::into_inner) =
                 Some((for_ms, BootInstant::now()));
         }
     }
 
-    fn paused_promise_ms(&self) -> i64 {
-        let said = *self.paused_promise.lock().unwrap_or_else(PoisonError::into_inner);
-        said.filter(|(_, at)| at.elapsed_ms() < PAUSE_COUNTS_MS).map_or(0, |(for_ms, _)| for_ms)
+    fn blocked_accepted_ms(&self) -> i64 {
+        let said = *self.blocked_accepted.lock().unwrap_or_else(PoisonError::into_inner);
+        said.filter(|(_, at)| at.elapsed_ms() < BLOCKED_REPORT_TTL_MS)
+            .map_or(0, |(for_ms, _)| for_ms)
     }
 
     pub(crate) fn final_check_ended(&self, result: &'static str) {
@@ -168,14 +172,14 @@ impl Metrics {
 
 /// Values that are read from the database.
 #[derive(Debug, Clone, Default)]
-struct Reading {
+struct DatabaseGauges {
     backlog: Backlog,
     runs: Vec<LastSuccess>,
     oldest_event_ms: Option<i64>,
-    oldest_promise_ms: Option<i64>,
+    oldest_accepted_request_ms: Option<i64>,
     disabled_webhooks: usize,
-    standing_bookings: i64,
-    open_broken_promises: i64,
+    uncancelled_bookings: i64,
+    open_given_up_requests: i64,
     waiting_keys: i64,
     /// How far the database's clock has moved against the steady clock of this process, since the
     /// first reading.
@@ -188,7 +192,7 @@ pub struct Exposition {
     keys: Keys,
     metrics: Metrics,
     /// The last reading, for scrapes while the database is away.
-    last: Arc<Mutex<Option<(BootInstant, Reading)>>>,
+    last: Arc<Mutex<Option<(BootInstant, DatabaseGauges)>>>,
     started: BootInstant,
     /// By how much the database's clock was ahead of the time since the start, at the first
     /// reading.
@@ -209,7 +213,7 @@ impl Exposition {
 
     /// Returns all metrics. `register` adds those of the caller.
     pub async fn text(&self, register: impl FnOnce(&mut Registry)) -> String {
-        self.read().await;
+        self.refresh_database_gauges().await;
         let mut registry = Registry::with_prefix("reservation_api");
         self.register_process(&mut registry);
         self.register_database(&mut registry);
@@ -220,7 +224,7 @@ impl Exposition {
         text
     }
 
-    async fn read(&self) {
+    async fn refresh_database_gauges(&self) {
         let keys = self.keys.clone();
         // A statement must not be cancelled half-way, so it runs in a task of its own.
         let reading = tokio::spawn(async move {
@@ -228,20 +232,21 @@ impl Exposition {
             let runs = job_run::all(keys.db()).await?;
             let oldest_event_ms = webhook::oldest_waiting_ms(keys.db()).await?;
             let disabled_webhooks = webhook::count_disabled(keys.db()).await?;
-            Ok::<_, StoreError>(Reading {
+            Ok::<_, StoreError>(DatabaseGauges {
                 backlog,
                 runs,
                 oldest_event_ms,
-                oldest_promise_ms: keys.oldest_promise_at_risk_ms().await?,
+                oldest_accepted_request_ms: keys.oldest_accepted_at_risk_ms().await?,
                 disabled_webhooks,
-                standing_bookings: standing_booking::count(keys.db()).await?,
-                open_broken_promises: broken_promise::count(keys.db()).await?,
+                uncancelled_bookings: standing_booking::count(keys.db()).await?,
+                open_given_up_requests: broken_promise::count(keys.db()).await?,
                 waiting_keys: keys.count_waiting().await?,
                 clock_jump_ms: 0,
             })
         });
         let began = BootInstant::now();
-        if let Ok(Ok(Ok(mut reading))) = tokio::time::timeout(READ_WITHIN, reading).await {
+        if let Ok(Ok(Ok(mut reading))) = tokio::time::timeout(DATABASE_READ_TIMEOUT, reading).await
+        {
             let lead_ms = reading.backlog.now_ms - self.started.elapsed_ms();
             reading.clock_jump_ms = lead_ms - self.first_lead_ms.get_or_init(|| lead_ms);
             *self.last.lock().unwrap_or_else(PoisonError::into_inner) = Some((began, reading));
@@ -256,12 +261,12 @@ impl Exposition {
             recent_calls,
             final_checks,
             webhook_calls,
-            broken_promises,
-            paused_promise: _,
-            gate,
+            given_up_requests,
+            blocked_accepted: _,
+            limiter,
         } = &self.metrics;
-        if let Some(gate) = gate {
-            gate.register(registry);
+        if let Some(limiter) = limiter {
+            limiter.register(registry);
         }
         registry.register(
             "attempts",
@@ -296,7 +301,7 @@ impl Exposition {
         registry.register(
             "broken_promises",
             "Requests with a 202 that this process has given up",
-            broken_promises.clone(),
+            given_up_requests.clone(),
         );
         registry.register(
             "webhook_calls",
@@ -373,14 +378,14 @@ impl Exposition {
         let last = self.last.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let Some((
             read_at,
-            Reading {
+            DatabaseGauges {
                 backlog,
                 runs,
                 oldest_event_ms,
-                oldest_promise_ms,
+                oldest_accepted_request_ms,
                 disabled_webhooks,
-                standing_bookings,
-                open_broken_promises,
+                uncancelled_bookings,
+                open_given_up_requests,
                 waiting_keys,
                 clock_jump_ms,
             },
@@ -427,7 +432,7 @@ impl Exposition {
             (
                 "oldest_promise_at_risk",
                 "How long a request with a 202 has failed, or waited through a pause",
-                oldest_promise_ms.max(Some(self.metrics.paused_promise_ms())),
+                oldest_accepted_request_ms.max(Some(self.metrics.blocked_accepted_ms())),
             ),
             (
                 "oldest_expired_key",
@@ -456,12 +461,12 @@ impl Exposition {
         registry.register(
             "uncancelled_bookings",
             "Bookings of closed orders that stand, and need a person",
-            gauge(standing_bookings),
+            gauge(uncancelled_bookings),
         );
         registry.register(
             "open_broken_promises",
             "Requests with a 202 that any process has given up, and that need a person",
-            gauge(open_broken_promises),
+            gauge(open_given_up_requests),
         );
         registry.register(
             "keys_waiting_for_approval",

@@ -14,17 +14,17 @@ use tokio_util::sync::CancellationToken;
 use crate::process::health::Health;
 use crate::process::listener::{self, Limits};
 use crate::process::metrics::Exposition;
-use crate::process::schedule::Patience;
+use crate::process::schedule::JobDeadlines;
 
 /// The media type of `/metrics`.
 pub const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 /// `/health/ready` answers within this time.
-const CHECK_WITHIN: Duration = Duration::from_secs(5);
+const READINESS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What the pages show.
 pub struct Monitor {
     pub health: Health,
-    pub patience: Patience,
+    pub patience: JobDeadlines,
     pub exposition: Exposition,
     /// Cancelled when the process begins to stop.
     pub stop: CancellationToken,
@@ -67,7 +67,7 @@ async fn ready(monitor: Data<&Arc<Monitor>>) -> Response {
             async move { health.ready(|run| patience.is_overdue(&run.job, run.age_ms)).await },
         );
     let not_ready = |why: &str| response(StatusCode::SERVICE_UNAVAILABLE, &json!({"status": why}));
-    match tokio::time::timeout(CHECK_WITHIN, check).await {
+    match tokio::time::timeout(READINESS_TIMEOUT, check).await {
         _ if monitor.stop.is_cancelled() => not_ready("stopping"),
         Ok(Ok(Ok(ready))) => response(StatusCode::OK, &json!(ready)),
         Ok(_) | Err(_) => not_ready("the database cannot be written"),

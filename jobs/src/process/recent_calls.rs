@@ -12,7 +12,7 @@ const WINDOW_S: i64 = 180;
 #[derive(Debug, Clone)]
 pub(super) struct RecentCalls {
     started: BootInstant,
-    seconds: Arc<Mutex<Seconds>>,
+    seconds: Arc<Mutex<CountsPerSecond>>,
 }
 
 impl Default for RecentCalls {
@@ -40,9 +40,9 @@ impl RecentCalls {
 
 /// The counts of each second that had a call, oldest first.
 #[derive(Debug, Default)]
-struct Seconds(VecDeque<(i64, [i64; 2])>);
+struct CountsPerSecond(VecDeque<(i64, [i64; 2])>);
 
-impl Seconds {
+impl CountsPerSecond {
     fn add(&mut self, now_s: i64, failed: bool) {
         if self.0.back().is_none_or(|(second, _)| *second < now_s) {
             self.0.retain(|(second, _)| now_s - second < WINDOW_S);
@@ -67,7 +67,7 @@ mod tests {
 
     #[test]
     fn a_call_counts_for_three_minutes() {
-        let mut seconds = Seconds::default();
+        let mut seconds = CountsPerSecond::default();
         for (at, failed) in [(0, true), (0, true), (100, false)] {
             seconds.add(at, failed);
         }

@@ -8,7 +8,7 @@ use tokio::signal::unix::{SignalKind, signal};
 ///
 /// # Errors
 /// Signals cannot be received.
-pub fn prepare() -> std::io::Result<()> {
+pub fn configure_process_limits() -> std::io::Result<()> {
     if let Err(error) = raise_open_file_limit() {
         tracing::debug!(%error, "cannot raise the limit of open files");
     }
@@ -33,17 +33,17 @@ fn raise_open_file_limit() -> rustix::io::Result<()> {
 
 /// Processor time and memory.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Usage {
+pub(crate) struct ResourceUsage {
     pub(crate) cpu_seconds: f64,
     pub(crate) resident_bytes: i64,
 }
 
 /// `None` where `/proc` cannot be read.
-pub(crate) fn usage() -> Option<Usage> {
+pub(crate) fn usage() -> Option<ResourceUsage> {
     let memory = std::fs::read_to_string("/proc/self/statm").ok()?;
     let pages: i64 = memory.split(' ').nth(1)?.parse().ok()?;
     let page = i64::try_from(rustix::param::page_size()).ok()?;
     let cpu = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
     let cpu = std::time::Duration::try_from(cpu).ok()?;
-    Some(Usage { cpu_seconds: cpu.as_secs_f64(), resident_bytes: pages * page })
+    Some(ResourceUsage { cpu_seconds: cpu.as_secs_f64(), resident_bytes: pages * page })
 }

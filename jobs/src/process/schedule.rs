@@ -11,14 +11,14 @@ use super::boot_clock::millis;
 /// The schedule of each job, and how long a run may take. They say how long ago a job may have
 /// succeeded last.
 #[derive(Debug, Clone)]
-pub struct Patience(pub(crate) [(&'static str, String, Duration); 3]);
+pub struct JobDeadlines(pub(crate) [(&'static str, String, Duration); 3]);
 
-impl Patience {
+impl JobDeadlines {
     /// Whether two runs have been due since, and had the time to end.
     #[must_use]
     pub fn is_overdue(&self, job: &str, last_success_age_ms: i64) -> bool {
         let known = self.0.iter().find(|(name, ..)| *name == job);
-        let longest = known.and_then(|(_, schedule, run)| since_last_but_one(schedule, *run));
+        let longest = known.and_then(|(_, schedule, run)| overdue_threshold(schedule, *run));
         longest.is_some_and(|longest| last_success_age_ms > millis(longest))
     }
 }
@@ -54,7 +54,7 @@ pub(crate) fn until_next(pattern: &Cron) -> Option<Duration> {
 }
 
 /// How long ago the last run but one was due, of those that have had `time_to_end`.
-fn since_last_but_one(schedule: &str, time_to_end: Duration) -> Option<Duration> {
+fn overdue_threshold(schedule: &str, time_to_end: Duration) -> Option<Duration> {
     let pattern = parse(schedule)?;
     let now = utc_now();
     let last = pattern.find_previous_occurrence(&(now - time_to_end), true).ok()?;

@@ -31,7 +31,7 @@ use crate::process::resources;
 /// cost nothing. Only the span of a request, which has the level ERROR, is in both.
 pub const TRACE: &str = "trace";
 /// A collector that does not answer delays the end of a process by no more than this.
-const LAST_SPANS_WITHIN: Duration = Duration::from_secs(1);
+const SPAN_FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 tokio::task_local! {
     /// The `Request-Id` of the request for which this task works.
@@ -39,7 +39,7 @@ tokio::task_local! {
 }
 
 /// Lines that may wait for the reader of the log, a few MiB at most.
-const LOG_LINES: usize = 10_000;
+const LOG_BUFFER_LINES: usize = 10_000;
 
 static DROPPED_LINES: OnceLock<ErrorCounter> = OnceLock::new();
 static SENDS_SPANS: OnceLock<()> = OnceLock::new();
@@ -68,7 +68,7 @@ impl Drop for Telemetry {
     fn drop(&mut self) {
         if let Some(traces) = &self.traces {
             // Spans are evidence; losing some at the end changes nothing.
-            let _ = traces.shutdown_with_timeout(LAST_SPANS_WITHIN);
+            let _ = traces.shutdown_with_timeout(SPAN_FLUSH_TIMEOUT);
         }
         let log = self.log.take();
         briefly(move || drop(log));
@@ -82,11 +82,14 @@ impl Drop for Telemetry {
 /// # Errors
 /// One line for the user. An unreadable filter must not hide what he looks for.
 pub fn start(program: &'static str) -> Result<Telemetry, String> {
-    start_with(program, "")
+    start_with_directives(program, "")
 }
 
 /// `directives` are added to the default filter.
-pub(crate) fn start_with(program: &'static str, directives: &str) -> Result<Telemetry, String> {
+pub(crate) fn start_with_directives(
+    program: &'static str,
+    directives: &str,
+) -> Result<Telemetry, String> {
     let filter = match std::env::var(EnvFilter::DEFAULT_ENV) {
         Ok(text) if !text.is_empty() => {
             EnvFilter::try_new(text).map_err(|error| format!("RUST_LOG: {error}"))?
@@ -102,7 +105,7 @@ pub(crate) fn start_with(program: &'static str, directives: &str) -> Result<Tele
     // waits.
     let (writer, guard) = NonBlockingBuilder::default()
         .lossy(true)
-        .buffered_lines_limit(LOG_LINES)
+        .buffered_lines_limit(LOG_BUFFER_LINES)
         .finish(std::io::stderr());
     let _ = DROPPED_LINES.set(writer.error_counter());
     let panics = writer.clone();
@@ -138,7 +141,7 @@ pub(crate) fn start_with(program: &'static str, directives: &str) -> Result<Tele
             return Err(format!("LOG_FORMAT: '{}' is neither text nor json", printable(other)));
         }
     };
-    let traces = traces(program)?;
+    let traces = build_tracer_provider(program)?;
     if traces.is_some() {
         let _ = SENDS_SPANS.set(());
     }
@@ -153,7 +156,8 @@ pub(crate) fn start_with(program: &'static str, directives: &str) -> Result<Tele
         Some(spans) => registry.with(log.with_filter(filter)).with(spans).try_init(),
         None => registry.with(log).with(filter).try_init(),
     };
-    resources::prepare().map_err(|error| format!("cannot receive signals: {error}"))?;
+    resources::configure_process_limits()
+        .map_err(|error| format!("cannot receive signals: {error}"))?;
     Ok(Telemetry { traces, log: Some(guard) })
 }
 
@@ -197,7 +201,7 @@ where
 
 /// `None` if no variable names a collector. Spans are sent by a thread of their own, and dropped if
 /// the collector is too slow.
-fn traces(program: &'static str) -> Result<Option<SdkTracerProvider>, String> {
+fn build_tracer_provider(program: &'static str) -> Result<Option<SdkTracerProvider>, String> {
     let is_set = |name| std::env::var(name).is_ok_and(|value| !value.is_empty());
     let is_off =
         std::env::var("OTEL_SDK_DISABLED").is_ok_and(|value| value.eq_ignore_ascii_case("true"));

@@ -4,7 +4,7 @@ use encoding_rs::Encoding;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line} is not {encoding}")]
-pub struct Undecodable {
+pub struct DecodeError {
     pub line: usize,
     pub encoding: &'static str,
 }
@@ -12,13 +12,13 @@ pub struct Undecodable {
 /// Decodes a file. A byte order mark counts more than `encoding`. Lines may end as on an old Mac.
 ///
 /// # Errors
-/// [`Undecodable`] names the first line that is in another encoding.
-pub fn decode(bytes: &[u8], encoding: &'static Encoding) -> Result<String, Undecodable> {
+/// [`DecodeError`] names the first line that is in another encoding.
+pub fn decode(bytes: &[u8], encoding: &'static Encoding) -> Result<String, DecodeError> {
     let (text, encoding, malformed) = encoding.decode(bytes);
     if malformed {
         let before = text.split('\u{fffd}').next().unwrap_or_default().replace("\r\n", "\n");
         let line = 1 + before.matches(['\n', '\r']).count();
-        return Err(Undecodable { line, encoding: encoding.name() });
+        return Err(DecodeError { line, encoding: encoding.name() });
     }
     Ok(if text.contains('\n') { text.into_owned() } else { text.replace('\r', "\n") })
 }

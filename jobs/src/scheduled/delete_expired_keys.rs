@@ -21,7 +21,7 @@ pub const TIME_LIMIT: Duration = Duration::from_secs(50);
 
 /// How long webhook events are kept, so that an operator can resend them. The automatic attempts
 /// end days earlier.
-const KEEP_EVENTS_MS: i64 = 7 * 86_400_000;
+const EVENT_RETENTION_MS: i64 = 7 * 86_400_000;
 
 #[derive(Debug, Clone)]
 pub struct DeleteExpiredKeys {
@@ -33,7 +33,7 @@ pub struct DeleteExpiredKeys {
     pub pause: Duration,
     /// A run ends after this long, and the next one goes on.
     pub time_limit: Duration,
-    /// `KEY_RETENTION`. The journal of a deleted key is kept for this long.
+    /// `KEY_RETENTION`. The call log of a deleted key is kept for this long.
     pub retention: Duration,
 }
 
@@ -50,7 +50,7 @@ impl DeleteExpiredKeys {
         }
     }
 
-    /// Deletes keys first, then journal entries of keys that are gone. Returns the number of
+    /// Deletes keys first, then call log entries of keys that are gone. Returns the number of
     /// deleted keys.
     ///
     /// # Errors
@@ -60,8 +60,8 @@ impl DeleteExpiredKeys {
         let db = self.keys.db();
         let retention_ms = millis(self.retention);
         let rows = self.batch * 10;
-        broken_promise::delete_ended(db).await?;
-        self.keys.forget_decided().await?;
+        broken_promise::delete_resolved(db).await?;
+        self.keys.delete_obsolete_waiting_rows().await?;
         let deleted =
             self.in_batches(self.batch, || self.keys.expire(self.batch), began, stop).await?;
         self.in_batches(
@@ -78,10 +78,10 @@ impl DeleteExpiredKeys {
             stop,
         )
         .await?;
-        self.in_batches(rows, || webhook::delete_old(db, KEEP_EVENTS_MS, rows), began, stop)
+        self.in_batches(rows, || webhook::delete_old(db, EVENT_RETENTION_MS, rows), began, stop)
             .await?;
         self.in_batches(rows, || standing_booking::delete_cancelled(db, rows), began, stop).await?;
-        let review = || standing_booking::review(db, self.batch);
+        let review = || standing_booking::review_closed_orders(db, self.batch);
         self.in_batches(self.batch, review, began, stop).await?;
         Ok(deleted)
     }

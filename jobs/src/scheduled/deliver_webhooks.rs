@@ -1,15 +1,15 @@
 //! The webhook job: sends the events that are due.
 //!
-//! Any number of processes may run it at once, because the statement that takes an event also
-//! postpones it. If a run dies, its events come up again, so each arrives at least once. Of one
-//! reservation or order, an event is sent only after the earlier ones.
+//! Any number of processes may run it at the same time, because the statement that takes an event
+//! also postpones it. If a run dies, its events come up again, so each arrives at least once. Of
+//! one reservation or order, an event is sent only after the earlier ones.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use entity::database::{Database, StoreError};
-use entity::tables::webhook::{self, Event, Next, Webhook};
+use entity::tables::webhook::{self, DeliveryOutcome, Event, Webhook};
 use tokio::sync::Semaphore;
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
@@ -17,18 +17,18 @@ use tokio_util::sync::CancellationToken;
 use crate::engine::retry::add_jitter_ms;
 use crate::process::boot_clock::{BootInstant, millis};
 use crate::process::metrics::Metrics;
-use crate::webhooks::{Answer, CALL_TIMEOUT, Receiver, Verdict};
+use crate::webhooks::{CALL_TIMEOUT, DeliveryVerdict, Receiver, ReceiverResponse};
 
 /// The most concurrent calls per webhook, so that a hanging receiver cannot block the others.
-const CALLS: usize = 16;
-/// How often a run looks for events while calls are under way.
-const TAKE_AGAIN: Duration = Duration::from_secs(1);
+const CALLS_PER_WEBHOOK: usize = 16;
+/// How often a run looks for events while calls are in flight.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// An event that was taken becomes due again after this time, unless its result was stored.
-const HOLD: Duration = CALL_TIMEOUT.saturating_mul(2);
+const REDELIVER_AFTER: Duration = CALL_TIMEOUT.saturating_mul(2);
 /// The batch size for postponing events that must wait for an earlier one.
-const POSTPONE_AT_ONCE: u32 = 500;
+const POSTPONE_BATCH_SIZE: u32 = 500;
 /// The pauses between the attempts for one event, in seconds, as Standard Webhooks recommends.
-const PAUSES_S: [i64; 9] = [5, 300, 1800, 7200, 18_000, 36_000, 50_400, 72_000, 86_400];
+const RETRY_DELAYS_S: [i64; 9] = [5, 300, 1800, 7200, 18_000, 36_000, 50_400, 72_000, 86_400];
 
 /// The webhook job. Clones share their HTTP connections.
 #[derive(Debug, Clone)]
@@ -38,7 +38,7 @@ pub struct DeliverWebhooks {
     /// After this time a run takes no more events, and lets hanging calls finish in the background.
     pub(super) time_limit: Duration,
     /// The webhooks that this process has called, by their ids.
-    called: Arc<Mutex<HashMap<i64, Called>>>,
+    called: Arc<Mutex<HashMap<i64, WebhookClient>>>,
 }
 
 /// How many deliveries of a run succeeded and failed.
@@ -50,12 +50,12 @@ pub struct DeliveryReport {
 
 /// A webhook that was called before. Its connections stay open, also between runs.
 #[derive(Debug, Clone)]
-struct Called {
+struct WebhookClient {
     receiver: Result<Receiver, String>,
     free: Arc<Semaphore>,
 }
 
-type Calls = JoinSet<(Event, Answer)>;
+type RunningDeliveries = JoinSet<(Event, ReceiverResponse)>;
 
 impl DeliverWebhooks {
     #[must_use]
@@ -71,25 +71,25 @@ impl DeliverWebhooks {
         let began = BootInstant::now();
         let mut report = DeliveryReport::default();
         let mut failed = None;
-        let mut calls = Calls::new();
+        let mut calls = RunningDeliveries::new();
         let mut postponed_at: Option<BootInstant> = None;
         loop {
             let is_over = began.elapsed_ms() >= millis(self.time_limit);
             let may_take = failed.is_none() && !stop.is_cancelled() && !is_over;
             if may_take {
-                let postpones = postponed_at.is_none_or(|at| at.elapsed() >= TAKE_AGAIN);
-                failed = self.take(&mut calls, postpones).await.err();
+                let postpones = postponed_at.is_none_or(|at| at.elapsed() >= POLL_INTERVAL);
+                failed = self.start_due_deliveries(&mut calls, postpones).await.err();
                 postponed_at = if postpones { Some(BootInstant::now()) } else { postponed_at };
             }
             tokio::select! {
                 ended = calls.join_next() => match ended {
                     None => break,
-                    Some(ended) => self.note(ended, &mut calls, &mut report).await,
+                    Some(ended) => self.record_results(ended, &mut calls, &mut report).await,
                 },
-                () = tokio::time::sleep(TAKE_AGAIN), if may_take => {}
+                () = tokio::time::sleep(POLL_INTERVAL), if may_take => {}
                 // A receiver that hangs must not hold up the next run, which calls the others.
-                () = tokio::time::sleep(TAKE_AGAIN), if is_over && !stop.is_cancelled() => {
-                    tokio::spawn(self.clone().finish(calls));
+                () = tokio::time::sleep(POLL_INTERVAL), if is_over && !stop.is_cancelled() => {
+                    tokio::spawn(self.clone().drain_deliveries(calls));
                     break;
                 }
             }
@@ -97,27 +97,39 @@ impl DeliverWebhooks {
         failed.map_or(Ok(report), Err)
     }
 
-    async fn finish(self, mut calls: Calls) {
+    async fn drain_deliveries(self, mut calls: RunningDeliveries) {
         while let Some(ended) = calls.join_next().await {
-            self.note(ended, &mut calls, &mut DeliveryReport::default()).await;
+            self.record_results(ended, &mut calls, &mut DeliveryReport::default()).await;
         }
     }
 
     /// Takes the events that are due, and starts their calls. With `postpones`, it first postpones
     /// the events that must wait for an earlier one.
-    async fn take(&self, calls: &mut Calls, postpones: bool) -> Result<(), StoreError> {
+    async fn start_due_deliveries(
+        &self,
+        calls: &mut RunningDeliveries,
+        postpones: bool,
+    ) -> Result<(), StoreError> {
         for webhook in webhook::due(&self.db).await? {
             let id = webhook.id;
-            let postpone =
-                || webhook::postpone_waiting(&self.db, id, POSTPONE_AT_ONCE, millis(HOLD));
-            while postpones && postpone().await? > u64::from(POSTPONE_AT_ONCE / 2) {}
-            let Called { receiver, free } = self.called(webhook);
+            let postpone = || {
+                webhook::postpone_blocked_events(
+                    &self.db,
+                    id,
+                    POSTPONE_BATCH_SIZE,
+                    millis(REDELIVER_AFTER),
+                )
+            };
+            while postpones && postpone().await? > u64::from(POSTPONE_BATCH_SIZE / 2) {}
+            let WebhookClient { receiver, free } = self.client_for(webhook);
             // Wait until half of the permits are free, because taking a batch costs the database no
             // more than taking one event.
-            if free.available_permits() < CALLS / 2 {
+            if free.available_permits() < CALLS_PER_WEBHOOK / 2 {
                 continue;
             }
-            for event in webhook::take(&self.db, id, free.available_permits(), millis(HOLD)).await?
+            for event in
+                webhook::take(&self.db, id, free.available_permits(), millis(REDELIVER_AFTER))
+                    .await?
             {
                 let receiver = receiver.clone();
                 let permit = Arc::clone(&free).acquire_owned().await;
@@ -125,7 +137,9 @@ impl DeliverWebhooks {
                     let _permit = permit;
                     let answer = match receiver {
                         Ok(receiver) => receiver.send(&event).await,
-                        Err(why) => Answer { text: why, verdict: Verdict::Failed },
+                        Err(why) => {
+                            ReceiverResponse { text: why, verdict: DeliveryVerdict::Failed }
+                        }
                     };
                     (event, answer)
                 });
@@ -136,58 +150,63 @@ impl DeliverWebhooks {
 
     /// Returns the client for a webhook. It reuses the connections, but takes the current settings,
     /// such as a new secret.
-    fn called(&self, webhook: Webhook) -> Called {
+    fn client_for(&self, webhook: Webhook) -> WebhookClient {
         let mut called = self.called.lock().unwrap_or_else(PoisonError::into_inner);
         let before = called.get(&webhook.id);
-        let free = before
-            .map_or_else(|| Arc::new(Semaphore::new(CALLS)), |before| Arc::clone(&before.free));
+        let free = before.map_or_else(
+            || Arc::new(Semaphore::new(CALLS_PER_WEBHOOK)),
+            |before| Arc::clone(&before.free),
+        );
         let id = webhook.id;
         let receiver = match before {
-            Some(Called { receiver: Ok(receiver), .. }) => Ok(receiver.with(webhook)),
+            Some(WebhookClient { receiver: Ok(receiver), .. }) => Ok(receiver.with(webhook)),
             Some(_) | None => Receiver::new(webhook),
         };
-        let now = Called { receiver, free };
+        let now = WebhookClient { receiver, free };
         called.insert(id, now.clone());
         now
     }
 
     /// Stores this result, and all others that have arrived meanwhile, in one commit.
-    async fn note(
+    async fn record_results(
         &self,
-        ended: Result<(Event, Answer), JoinError>,
-        calls: &mut Calls,
+        ended: Result<(Event, ReceiverResponse), JoinError>,
+        calls: &mut RunningDeliveries,
         report: &mut DeliveryReport,
     ) {
         let more = std::iter::from_fn(|| calls.try_join_next());
         let answers: Vec<_> = std::iter::once(ended).chain(more).flatten().collect();
         for (_, answer) in &answers {
-            let is_delivered = answer.verdict == Verdict::Delivered;
+            let is_delivered = answer.verdict == DeliveryVerdict::Delivered;
             *(if is_delivered { &mut report.delivered } else { &mut report.failed }) += 1;
             self.metrics.webhook_called(if is_delivered { "delivered" } else { "failed" });
         }
-        if let Err(error) = self.store(answers).await {
+        if let Err(error) = self.apply_responses(answers).await {
             tracing::warn!(%error, "cannot store answers of webhooks; their events are sent again");
         }
     }
 
-    async fn store(&self, answers: Vec<(Event, Answer)>) -> Result<(), StoreError> {
+    async fn apply_responses(
+        &self,
+        answers: Vec<(Event, ReceiverResponse)>,
+    ) -> Result<(), StoreError> {
         let mut noted = Vec::new();
         let mut busy_s = BTreeMap::<i64, i64>::new();
         let mut gone = BTreeSet::new();
-        for (event, Answer { text, verdict }) in answers {
+        for (event, ReceiverResponse { text, verdict }) in answers {
             let next = match verdict {
-                Verdict::Delivered => Next::Delivered,
-                Verdict::Gone => Next::Again { in_ms: 0 },
-                Verdict::Failed => after_failure(event.attempts, 0),
-                Verdict::Busy { seconds } => {
+                DeliveryVerdict::Delivered => DeliveryOutcome::Delivered,
+                DeliveryVerdict::Gone => DeliveryOutcome::Again { in_ms: 0 },
+                DeliveryVerdict::Failed => retry_or_give_up(event.attempts, 0),
+                DeliveryVerdict::Busy { seconds } => {
                     let longest = busy_s.entry(event.webhook_id).or_default();
                     *longest = seconds.max(*longest);
-                    after_failure(event.attempts, seconds)
+                    retry_or_give_up(event.attempts, seconds)
                 }
             };
-            if verdict == Verdict::Gone {
+            if verdict == DeliveryVerdict::Gone {
                 gone.insert(event.webhook_id);
-            } else if next == Next::GiveUp {
+            } else if next == DeliveryOutcome::GiveUp {
                 tracing::warn!(
                     webhook = event.webhook_id,
                     event = event.id,
@@ -214,9 +233,9 @@ impl DeliverWebhooks {
 
 /// Decides whether and when to retry after this failed attempt. `busy_s` is the receiver's
 /// `Retry-After`.
-fn after_failure(attempt: i64, busy_s: i64) -> Next {
-    let pause_s = usize::try_from(attempt - 1).ok().and_then(|retry| PAUSES_S.get(retry));
-    pause_s.map_or(Next::GiveUp, |pause_s| Next::Again {
+fn retry_or_give_up(attempt: i64, busy_s: i64) -> DeliveryOutcome {
+    let pause_s = usize::try_from(attempt - 1).ok().and_then(|retry| RETRY_DELAYS_S.get(retry));
+    pause_s.map_or(DeliveryOutcome::GiveUp, |pause_s| DeliveryOutcome::Again {
         in_ms: add_jitter_ms((*pause_s).max(busy_s) * 1000),
     })
 }
@@ -236,9 +255,9 @@ mod tests {
 
     #[test]
     fn the_pauses_grow_until_the_event_is_given_up() {
-        let pause_s = |attempt, busy_s| match after_failure(attempt, busy_s) {
-            Next::Again { in_ms } => in_ms / 1000,
-            Next::Delivered | Next::GiveUp => -1,
+        let pause_s = |attempt, busy_s| match retry_or_give_up(attempt, busy_s) {
+            DeliveryOutcome::Again { in_ms } => in_ms / 1000,
+            DeliveryOutcome::Delivered | DeliveryOutcome::GiveUp => -1,
         };
         assert!((5..=6).contains(&pause_s(1, 0)));
         assert!((300..=375).contains(&pause_s(2, 0)));

@@ -15,11 +15,14 @@ use tokio_util::sync::CancellationToken;
 use crate::config::ScheduleArgs;
 use crate::engine::settle::Settler;
 use crate::process::metrics::Metrics;
-pub use crate::process::schedule::Patience;
+pub use crate::process::schedule::JobDeadlines;
 use delete_expired_keys::DeleteExpiredKeys;
 use deliver_webhooks::DeliverWebhooks;
 use release_stale_leases::ReleaseStaleLeases;
 use scheduler::{ScheduledJob, Scheduler};
+
+// Programs written for earlier releases use this name.
+pub use self::JobDeadlines as Patience;
 
 /// After this long a run of the release job takes no more keys.
 pub(crate) const RELEASE_TIME_LIMIT: Duration = Duration::from_secs(60);
@@ -32,7 +35,7 @@ const LONGEST_RUN: Duration = Duration::from_secs(300);
 const LONGEST_CLEANUP: Duration =
     delete_expired_keys::TIME_LIMIT.saturating_add(Duration::from_secs(10));
 
-impl Patience {
+impl JobDeadlines {
     #[must_use]
     pub fn new(schedule: &ScheduleArgs) -> Self {
         let ScheduleArgs { release_schedule: often, cleanup_schedule: cleanup, .. } = schedule;
@@ -116,7 +119,7 @@ mod tests {
     fn a_job_is_overdue_only_if_it_should_have_run() {
         let hours_ago = |hours: i64| (utc_now() - chrono::Duration::hours(hours)).hour();
         let patience = |cleanup_schedule: String| {
-            Patience::new(&ScheduleArgs {
+            JobDeadlines::new(&ScheduleArgs {
                 release_schedule: "*/5 * * * * *".into(),
                 cleanup_schedule,
                 shutdown_grace: Duration::ZERO,

@@ -2,9 +2,9 @@
 //! released ones. It also cancels the bookings of closed orders and withdrawn reservations, sends
 //! accepted requests, and looks up those that wait for approval.
 //!
-//! Any number of processes may run it at once, because the statement that selects a batch also
-//! leases or postpones it. If a run dies, the leases lapse and the next run goes on. The job has no
-//! lock of its own that could go stale.
+//! Any number of processes may run it at the same time, because the statement that selects a batch
+//! also leases or postpones it. If a run dies, the leases expire and the next run goes on. The job
+//! has no lock of its own that could go stale.
 
 use std::error::Error;
 use std::sync::Arc;
@@ -17,24 +17,24 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use crate::config::{self, Follower};
+use crate::config::{self, ServerSettingsReader};
 use crate::engine::settle::policy::Trigger;
-use crate::engine::settle::{Ended, Outcome, Promise, Settler, Slots};
+use crate::engine::settle::{AttemptResult, AttemptSetup, Outcome, RecoveryPermits, Settler};
 use crate::gate::Priority;
 use crate::process::boot_clock::{BootInstant, millis};
 
-/// How often a run takes keys that have become due while others are under way.
-const TAKE_AGAIN: Duration = Duration::from_secs(1);
+/// How often a run takes keys that have become due while others are in progress.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// While more keys are due, a run waits this long for several calls to end before it takes more.
 /// Taking a batch costs the database no more than taking one key.
-const COLLECT: Duration = Duration::from_millis(50);
+const BATCH_DELAY: Duration = Duration::from_millis(50);
 
 /// A closed order whose cancellation did not get through is checked again after this time, or after
 /// `LEASE` if that is shorter.
-const CHECK_ORDER_AGAIN_MS: i64 = 10_000;
+const ORDER_RECHECK_DELAY_MS: i64 = 10_000;
 
 /// The least time between two lookups for keys that have long waited for approval.
-const WAITING_TURN: Duration = Duration::from_secs(1);
+const APPROVAL_LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone)]
 pub struct ReleaseStaleLeases {
@@ -60,8 +60,8 @@ pub struct ReleaseReport {
 }
 
 /// Limits each kind of work, so that none can use all of `RECOVERY_CALLS`.
-struct Shares {
-    keys: Arc<Slots>,
+struct WorkLimits {
+    keys: Arc<RecoveryPermits>,
     /// Cancellations get at most half of `RECOVERY_CALLS`, because they may wait long for a slot.
     orders: Arc<Semaphore>,
     /// One permit for all keys that have long waited for approval.
@@ -71,10 +71,10 @@ struct Shares {
     waiting_until: BootInstant,
 }
 
-enum Done {
-    Settled(Ended),
+enum FinishedTask {
+    Settled(AttemptResult),
     /// The recheck of a key that waits for approval has ended, so the next one may start.
-    Waited(Ended),
+    Waited(AttemptResult),
     FinalChecked(Option<Transition>),
     OrderChecked,
 }
@@ -89,8 +89,12 @@ impl ReleaseStaleLeases {
         let mut report = ReleaseReport::default();
         let mut running = JoinSet::new();
         let mut failed = None;
-        let shares = Shares {
-            keys: Arc::new(Slots::new(self.settler.gate().clone(), self.calls, self.time_limit)),
+        let limits = WorkLimits {
+            keys: Arc::new(RecoveryPermits::new(
+                self.settler.limiter().clone(),
+                self.calls,
+                self.time_limit,
+            )),
             orders: Arc::new(Semaphore::new((self.calls / 2).max(1))),
             waiting: Arc::new(Semaphore::new(1)),
             waiting_until: began.plus_ms(millis(self.time_limit) / 12 * 11),
@@ -107,27 +111,27 @@ impl ReleaseStaleLeases {
                 && free > 0
                 && (free >= self.calls.div_ceil(2) || taken_at.elapsed_ms() >= millis(pause))
             {
-                let under_way = running.len();
-                failed = self.take(free, &shares, &mut running, &mut report).await.err();
+                let in_flight = running.len();
+                failed = self.start_due_work(free, &limits, &mut running, &mut report).await.err();
                 taken_at = BootInstant::now();
-                pause = if running.len() - under_way == free { COLLECT } else { TAKE_AGAIN };
+                pause = if running.len() - in_flight == free { BATCH_DELAY } else { POLL_INTERVAL };
             }
             tokio::select! {
                 done = running.join_next() => match done {
                     None => break,
-                    Some(Ok(Done::Settled(Ended { is_waiting: true, .. }))) => {}
-                    Some(Ok(Done::Settled(ended))) => report.count(&ended.outcome),
-                    Some(Ok(Done::Waited(ended))) => {
+                    Some(Ok(FinishedTask::Settled(AttemptResult { is_waiting: true, .. }))) => {}
+                    Some(Ok(FinishedTask::Settled(ended))) => report.count(&ended.outcome),
+                    Some(Ok(FinishedTask::Waited(ended))) => {
                         pause = Duration::ZERO;
                         if !ended.is_waiting {
                             report.rechecked += 1;
                             report.count(&ended.outcome);
                         }
                     }
-                    Some(Ok(Done::FinalChecked(found))) => {
+                    Some(Ok(FinishedTask::FinalChecked(found))) => {
                         report.completed += u64::from(found == Some(Transition::Applied));
                     }
-                    Some(Ok(Done::OrderChecked)) => {}
+                    Some(Ok(FinishedTask::OrderChecked)) => {}
                     Some(Err(error)) => {
                         tracing::error!(%error, "an attempt panicked; its lease will lapse");
                     }
@@ -139,11 +143,11 @@ impl ReleaseStaleLeases {
         failed.map_or(Ok(report), Err)
     }
 
-    /// Takes over the settings that the server has noted by now. Fails if this process has another
-    /// protocol or another booking system.
-    pub(super) async fn follow(
+    /// Takes over the settings that the server has recorded by now. Fails if this process has
+    /// another protocol or another booking system.
+    pub(super) async fn adopt_server_settings(
         &mut self,
-        follower: &Follower,
+        follower: &ServerSettingsReader,
     ) -> Result<(), Box<dyn Error + Send + Sync>> {
         let followed = follower.read(self.settler.keys().db()).await?;
         followed.check_protocol()?;
@@ -154,14 +158,14 @@ impl ReleaseStaleLeases {
         // got at startup.
         let timeout_ms = &mut settings.timing.booking_timeout_ms;
         *timeout_ms = self.settler.settings().timing.booking_timeout_ms.max(*timeout_ms);
-        let retry_for = followed.retry_accepted_for.unwrap_or(self.settler.retry_for());
+        let retry_for = followed.retry_accepted_for.unwrap_or(self.settler.retry_accepted_for());
         self.settler = self.settler.with_settings(settings, retry_for);
         Ok(())
     }
 
     /// The longest duration of a run whose database answers: the last key may be looked up, sent,
-    /// looked up again, and stored. Each call may wait for its turn.
-    pub(crate) fn takes_at_most(&self) -> Duration {
+    /// looked up again, and stored. Each call may wait for a slot.
+    pub(crate) fn max_run_time(&self) -> Duration {
         let settings = self.settler.settings();
         let call = Duration::from_millis(settings.timing.booking_timeout_ms.unsigned_abs())
             + settings.answer_within;
@@ -170,113 +174,122 @@ impl ReleaseStaleLeases {
 
     /// Takes at most `free` keys and orders that are due, and starts their work. Keys that were not
     /// sent come last, so that a long queue of them delays no unknown outcome.
-    async fn take(
+    async fn start_due_work(
         &self,
         free: usize,
-        shares: &Shares,
-        running: &mut JoinSet<Done>,
+        limits: &WorkLimits,
+        running: &mut JoinSet<FinishedTask>,
         report: &mut ReleaseReport,
     ) -> Result<(), StoreError> {
         let keys = self.settler.keys();
         let lease_ms = millis(self.settler.settings().lease);
         let full = running.len() + free;
-        let room = |running: &JoinSet<Done>| {
+        let room = |running: &JoinSet<FinishedTask>| {
             Some(full.saturating_sub(running.len()) as u64).filter(|left| *left > 0)
         };
         // With `RECOVERY_CALLS=1`, check approvals last, so that they cannot starve recovery.
         if self.calls > 1 {
-            self.take_waiting(shares, running).await?;
+            self.start_approval_recheck(limits, running).await?;
         }
         if let Some(left) = room(running) {
-            let token = token();
-            report.taken_over +=
-                self.settle(keys.take_over_stale(&token, lease_ms, left), shares, running).await?;
+            let token = new_lease_token();
+            report.taken_over += self
+                .start_attempts(keys.take_over_stale(&token, lease_ms, left), limits, running)
+                .await?;
         }
         if let Some(left) = room(running) {
-            let token = token();
-            report.rechecked +=
-                self.settle(keys.take_for_recheck(&token, lease_ms, left), shares, running).await?;
+            let token = new_lease_token();
+            report.rechecked += self
+                .start_attempts(keys.take_for_recheck(&token, lease_ms, left), limits, running)
+                .await?;
         }
         if let Some(left) = room(running) {
             for record in keys.take_final_checks(lease_ms, left).await? {
                 report.final_checks += 1;
                 let settler = self.settler.clone();
-                let slots = Arc::clone(&shares.keys);
+                let permits = Arc::clone(&limits.keys);
                 running.spawn(async move {
-                    Done::FinalChecked(settler.run_final_check(&record, &slots).await)
+                    FinishedTask::FinalChecked(settler.run_final_check(&record, &permits).await)
                 });
             }
         }
-        let hold_ms = lease_ms.min(CHECK_ORDER_AGAIN_MS);
-        let room_to_cancel = |running: &JoinSet<Done>| {
-            let left = room(running)?.min(shares.orders.available_permits() as u64);
+        let hold_ms = lease_ms.min(ORDER_RECHECK_DELAY_MS);
+        let room_to_cancel = |running: &JoinSet<FinishedTask>| {
+            let left = room(running)?.min(limits.orders.available_permits() as u64);
             (left > 0).then_some(left)
         };
         if let Some(left) = room_to_cancel(running) {
             for check in keys.take_closed_orders(hold_ms, left).await? {
                 let settler = self.settler.clone();
-                self.cancel(async move { settler.cancel_order(&check).await }, shares, running);
+                self.start_cancellation(
+                    async move { settler.cancel_order(&check).await },
+                    limits,
+                    running,
+                );
             }
         }
         if let Some(left) = room_to_cancel(running) {
-            for request in withdrawal::take(keys.db(), hold_ms, left).await? {
+            for request in withdrawal::take_due(keys.db(), hold_ms, left).await? {
                 let settler = self.settler.clone();
-                self.cancel(
-                    async move { settler.check_withdrawal(&request).await },
-                    shares,
+                self.start_cancellation(
+                    async move { settler.finish_withdrawal_unless_waiting(&request).await },
+                    limits,
                     running,
                 );
             }
         }
         if let Some(left) = room(running) {
-            let token = token();
-            let paused = shares.keys.items_to_pass_over();
+            let token = new_lease_token();
+            let paused = limits.keys.items_to_skip();
             let take = keys.take_over_unsent(&token, lease_ms, left, &paused);
-            report.taken_over += self.settle(take, shares, running).await?;
+            report.taken_over += self.start_attempts(take, limits, running).await?;
         }
         if running.is_empty() && self.calls == 1 {
-            self.take_waiting(shares, running).await?;
+            self.start_approval_recheck(limits, running).await?;
         }
         Ok(())
     }
 
     /// Starts the check of a closed order or a withdrawal.
-    fn cancel(
+    fn start_cancellation(
         &self,
         check: impl Future<Output = Result<(), StoreError>> + Send + 'static,
-        shares: &Shares,
-        running: &mut JoinSet<Done>,
+        limits: &WorkLimits,
+        running: &mut JoinSet<FinishedTask>,
     ) {
-        let slot = Arc::clone(&shares.orders).try_acquire_owned();
+        let permit = Arc::clone(&limits.orders).try_acquire_owned();
         running.spawn(self.settler.tasks().track_future(async move {
-            let _slot = slot;
+            let _permit = permit;
             if let Err(error) = check.await {
                 tracing::warn!(%error, "cannot cancel a closed order; it comes up again");
             }
-            Done::OrderChecked
+            FinishedTask::OrderChecked
         }));
     }
 
     /// Starts the recheck of one key that has long waited for approval, unless such a recheck is
     /// running.
-    async fn take_waiting(
+    async fn start_approval_recheck(
         &self,
-        shares: &Shares,
-        running: &mut JoinSet<Done>,
+        limits: &WorkLimits,
+        running: &mut JoinSet<FinishedTask>,
     ) -> Result<(), StoreError> {
-        if shares.waiting_until.left().is_zero() {
+        if limits.waiting_until.left().is_zero() {
             return Ok(());
         }
-        let Ok(slot) = Arc::clone(&shares.waiting).try_acquire_owned() else {
+        let Ok(permit) = Arc::clone(&limits.waiting).try_acquire_owned() else {
             return Ok(());
         };
         let lease_ms = millis(self.settler.settings().lease);
         let sent_at = BootInstant::now();
-        if let Some(leased) = self.settler.keys().take_waiting(&token(), lease_ms).await? {
-            let attempt = self.attempt(leased, sent_at, shares);
+        if let Some(leased) = self.settler.keys().take_waiting(&new_lease_token(), lease_ms).await?
+        {
+            let attempt = self.attempt(leased, sent_at, limits);
             running.spawn(async move {
-                let _slot = slot;
-                Done::Waited(tokio::join!(attempt, tokio::time::sleep(WAITING_TURN)).0)
+                let _permit = permit;
+                FinishedTask::Waited(
+                    tokio::join!(attempt, tokio::time::sleep(APPROVAL_LOOKUP_INTERVAL)).0,
+                )
             });
         }
         Ok(())
@@ -286,29 +299,29 @@ impl ReleaseStaleLeases {
         &self,
         leased: LeasedKey,
         claim_sent_at: BootInstant,
-        shares: &Shares,
-    ) -> impl Future<Output = Ended> + use<> {
+        limits: &WorkLimits,
+    ) -> impl Future<Output = AttemptResult> + use<> {
         let trigger = Trigger::Recovery { rebook: self.settler.settings().rebook };
-        let promise = Promise::of_release_job(Arc::clone(&shares.keys));
+        let setup = AttemptSetup::of_release_job(Arc::clone(&limits.keys));
         let settler = self.settler.clone();
         self.settler.tasks().track_future(async move {
-            settler.run_claim(leased, claim_sent_at, trigger, None, promise).await
+            settler.run_attempt(leased, claim_sent_at, trigger, None, setup).await
         })
     }
 
     /// Starts an attempt for each key that the statement takes, and returns their number.
-    async fn settle(
+    async fn start_attempts(
         &self,
         take: impl Future<Output = Result<Vec<LeasedKey>, StoreError>>,
-        shares: &Shares,
-        running: &mut JoinSet<Done>,
+        limits: &WorkLimits,
+        running: &mut JoinSet<FinishedTask>,
     ) -> Result<u64, StoreError> {
         let claim_sent_at = BootInstant::now();
         let taken = take.await?;
         let count = taken.len() as u64;
         for leased in taken {
-            let attempt = self.attempt(leased, claim_sent_at, shares);
-            running.spawn(async move { Done::Settled(attempt.await) });
+            let attempt = self.attempt(leased, claim_sent_at, limits);
+            running.spawn(async move { FinishedTask::Settled(attempt.await) });
         }
         Ok(count)
     }
@@ -346,7 +359,7 @@ impl ReleaseReport {
     }
 }
 
-fn token() -> String {
+fn new_lease_token() -> String {
     uuid::Uuid::new_v4().to_string()
 }
 
@@ -381,6 +394,6 @@ mod tests {
     /// still seem to hold it.
     #[test]
     fn each_batch_has_its_own_token() {
-        assert_ne!(token(), token());
+        assert_ne!(new_lease_token(), new_lease_token());
     }
 }

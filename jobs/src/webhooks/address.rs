@@ -31,19 +31,20 @@ pub(super) fn client_for(url: &str, allows_private: bool) -> Result<Client, Stri
     let url = Url::parse(url).map_err(|error| error.to_string())?;
     // Through a proxy, a loopback address would lead to the proxy's machine.
     let proxy = proxy::WEBHOOKS.get().filter(|_| !is_loopback(&url));
-    let mut builder = client::builder(&url, CALL_TIMEOUT, proxy).map_err(|error| cause(&error))?;
+    let mut builder =
+        client::builder(&url, CALL_TIMEOUT, proxy).map_err(|error| root_cause(&error))?;
     // A proxy resolves the receiver's name itself. We resolve only its own name, which is usually
     // private.
     if !allows_private && !is_loopback(&url) && proxy.is_none() {
-        builder = builder.dns_resolver(PublicOnly);
+        builder = builder.dns_resolver(PublicOnlyResolver);
     }
-    builder.build().map_err(|error| cause(&error))
+    builder.build().map_err(|error| root_cause(&error))
 }
 
 /// The innermost cause: the outer ones repeat the address.
-pub(super) fn cause(error: &(dyn Error + 'static)) -> String {
+pub(super) fn root_cause(error: &(dyn Error + 'static)) -> String {
     if let Some(source) = error.source() {
-        return cause(source);
+        return root_cause(source);
     }
     let text = error.to_string();
     if tls_advice::is_missing_ca(&text)
@@ -57,9 +58,9 @@ pub(super) fn cause(error: &(dyn Error + 'static)) -> String {
 /// Resolves names to public addresses only. It is asked for each new connection, so a name that
 /// changes later leads nowhere.
 #[derive(Debug)]
-struct PublicOnly;
+struct PublicOnlyResolver;
 
-impl Resolve for PublicOnly {
+impl Resolve for PublicOnlyResolver {
     fn resolve(&self, name: Name) -> Resolving {
         Box::pin(async move {
             let found = tokio::net::lookup_host((name.as_str(), 0)).await?;
@@ -167,7 +168,7 @@ mod tests {
     /// `localhost` stands for a public name that leads inside.
     #[tokio::test]
     async fn a_name_that_leads_inside_is_refused() {
-        let refused = PublicOnly.resolve("localhost".parse().unwrap()).await.err().unwrap();
+        let refused = PublicOnlyResolver.resolve("localhost".parse().unwrap()).await.err().unwrap();
         assert!(refused.to_string().contains("private"), "{refused}");
     }
 }

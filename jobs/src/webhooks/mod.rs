@@ -19,19 +19,22 @@ use crate::booking::client::{call_webhook, retry_after_s};
 pub use address::check;
 pub use signature::new_secret;
 
+// Programs written for earlier releases use these names.
+pub use self::{DeliveryVerdict as Verdict, ReceiverResponse as Answer};
+
 /// For one call, from the connection to the end of the response's head.
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// What a receiver answered.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Answer {
+pub struct ReceiverResponse {
     /// For a person: the status, or why there is none.
     pub text: String,
-    pub verdict: Verdict,
+    pub verdict: DeliveryVerdict,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum DeliveryVerdict {
     Delivered,
     /// 410: the receiver wants no more events.
     Gone,
@@ -47,11 +50,11 @@ pub enum Verdict {
 struct Payload<'a> {
     r#type: &'a str,
     timestamp: Timestamp,
-    data: Data<'a>,
+    data: EventData<'a>,
 }
 
 #[derive(Debug, Serialize)]
-struct Data<'a> {
+struct EventData<'a> {
     reservation_id: &'a str,
     operation: &'a str,
     key_id: &'a str,
@@ -81,7 +84,7 @@ impl Receiver {
     }
 
     /// Sends an event once.
-    pub async fn send(&self, event: &Event) -> Answer {
+    pub async fn send(&self, event: &Event) -> ReceiverResponse {
         let Event {
             event_type,
             operation,
@@ -91,7 +94,7 @@ impl Receiver {
             created_at_ms,
             ..
         } = event;
-        let data = Data {
+        let data = EventData {
             reservation_id,
             operation,
             key_id,
@@ -117,21 +120,21 @@ impl Receiver {
                 let status = response.status();
                 let headers = response.headers();
                 let verdict = match status.as_u16() {
-                    200..=299 => Verdict::Delivered,
-                    410 => Verdict::Gone,
+                    200..=299 => DeliveryVerdict::Delivered,
+                    410 => DeliveryVerdict::Gone,
                     status if status == 429 || headers.contains_key(RETRY_AFTER) => {
-                        Verdict::Busy { seconds: retry_after_s(headers).cast_signed() }
+                        DeliveryVerdict::Busy { seconds: retry_after_s(headers).cast_signed() }
                     }
-                    _ => Verdict::Failed,
+                    _ => DeliveryVerdict::Failed,
                 };
-                Answer { text: status.as_u16().to_string(), verdict }
+                ReceiverResponse { text: status.as_u16().to_string(), verdict }
             }
             Err(error) if error.is_timeout() => failed("no answer in time"),
-            Err(error) => failed(&address::cause(&error)),
+            Err(error) => failed(&address::root_cause(&error)),
         }
     }
 }
 
-fn failed(why: &str) -> Answer {
-    Answer { text: why.to_owned(), verdict: Verdict::Failed }
+fn failed(why: &str) -> ReceiverResponse {
+    ReceiverResponse { text: why.to_owned(), verdict: DeliveryVerdict::Failed }
 }

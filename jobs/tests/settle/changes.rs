@@ -32,7 +32,7 @@ async fn a_successful_change_updates_the_reservation() {
             (after.details.quantity, after.version, after.updated_at_ms),
             (7, 2, claimed_at_ms)
         );
-        // Without deduplication, a first send that takes effect late would undo the next change. So
+        // Without deduplication, a first call that takes effect late would undo the next change. So
         // the reservation stays busy until then.
         assert_eq!(after.busy_for_ms.is_some(), busy, "{capabilities:?} {first:?}");
         if let Some(busy_for_ms) = after.busy_for_ms {
@@ -135,7 +135,7 @@ async fn without_lookup_the_refusal_of_a_change_is_stored() {
 }
 
 #[tokio::test]
-async fn a_refused_change_counts_as_an_unknown_send_if_its_lookup_is_inconclusive() {
+async fn a_refused_change_counts_as_an_unknown_call_if_its_lookup_is_inconclusive() {
     let mut world = World::new().await;
     let before = world.confirmed_reservation().await;
     let leased = world.claim_change(&before, 7).await;
@@ -203,7 +203,7 @@ async fn a_cancellation_succeeds_if_the_booking_is_gone() {
     }
 }
 
-/// The key expires at once, so the next `DELETE` asks the booking system again.
+/// The key expires immediately, so the next `DELETE` asks the booking system again.
 #[tokio::test]
 async fn a_refused_cancellation_is_not_stored() {
     let mut world = World::new().await;

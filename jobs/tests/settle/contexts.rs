@@ -15,11 +15,11 @@ use super::world::{BOTH, JOB, World, is_completed, start_worker};
 
 const DONE: SendResult = SendResult::Done { status: 200, result: () };
 
-/// Has only the methods that 0.3.0 asked for. It notes each call.
+/// Has only the methods that 0.3.0 asked for. It records each call.
 #[derive(Debug, Default)]
-struct Old(Mutex<Vec<String>>);
+struct MinimalAdapter(Mutex<Vec<String>>);
 
-impl Old {
+impl MinimalAdapter {
     fn note(&self, call: String) {
         self.0.lock().unwrap().push(call);
     }
@@ -30,7 +30,7 @@ fn found() -> LookupResult {
 }
 
 #[async_trait]
-impl BookingSystem for Old {
+impl BookingSystem for MinimalAdapter {
     async fn create(&self, _: &NewBooking<'_>) -> SendResult<Created> {
         panic!("the lookup found the booking")
     }
@@ -57,11 +57,11 @@ impl BookingSystem for Old {
     }
 }
 
-/// Notes the context of each call.
+/// Records the context of each call.
 #[derive(Debug, Default)]
-struct New(Old);
+struct ContextRecorder(MinimalAdapter);
 
-impl New {
+impl ContextRecorder {
     fn note(&self, call: &str, context: &Context<'_>) {
         let quantity = |details: Option<&Details>| details.map(|details| details.quantity);
         self.0.note(format!(
@@ -74,7 +74,7 @@ impl New {
 }
 
 #[async_trait]
-impl BookingSystem for New {
+impl BookingSystem for ContextRecorder {
     async fn create(&self, new: &NewBooking<'_>) -> SendResult<Created> {
         self.0.create(new).await
     }
@@ -120,11 +120,11 @@ async fn settle_all(adapter: Arc<dyn BookingSystem>) -> String {
     settle(creation, 201).await;
 
     let change = world.claim_change(&world.reservation(&id).await.unwrap(), 7).await;
-    let gated =
-        settler.gate().before(adapter, jobs::gate::Priority::Settling, Duration::from_secs(60));
+    let limited =
+        settler.limiter().before(adapter, jobs::gate::Priority::Settling, Duration::from_secs(60));
     let operator = Operator {
         keys: world.keys.clone(),
-        booking: Some(gated),
+        booking: Some(limited),
         settings: settler.settings().clone(),
     };
     assert_eq!(operator.look_up(&id).await.unwrap(), found());
@@ -136,7 +136,7 @@ async fn settle_all(adapter: Arc<dyn BookingSystem>) -> String {
 
 #[tokio::test]
 async fn an_adapter_learns_what_was_booked_and_its_id() {
-    let adapter = Arc::new(New::default());
+    let adapter = Arc::new(ContextRecorder::default());
     settle_all(Arc::clone(&adapter) as _).await;
     let expected = [
         "look up None Some(1) None",
@@ -149,7 +149,7 @@ async fn an_adapter_learns_what_was_booked_and_its_id() {
 
 #[tokio::test]
 async fn an_adapter_of_0_3_0_gets_the_same_calls_as_before() {
-    let adapter = Arc::new(Old::default());
+    let adapter = Arc::new(MinimalAdapter::default());
     let id = settle_all(Arc::clone(&adapter) as _).await;
     let expected = [
         format!("look up {id}"),

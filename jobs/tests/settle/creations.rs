@@ -1,5 +1,5 @@
 //! Tests in which a worker creates a reservation, for every response of the booking system, with
-//! and without an earlier send whose effect is unknown.
+//! and without an earlier call whose effect is unknown.
 
 use std::time::Duration;
 
@@ -77,7 +77,7 @@ async fn a_request_repeats_an_inconclusive_lookup_after_a_refusal() {
 }
 
 #[tokio::test]
-async fn a_refusal_counts_as_an_unknown_send_if_its_lookup_is_inconclusive() {
+async fn a_refusal_counts_as_an_unknown_call_if_its_lookup_is_inconclusive() {
     let mut world = World::new().await;
     let leased = world.claim().await;
     let worker = start_worker(world.settler(LOOKUP), leased.clone(), JOB);
@@ -107,7 +107,7 @@ async fn a_first_send_without_effect_unclaims_the_key() {
 }
 
 #[tokio::test]
-async fn after_an_unknown_send_neither_429_nor_a_refusal_settles_the_key() {
+async fn after_an_unknown_call_neither_429_nor_a_refusal_settles_the_key() {
     for status in [429, 409] {
         let mut world = World::new().await;
         let leased = world.claim().await;
@@ -123,7 +123,7 @@ async fn after_an_unknown_send_neither_429_nor_a_refusal_settles_the_key() {
 }
 
 #[tokio::test]
-async fn the_capabilities_decide_what_follows_an_unknown_send() {
+async fn the_capabilities_decide_what_follows_an_unknown_call() {
     for (capabilities, next_status, methods) in [
         (LOOKUP, Some(200), &["POST", "GET"][..]),
         (DEDUPLICATION, Some(200), &["POST", "POST"]),
@@ -133,7 +133,7 @@ async fn the_capabilities_decide_what_follows_an_unknown_send() {
         let leased = world.claim().await;
         let worker = start_worker(world.settler(capabilities), leased.clone(), Trigger::Request);
         let booking = booking_json(&leased.record.reference, 1);
-        // The body is not a booking, so the effect of the send is unknown.
+        // The body is not a booking, so the effect of the call is unknown.
         world.booking.respond(&[(201, "[]")]).await;
         if let Some(next_status) = next_status {
             world.booking.respond(&[(next_status, &booking)]).await;
@@ -144,8 +144,8 @@ async fn the_capabilities_decide_what_follows_an_unknown_send() {
             assert!(is_completed(&outcome, 201), "{capabilities:?}");
         } else {
             assert_eq!(outcome, Outcome::Pending);
-            // The worker ended its lease and stored the time of its send, so the release job can
-            // take over at once.
+            // The worker ended its lease and stored the time of its call, so the release job can
+            // take over immediately.
             let record = world.record(&leased).await.unwrap();
             assert!(
                 matches!(record.state, State::InProgress { ended_by_worker: true, .. }),
@@ -202,7 +202,7 @@ async fn a_takeover_believes_not_found_only_if_no_second_booking_can_follow() {
         Pending,
     }
     let settled = SETTLES_AFTER_MS + 1000;
-    // The second value is the age of the last unknown send.
+    // The second value is the age of the last call with an unknown outcome.
     let cases: [(Capabilities, Option<i64>, Trigger, Expected); 8] = [
         (LOOKUP, Some(settled), JOB, Expected::Released),
         (LOOKUP, Some(settled), REBOOK, Expected::SentAgain),
@@ -276,7 +276,7 @@ async fn without_lookup_a_takeover_sends_only_if_no_second_booking_can_follow() 
 }
 
 #[tokio::test]
-async fn the_release_job_releases_a_key_for_good_if_nothing_was_sent() {
+async fn the_release_job_releases_a_key_permanently_if_nothing_was_sent() {
     let world = World::new().await;
     let leased = world.claim().await;
     let leased = world.take_over(&leased, None).await;

@@ -18,7 +18,7 @@ use jobs::booking::{
 };
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{Outcome, Settler};
-use jobs::operator::bookings::Listed;
+use jobs::operator::bookings::ListedBooking;
 use jobs::operator::{Finding, Operator, OperatorError};
 use jobs::process::boot_clock::skip_for_test;
 use jobs::scheduled::release_stale_leases::ReleaseStaleLeases;
@@ -29,7 +29,7 @@ use super::world::{BOTH, JOB, SETTLES_AFTER_MS, World, ends_in, is_completed, st
 
 /// The next call and its result.
 #[derive(Debug)]
-enum Turn {
+enum ScriptedCall {
     Create(SendResult<Created>),
     /// Under a reference that an earlier attempt may have used.
     CreateAgain(SendResult<Created>),
@@ -47,27 +47,27 @@ const LATE: Duration = Duration::from_millis(19_500);
 
 #[derive(Debug, Default)]
 struct Supplier {
-    turns: Mutex<VecDeque<Turn>>,
+    script: Mutex<VecDeque<ScriptedCall>>,
     /// The reference of each call.
     references: Mutex<Vec<String>>,
 }
 
 impl Supplier {
-    fn new(turns: impl IntoIterator<Item = Turn>) -> Arc<Self> {
+    fn new(script: impl IntoIterator<Item = ScriptedCall>) -> Arc<Self> {
         Arc::new(Self {
-            turns: Mutex::new(turns.into_iter().collect()),
+            script: Mutex::new(script.into_iter().collect()),
             references: Mutex::default(),
         })
     }
 
-    fn next(&self, reference: &str) -> Turn {
+    fn next(&self, reference: &str) -> ScriptedCall {
         self.references.lock().unwrap().push(reference.to_owned());
-        self.turns.lock().unwrap().pop_front().expect("a call that the test does not expect")
+        self.script.lock().unwrap().pop_front().expect("a call that the test does not expect")
     }
 
     /// All calls were made. Returns their references.
     fn references(&self) -> Vec<String> {
-        assert!(self.turns.lock().unwrap().is_empty(), "never called: {:?}", self.turns);
+        assert!(self.script.lock().unwrap().is_empty(), "never called: {:?}", self.script);
         self.references.lock().unwrap().clone()
     }
 }
@@ -76,32 +76,36 @@ impl Supplier {
 impl BookingSystem for Supplier {
     async fn create(&self, new: &NewBooking<'_>) -> SendResult<Created> {
         match (self.next(new.reference), new.used_before) {
-            (Turn::Create(result), false) | (Turn::CreateAgain(result), true) => result,
-            (Turn::CreateLate, false) => {
+            (ScriptedCall::Create(result), false) | (ScriptedCall::CreateAgain(result), true) => {
+                result
+            }
+            (ScriptedCall::CreateLate, false) => {
                 skip_for_test(LATE);
                 assert!(!(new.lease_lasts)());
                 SendResult::NoEffect(NoEffect::NoConnection)
             }
-            (turn, used_before) => {
-                panic!("an unexpected hold: {turn:?}, used before: {used_before}")
+            (scripted, used_before) => {
+                panic!("an unexpected hold: {scripted:?}, used before: {used_before}")
             }
         }
     }
 
     async fn confirm(&self, held: &NewBooking<'_>) -> SendResult<Booking> {
-        let Turn::Confirm(result) = self.next(held.reference) else {
+        let ScriptedCall::Confirm(result) = self.next(held.reference) else {
             panic!("an unexpected confirmation")
         };
         result
     }
 
     async fn change(&self, reference: &str, _: &str, _: &Details, _: LeaseLasts<'_>) -> SendResult {
-        let Turn::Change(result) = self.next(reference) else { panic!("an unexpected change") };
+        let ScriptedCall::Change(result) = self.next(reference) else {
+            panic!("an unexpected change")
+        };
         result
     }
 
     async fn cancel(&self, reference: &str, _: &str) -> SendResult {
-        let Turn::Cancel(result) = self.next(reference) else {
+        let ScriptedCall::Cancel(result) = self.next(reference) else {
             panic!("an unexpected cancellation")
         };
         result
@@ -109,12 +113,12 @@ impl BookingSystem for Supplier {
 
     async fn look_up(&self, reference: &str) -> LookupResult {
         match self.next(reference) {
-            Turn::LookUp(result) => result,
-            Turn::LookUpLate(result) => {
+            ScriptedCall::LookUp(result) => result,
+            ScriptedCall::LookUpLate(result) => {
                 skip_for_test(LATE);
                 result
             }
-            turn => panic!("an unexpected lookup: {turn:?}"),
+            scripted => panic!("an unexpected lookup: {scripted:?}"),
         }
     }
 
@@ -129,12 +133,12 @@ fn booking() -> Booking {
     Booking { booking_id: "BK-1".into(), shown: Shown::default() }
 }
 
-fn held() -> Turn {
-    Turn::Create(HELD)
+fn held() -> ScriptedCall {
+    ScriptedCall::Create(HELD)
 }
 
-fn confirmed() -> Turn {
-    Turn::Confirm(SendResult::Done { status: 200, result: booking() })
+fn confirmed() -> ScriptedCall {
+    ScriptedCall::Confirm(SendResult::Done { status: 200, result: booking() })
 }
 
 fn refused<T>() -> SendResult<T> {
@@ -150,9 +154,9 @@ async fn run(
     world: &World,
     leased: LeasedKey,
     trigger: Trigger,
-    turns: impl IntoIterator<Item = Turn>,
+    script: impl IntoIterator<Item = ScriptedCall>,
 ) -> (Outcome, Vec<String>) {
-    let supplier = Supplier::new(turns);
+    let supplier = Supplier::new(script);
     let outcome = start_worker(settler(world, &supplier), leased, trigger).await.unwrap();
     (outcome, supplier.references())
 }
@@ -169,7 +173,8 @@ async fn a_hold_is_confirmed_by_its_worker_or_by_the_next_one() {
         let world = World::new().await;
         let leased = world.claim_and_take_over(0).await;
         let (outcome, _) =
-            run(&world, leased, trigger, [Turn::LookUp(LookupResult::Held), confirmed()]).await;
+            run(&world, leased, trigger, [ScriptedCall::LookUp(LookupResult::Held), confirmed()])
+                .await;
         assert!(is_completed(&outcome, 201), "{outcome:?}");
     }
 }
@@ -178,12 +183,12 @@ async fn a_hold_is_confirmed_by_its_worker_or_by_the_next_one() {
 async fn a_key_with_a_hold_is_never_unclaimed() {
     let world = World::new().await;
     let leased = world.claim().await;
-    let busy = Turn::Confirm(SendResult::NoEffect(NoEffect::Busy { retry_after_s: 1 }));
+    let busy = ScriptedCall::Confirm(SendResult::NoEffect(NoEffect::Busy { retry_after_s: 1 }));
     let (outcome, _) = run(
         &world,
         leased,
         Trigger::Request,
-        [held(), busy, Turn::LookUp(LookupResult::Held), confirmed()],
+        [held(), busy, ScriptedCall::LookUp(LookupResult::Held), confirmed()],
     )
     .await;
     assert!(is_completed(&outcome, 201), "{outcome:?}");
@@ -194,7 +199,7 @@ async fn a_spent_reference_is_replaced_once_no_confirmation_can_revive_its_hold(
     let world = World::new().await;
     let leased = world.claim_and_take_over(SETTLES_AFTER_MS - 5000).await;
     let (outcome, _) =
-        run(&world, leased, Trigger::Request, [Turn::LookUp(LookupResult::Spent)]).await;
+        run(&world, leased, Trigger::Request, [ScriptedCall::LookUp(LookupResult::Spent)]).await;
     assert_eq!(outcome, Outcome::Pending);
 
     let world = World::new().await;
@@ -204,7 +209,7 @@ async fn a_spent_reference_is_replaced_once_no_confirmation_can_revive_its_hold(
         &world,
         leased,
         Trigger::Request,
-        [Turn::LookUp(LookupResult::Spent), held(), confirmed()],
+        [ScriptedCall::LookUp(LookupResult::Spent), held(), confirmed()],
     )
     .await;
     assert!(is_completed(&outcome, 201), "{outcome:?}");
@@ -212,38 +217,42 @@ async fn a_spent_reference_is_replaced_once_no_confirmation_can_revive_its_hold(
     assert_eq!(references, [id, noted.clone(), noted]);
 }
 
-/// Some suppliers show an expired hold as if there was none, and refuse its reference for good.
+/// Some suppliers show an expired hold as if there was none, and refuse its reference permanently.
 /// Repeating it proves nothing new, so a caller who retries must not postpone the replacement.
 #[tokio::test]
 async fn repeating_a_spent_reference_does_not_postpone_its_replacement() {
     let world = World::new().await;
     let leased = world.claim_and_take_over(5000).await;
     let sent_until = leased.record.maybe_sent_until_ms;
-    let turns = [Turn::LookUp(LookupResult::NotFound), Turn::CreateAgain(SendResult::Spent)];
-    assert_eq!(run(&world, leased.clone(), Trigger::Request, turns).await.0, Outcome::Pending);
+    let script = [
+        ScriptedCall::LookUp(LookupResult::NotFound),
+        ScriptedCall::CreateAgain(SendResult::Spent),
+    ];
+    assert_eq!(run(&world, leased.clone(), Trigger::Request, script).await.0, Outcome::Pending);
     assert_eq!(world.record(&leased).await.unwrap().maybe_sent_until_ms, sent_until);
 
     let world = World::new().await;
     let leased = world.claim_and_take_over(SETTLES_AFTER_MS + 1000).await;
-    let turns = [
-        Turn::LookUp(LookupResult::NotFound),
-        Turn::CreateAgain(SendResult::Spent),
+    let script = [
+        ScriptedCall::LookUp(LookupResult::NotFound),
+        ScriptedCall::CreateAgain(SendResult::Spent),
         held(),
         confirmed(),
     ];
-    assert!(is_completed(&run(&world, leased, Trigger::Request, turns).await.0, 201));
+    assert!(is_completed(&run(&world, leased, Trigger::Request, script).await.0, 201));
 }
 
 /// The request may still take effect, or the supplier answers every used reference that way.
 #[tokio::test]
 async fn a_repeated_reference_that_gets_5xx_is_replaced_only_once_that_request_cannot_arrive() {
-    let absent = || Turn::LookUp(LookupResult::NotFound);
+    let absent = || ScriptedCall::LookUp(LookupResult::NotFound);
     let rebook = Trigger::Recovery { rebook: true };
     let world = World::new().await;
     let first = world.claim_and_take_over(SETTLES_AFTER_MS + 1000).await;
     let id = first.record.reservation_id.clone();
-    let turns = [absent(), Turn::CreateAgain(SendResult::Unknown(Unknown::Status(504))), absent()];
-    assert_eq!(run(&world, first.clone(), Trigger::Request, turns).await.0, Outcome::Pending);
+    let script =
+        [absent(), ScriptedCall::CreateAgain(SendResult::Unknown(Unknown::Status(504))), absent()];
+    assert_eq!(run(&world, first.clone(), Trigger::Request, script).await.0, Outcome::Pending);
 
     let early = world.take_over(&first, None).await;
     assert_eq!(run(&world, early.clone(), Trigger::Request, [absent()]).await.0, Outcome::Pending);
@@ -257,15 +266,19 @@ async fn a_repeated_reference_that_gets_5xx_is_replaced_only_once_that_request_c
     assert!(references[0] == id && references[1] != id, "{references:?}");
 }
 
-/// A request under the spent reference may still be under way, so "not found" proves nothing soon
+/// A request under the spent reference may still be in flight, so "not found" proves nothing soon
 /// after the replacement.
 #[tokio::test]
 async fn under_a_replaced_reference_nothing_is_sent_twice() {
     let world = World::new().await;
     let leased = world.claim().await;
-    let lost = Turn::Create(SendResult::Unknown(Unknown::TimedOut));
-    let turns = [Turn::Create(SendResult::Spent), lost, Turn::LookUp(LookupResult::NotFound)];
-    assert_eq!(run(&world, leased, Trigger::Request, turns).await.0, Outcome::Pending);
+    let lost = ScriptedCall::Create(SendResult::Unknown(Unknown::TimedOut));
+    let script = [
+        ScriptedCall::Create(SendResult::Spent),
+        lost,
+        ScriptedCall::LookUp(LookupResult::NotFound),
+    ];
+    assert_eq!(run(&world, leased, Trigger::Request, script).await.0, Outcome::Pending);
 }
 
 #[tokio::test]
@@ -284,7 +297,8 @@ async fn only_the_owner_of_the_lease_replaces_a_reference() {
         Some("first")
     );
     let (_, references) =
-        run(&world, other, JOB, [Turn::LookUp(LookupResult::Unknown(Unknown::Undecided))]).await;
+        run(&world, other, JOB, [ScriptedCall::LookUp(LookupResult::Unknown(Unknown::Undecided))])
+            .await;
     assert_eq!(references, ["first"]);
 }
 
@@ -294,21 +308,23 @@ async fn the_outcome_of_a_refusal_says_why() {
     let sold_out = || Refusal::said(409, Some("sold_out"), Some("Sorry"));
     let world = World::new().await;
     let leased = world.claim().await;
-    let turns =
-        [Turn::Create(SendResult::Refused(sold_out())), Turn::LookUp(LookupResult::NotFound)];
+    let script = [
+        ScriptedCall::Create(SendResult::Refused(sold_out())),
+        ScriptedCall::LookUp(LookupResult::NotFound),
+    ];
     assert_eq!(
-        run(&world, leased, Trigger::Request, turns).await.0.reason(),
+        run(&world, leased, Trigger::Request, script).await.0.reason(),
         Some(Reason::SoldOut)
     );
 
     let before = world.confirmed_reservation().await;
     let leased = world.claim_cancellation(&before).await;
-    let turns = [
-        Turn::Cancel(SendResult::Refused(sold_out())),
-        Turn::LookUp(LookupResult::Found(booking())),
+    let script = [
+        ScriptedCall::Cancel(SendResult::Refused(sold_out())),
+        ScriptedCall::LookUp(LookupResult::Found(booking())),
     ];
     assert_eq!(
-        run(&world, leased, Trigger::Request, turns).await.0.reason(),
+        run(&world, leased, Trigger::Request, script).await.0.reason(),
         Some(Reason::SoldOut)
     );
 }
@@ -317,27 +333,36 @@ async fn the_outcome_of_a_refusal_says_why() {
 async fn a_hold_whose_confirmation_is_refused_is_cancelled() {
     let world = World::new().await;
     let leased = world.claim().await;
-    let cancelled = Turn::Cancel(SendResult::Done { status: 200, result: () });
-    let turns = [held(), Turn::Confirm(refused()), Turn::LookUp(LookupResult::Held), cancelled];
-    assert!(is_completed(&run(&world, leased, Trigger::Request, turns).await.0, 422));
+    let cancelled = ScriptedCall::Cancel(SendResult::Done { status: 200, result: () });
+    let script = [
+        held(),
+        ScriptedCall::Confirm(refused()),
+        ScriptedCall::LookUp(LookupResult::Held),
+        cancelled,
+    ];
+    assert!(is_completed(&run(&world, leased, Trigger::Request, script).await.0, 422));
 
     // The refusal answered a copy of our request.
     let world = World::new().await;
     let leased = world.claim().await;
-    let turns = [held(), Turn::Confirm(refused()), Turn::LookUp(LookupResult::Found(booking()))];
-    assert!(is_completed(&run(&world, leased, Trigger::Request, turns).await.0, 201));
+    let script = [
+        held(),
+        ScriptedCall::Confirm(refused()),
+        ScriptedCall::LookUp(LookupResult::Found(booking())),
+    ];
+    assert!(is_completed(&run(&world, leased, Trigger::Request, script).await.0, 201));
 }
 
 /// Leaves a key whose confirmation was refused, and whose cancellation has an unknown outcome.
 async fn lose_the_cancellation(world: &World) -> LeasedKey {
     let leased = world.claim().await;
-    let turns = [
+    let script = [
         held(),
-        Turn::Confirm(SendResult::Refused(Refusal::said(409, Some("sold_out"), None))),
-        Turn::LookUp(LookupResult::Held),
-        Turn::Cancel(SendResult::Unknown(Unknown::TimedOut)),
+        ScriptedCall::Confirm(SendResult::Refused(Refusal::said(409, Some("sold_out"), None))),
+        ScriptedCall::LookUp(LookupResult::Held),
+        ScriptedCall::Cancel(SendResult::Unknown(Unknown::TimedOut)),
     ];
-    assert_eq!(run(world, leased.clone(), Trigger::Request, turns).await.0, Outcome::Pending);
+    assert_eq!(run(world, leased.clone(), Trigger::Request, script).await.0, Outcome::Pending);
     leased
 }
 
@@ -353,20 +378,20 @@ async fn no_call_goes_out_while_the_cancellation_of_a_hold_may_arrive() {
 
 #[tokio::test]
 async fn a_lookup_tells_what_the_lost_cancellation_of_a_hold_has_done() {
-    let found = || Turn::LookUp(LookupResult::Found(booking()));
-    let cancelled = Turn::Cancel(SendResult::Done { status: 200, result: () });
-    for (turns, status) in [
-        (vec![Turn::LookUp(LookupResult::Held), cancelled], 422),
-        (vec![Turn::LookUp(LookupResult::HoldCancelled)], 422),
-        (vec![Turn::LookUp(LookupResult::NotFound)], 422),
-        (vec![Turn::LookUp(LookupResult::Spent)], 422),
+    let found = || ScriptedCall::LookUp(LookupResult::Found(booking()));
+    let cancelled = ScriptedCall::Cancel(SendResult::Done { status: 200, result: () });
+    for (script, status) in [
+        (vec![ScriptedCall::LookUp(LookupResult::Held), cancelled], 422),
+        (vec![ScriptedCall::LookUp(LookupResult::HoldCancelled)], 422),
+        (vec![ScriptedCall::LookUp(LookupResult::NotFound)], 422),
+        (vec![ScriptedCall::LookUp(LookupResult::Spent)], 422),
         (vec![found(), found()], 201),
     ] {
         let world = World::new().await;
         let first = lose_the_cancellation(&world).await;
         let age = format!("maybe_sent_until_ms = maybe_sent_until_ms - 2 * {SETTLES_AFTER_MS}");
         world.execute(&format!("UPDATE idempotency_key SET {age}")).await;
-        let (outcome, _) = run(&world, world.take_over(&first, None).await, JOB, turns).await;
+        let (outcome, _) = run(&world, world.take_over(&first, None).await, JOB, script).await;
         assert!(is_completed(&outcome, status), "{outcome:?}");
         assert_eq!(outcome.reason(), (status == 422).then_some(Reason::SoldOut));
     }
@@ -383,13 +408,17 @@ async fn an_operator_waits_for_the_cancellation_of_a_hold_and_a_released_key_boo
     let early = operator.resolve(&seen, &Finding::Booked("BK-1".into()), &action, false).await;
     assert!(matches!(early, Err(OperatorError::MayStillArrive { .. })), "{early:?}");
     world.execute("UPDATE idempotency_key SET parked_at_ms = 1").await;
-    let listed = Listed { reference: seen.reference.clone(), booking_id: "BK-1".into() };
+    let listed = ListedBooking { reference: seen.reference.clone(), booking_id: "BK-1".into() };
     let early = operator.adopt(listed, None, "local".into(), None, None, Some(&action)).await;
     assert!(early.unwrap_err().to_string().contains("our cancellation may still arrive"));
 
     operator.resolve(&seen, &Finding::NotBooked, &action, true).await.unwrap();
-    let turns = [Turn::LookUp(LookupResult::NotFound), Turn::CreateAgain(HELD), confirmed()];
-    assert!(is_completed(&run(&world, world.claim().await, Trigger::Request, turns).await.0, 201));
+    let script = [
+        ScriptedCall::LookUp(LookupResult::NotFound),
+        ScriptedCall::CreateAgain(HELD),
+        confirmed(),
+    ];
+    assert!(is_completed(&run(&world, world.claim().await, Trigger::Request, script).await.0, 201));
 }
 
 #[tokio::test]
@@ -397,8 +426,9 @@ async fn only_the_owner_of_the_lease_cancels_a_hold() {
     let world = World::new().await;
     let leased = world.claim().await;
     world.take_over(&leased, None).await;
-    let turns = [held(), Turn::Confirm(refused()), Turn::LookUp(LookupResult::Held)];
-    assert_eq!(run(&world, leased, Trigger::Request, turns).await.0, Outcome::LeaseLost);
+    let script =
+        [held(), ScriptedCall::Confirm(refused()), ScriptedCall::LookUp(LookupResult::Held)];
+    assert_eq!(run(&world, leased, Trigger::Request, script).await.0, Outcome::LeaseLost);
 }
 
 /// A worker in between may have sent the request again.
@@ -412,7 +442,8 @@ async fn only_the_next_attempt_checks_the_refusal_that_a_worker_has_left() {
         for _ in 0..takeovers {
             leased = world.take_over(&leased, Some(0)).await;
         }
-        let (outcome, _) = run(&world, leased, JOB, [Turn::LookUp(LookupResult::NotFound)]).await;
+        let (outcome, _) =
+            run(&world, leased, JOB, [ScriptedCall::LookUp(LookupResult::NotFound)]).await;
         assert_eq!(is_completed(&outcome, 422), takeovers == 1, "{outcome:?}");
     }
 }
@@ -421,13 +452,16 @@ async fn only_the_next_attempt_checks_the_refusal_that_a_worker_has_left() {
 /// worker may soon book, or confirm the hold.
 #[tokio::test]
 async fn nothing_is_sent_after_a_question_that_outlasts_the_lease() {
-    let late_lookup = Turn::LookUpLate(LookupResult::Held);
-    for turns in [vec![Turn::CreateLate], vec![held(), Turn::Confirm(refused()), late_lookup]] {
+    let late_lookup = ScriptedCall::LookUpLate(LookupResult::Held);
+    for script in [
+        vec![ScriptedCall::CreateLate],
+        vec![held(), ScriptedCall::Confirm(refused()), late_lookup],
+    ] {
         let world = World::with_short_lock_timeout().await;
         let leased = ends_in(world.claim().await, 20_000);
         let writer = world.connect().await;
         writer.execute_unprepared("BEGIN IMMEDIATE").await.unwrap();
-        assert_eq!(run(&world, leased, Trigger::Request, turns).await.0, Outcome::Pending);
+        assert_eq!(run(&world, leased, Trigger::Request, script).await.0, Outcome::Pending);
     }
 }
 
@@ -435,31 +469,36 @@ async fn nothing_is_sent_after_a_question_that_outlasts_the_lease() {
 async fn a_refused_confirmation_proves_nothing_while_an_earlier_one_may_arrive() {
     let world = World::new().await;
     let leased = world.claim_and_take_over(0).await;
-    let turns = [Turn::LookUp(LookupResult::Held), Turn::Confirm(refused())];
-    assert_eq!(run(&world, leased, JOB, turns).await.0, Outcome::Pending);
+    let script = [ScriptedCall::LookUp(LookupResult::Held), ScriptedCall::Confirm(refused())];
+    assert_eq!(run(&world, leased, JOB, script).await.0, Outcome::Pending);
 }
 
 /// The next worker has to wait until it can take effect no more.
 #[tokio::test]
 async fn what_may_have_reached_the_supplier_is_remembered() {
-    let unclear = || Turn::LookUp(LookupResult::Unknown(Unknown::Undecided));
-    let lost = || Turn::Cancel(SendResult::Unknown(Unknown::TimedOut));
-    for turns in [
-        vec![held(), Turn::Confirm(SendResult::Unknown(Unknown::TimedOut))],
-        vec![held(), Turn::Confirm(refused()), unclear()],
-        vec![held(), Turn::Confirm(refused()), Turn::LookUp(LookupResult::Held), lost()],
+    let unclear = || ScriptedCall::LookUp(LookupResult::Unknown(Unknown::Undecided));
+    let lost = || ScriptedCall::Cancel(SendResult::Unknown(Unknown::TimedOut));
+    for script in [
+        vec![held(), ScriptedCall::Confirm(SendResult::Unknown(Unknown::TimedOut))],
+        vec![held(), ScriptedCall::Confirm(refused()), unclear()],
         vec![
             held(),
-            Turn::Confirm(refused()),
-            Turn::LookUp(LookupResult::Held),
-            Turn::Cancel(refused()),
+            ScriptedCall::Confirm(refused()),
+            ScriptedCall::LookUp(LookupResult::Held),
+            lost(),
         ],
-        vec![held(), Turn::Confirm(SendResult::Spent), unclear()],
+        vec![
+            held(),
+            ScriptedCall::Confirm(refused()),
+            ScriptedCall::LookUp(LookupResult::Held),
+            ScriptedCall::Cancel(refused()),
+        ],
+        vec![held(), ScriptedCall::Confirm(SendResult::Spent), unclear()],
     ] {
         let world = World::new().await;
         let leased = world.claim().await;
-        let calls = format!("{turns:?}");
-        assert_eq!(run(&world, leased.clone(), JOB, turns).await.0, Outcome::Pending, "{calls}");
+        let calls = format!("{script:?}");
+        assert_eq!(run(&world, leased.clone(), JOB, script).await.0, Outcome::Pending, "{calls}");
         assert!(world.record(&leased).await.unwrap().maybe_sent_until_ms.is_some(), "{calls}");
     }
 }
@@ -469,9 +508,13 @@ async fn an_accepted_change_that_the_booking_does_not_show_is_remembered() {
     let world = World::new().await;
     let before = world.confirmed_reservation().await;
     let leased = world.claim_change(&before, 7).await;
-    let (outcome, _) =
-        run(&world, leased.clone(), JOB, [Turn::Change(SendResult::Unknown(Unknown::NotShown))])
-            .await;
+    let (outcome, _) = run(
+        &world,
+        leased.clone(),
+        JOB,
+        [ScriptedCall::Change(SendResult::Unknown(Unknown::NotShown))],
+    )
+    .await;
     assert_eq!(outcome, Outcome::Pending);
     assert!(world.record(&leased).await.unwrap().maybe_sent_until_ms.is_some());
 }
@@ -483,7 +526,13 @@ async fn an_accepted_change_that_the_booking_does_not_show_is_rechecked_once_no_
     let world = World::new().await;
     let before = world.confirmed_reservation().await;
     let leased = world.claim_change(&before, 7).await;
-    run(&world, leased.clone(), JOB, [Turn::Change(SendResult::Unknown(Unknown::NotShown))]).await;
+    run(
+        &world,
+        leased.clone(),
+        JOB,
+        [ScriptedCall::Change(SendResult::Unknown(Unknown::NotShown))],
+    )
+    .await;
     let record = world.record(&leased).await.unwrap();
     let State::OutcomeUnknown { next_check_at_ms: Some(next_check_at_ms) } = record.state else {
         panic!("{record:?}")
@@ -496,15 +545,16 @@ async fn an_accepted_change_that_the_booking_does_not_show_is_rechecked_once_no_
 async fn an_accepted_change_that_is_never_made_is_refused_once_no_copy_can_arrive() {
     let found = |quantity: i32| {
         let shown = Shown::read(format!(r#"{{"quantity":{quantity}}}"#).as_bytes());
-        Turn::LookUp(LookupResult::Found(Booking { shown, ..booking() }))
+        ScriptedCall::LookUp(LookupResult::Found(Booking { shown, ..booking() }))
     };
     for (quantity, status) in [(1, 422), (7, 200)] {
         let world = World::new().await;
         let before = world.confirmed_reservation().await;
         let leased = world.claim_change(&before, 7).await;
         let leased = world.take_over(&leased, Some(SETTLES_AFTER_MS + 1000)).await;
-        let turns = [Turn::Change(SendResult::Unknown(Unknown::NotShown)), found(quantity)];
-        let (outcome, _) = run(&world, leased, JOB, turns).await;
+        let script =
+            [ScriptedCall::Change(SendResult::Unknown(Unknown::NotShown)), found(quantity)];
+        let (outcome, _) = run(&world, leased, JOB, script).await;
         assert!(is_completed(&outcome, status), "{outcome:?}");
     }
 }
@@ -519,7 +569,7 @@ async fn a_change_names_the_latest_reference_of_its_booking() {
             .await
             .unwrap()
     );
-    let applied = Turn::Change(SendResult::Done { status: 200, result: () });
+    let applied = ScriptedCall::Change(SendResult::Done { status: 200, result: () });
     let (outcome, references) = run(&world, leased, Trigger::Request, [applied]).await;
     assert!(is_completed(&outcome, 200), "{outcome:?}");
     assert_eq!(references, ["latest"]);
@@ -531,7 +581,7 @@ async fn a_hold_that_the_supplier_cancelled_is_a_refusal_once_nothing_can_revive
         let world = World::new().await;
         let leased = world.claim_and_take_over(sent_ms_ago).await;
         let (outcome, _) =
-            run(&world, leased, JOB, [Turn::LookUp(LookupResult::HoldCancelled)]).await;
+            run(&world, leased, JOB, [ScriptedCall::LookUp(LookupResult::HoldCancelled)]).await;
         assert!(
             status.map_or(outcome == Outcome::Pending, |status| is_completed(&outcome, status)),
             "{outcome:?}"
@@ -544,8 +594,8 @@ async fn the_final_check_cancels_a_late_hold() {
     let world = World::new().await;
     let leased = world.claim().await;
     world.keys.release(&leased.lease, Some(0), Some(0), 60_000).await.unwrap();
-    let cancelled = Turn::Cancel(SendResult::Done { status: 200, result: () });
-    let supplier = Supplier::new([Turn::LookUp(LookupResult::Held), cancelled]);
+    let cancelled = ScriptedCall::Cancel(SendResult::Done { status: 200, result: () });
+    let supplier = Supplier::new([ScriptedCall::LookUp(LookupResult::Held), cancelled]);
     let job = ReleaseStaleLeases {
         settler: settler(&world, &supplier),
         calls: 1,
@@ -580,7 +630,11 @@ async fn a_retry_never_uses_a_hold_that_the_final_check_cancels() {
         &world,
         again,
         Trigger::Request,
-        [Turn::LookUp(LookupResult::NotFound), Turn::CreateAgain(HELD), confirmed()],
+        [
+            ScriptedCall::LookUp(LookupResult::NotFound),
+            ScriptedCall::CreateAgain(HELD),
+            confirmed(),
+        ],
     )
     .await;
     assert!(is_completed(&outcome, 201), "{outcome:?}");
@@ -591,20 +645,20 @@ async fn a_retry_never_uses_a_hold_that_the_final_check_cancels() {
 async fn a_supplier_that_refuses_every_reference_gets_only_one_more() {
     let world = World::new().await;
     let leased = world.claim().await;
-    let turns = [Turn::Create(SendResult::Spent), Turn::Create(SendResult::Spent)];
-    assert_eq!(run(&world, leased, Trigger::Request, turns).await.0, Outcome::Pending);
+    let script = [ScriptedCall::Create(SendResult::Spent), ScriptedCall::Create(SendResult::Spent)];
+    assert_eq!(run(&world, leased, Trigger::Request, script).await.0, Outcome::Pending);
 }
 
 #[tokio::test]
 async fn the_job_cancels_the_hold_of_a_closed_order_once_no_confirmation_can_arrive() {
-    let done = || Turn::Cancel(SendResult::Done { status: 200, result: () });
+    let done = || ScriptedCall::Cancel(SendResult::Done { status: 200, result: () });
     for (sent_ms_ago, cancellation) in [(0, None), (SETTLES_AFTER_MS, Some(done()))] {
         let world = World::new().await;
         let leased = world.take_over(&world.claim_order(false).await, Some(sent_ms_ago)).await;
         world.close_order().await;
         let is_cancelled = cancellation.is_some();
-        let turns = [Turn::LookUp(LookupResult::Held)].into_iter().chain(cancellation);
-        let (outcome, _) = run(&world, leased, JOB, turns).await;
+        let script = [ScriptedCall::LookUp(LookupResult::Held)].into_iter().chain(cancellation);
+        let (outcome, _) = run(&world, leased, JOB, script).await;
         assert_eq!(is_completed(&outcome, 422), is_cancelled, "{outcome:?}");
     }
 }

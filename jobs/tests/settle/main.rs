@@ -5,6 +5,7 @@
 //! SQL statements, and `api/tests/it` tests what callers see.
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test fails by panicking")]
 
+mod accepted;
 mod booking;
 mod changes;
 mod contexts;
@@ -13,9 +14,8 @@ mod holds;
 mod octo;
 mod operator;
 mod order;
-mod promises;
 mod release_job;
 mod rest;
-mod turns;
+mod slots;
 mod webhooks;
 mod world;

@@ -5,7 +5,7 @@ use entity::extras::Extras;
 use entity::lifecycle::ERASED_NAME;
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
-use jobs::booking::adapter::{self, Sent};
+use jobs::booking::adapter::{self, WriteReply};
 use jobs::booking::octo::{Items, OctoBookingSystem};
 use jobs::booking::{
     BookingSystem as _, CheckError, Context, Created, LookupResult, NewBooking, NoEffect, Reason,
@@ -113,7 +113,7 @@ impl Supplier {
     }
 }
 
-/// A booking of one unit, with other members if `more` has them.
+/// A booking of one unit, with other fields if `more` has them.
 fn booking(status: &str, more: &Value) -> String {
     let mut booking = json!({"id": "OC-1", "uuid": ID, "status": status, "productId": "room",
         "optionId": "o",
@@ -542,7 +542,7 @@ async fn the_settings_choose_the_protocol_and_its_headers() {
 }
 
 #[tokio::test]
-async fn a_cancellation_uses_the_older_address_if_the_newer_one_does_not_exist() {
+async fn a_cancellation_uses_the_older_url_if_the_newer_one_does_not_exist() {
     let mut supplier = Supplier::new().await;
     let cancelled = booking("CANCELLED", &json!({}));
     let done = SendResult::Done { status: 200, result: () };
@@ -681,7 +681,7 @@ async fn a_change_tells_the_new_id_of_the_booking() {
     for responses in [&[(200, &*old), (200, &*new)][..], &[(200, &new)]] {
         let (sent, ()) =
             tokio::join!(system.change(&context, "key", &after), server.respond(responses));
-        let Sent::Done { result, .. } = sent else { panic!("{sent:?}") };
+        let WriteReply::Done { result, .. } = sent else { panic!("{sent:?}") };
         assert_eq!(result.booking_id.as_deref(), Some("OC-2"));
     }
 }

@@ -1,7 +1,7 @@
 //! What an operator does with single keys. `api/tests/it` tests the commands.
 
 use entity::key::{Record, State};
-use entity::lifecycle::{Effect, LeasedKey};
+use entity::lifecycle::{LeasedKey, ReservationEffect};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{Details, Reservation};
 use jobs::engine::representation;
@@ -28,7 +28,12 @@ async fn ordered_reservation(world: &World) -> Reservation {
         Reservation::new(reservation_id.clone(), account, ordered(1), booking_id, created_at_ms);
     world
         .keys
-        .finalize(&leased.lease, &representation::cancelled(), &Effect::Create(new), 60_000)
+        .finalize(
+            &leased.lease,
+            &representation::cancelled(),
+            &ReservationEffect::Create(new),
+            60_000,
+        )
         .await
         .unwrap();
     world.reservation(&reservation_id).await.unwrap()

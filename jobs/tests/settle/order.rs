@@ -17,7 +17,7 @@ use super::world::{
 
 const SETTLES_AFTER: Duration = Duration::from_millis(SETTLES_AFTER_MS.unsigned_abs());
 
-/// The lookup reads "not found" while an earlier send may still take effect. Its response arrives
+/// The lookup reads "not found" while an earlier call may still take effect. Its response arrives
 /// when that is no longer possible, but still proves nothing.
 #[tokio::test]
 async fn a_lookup_result_is_as_old_as_the_start_of_the_lookup() {
@@ -31,7 +31,7 @@ async fn a_lookup_result_is_as_old_as_the_start_of_the_lookup() {
     assert_eq!(world.booking.methods(), ["GET"]);
 }
 
-/// At the takeover, an earlier send may still take effect. By the second lookup that is no longer
+/// At the takeover, an earlier call may still take effect. By the second lookup that is no longer
 /// possible, so the worker believes "not found" and sends.
 #[tokio::test]
 async fn an_earlier_send_grows_older_during_the_attempt() {

@@ -1,5 +1,5 @@
-//! Tests of one run of the release job: which keys it takes, how many calls it makes at once, and
-//! what it reports.
+//! Tests of one run of the release job: which keys it takes, how many calls it makes at the same
+//! time, and what it reports.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ fn job(settler: Settler, calls: usize) -> ReleaseStaleLeases {
     ReleaseStaleLeases { settler, calls, time_limit: Duration::from_secs(60) }
 }
 
-/// Creates a key whose worker ended its lease. Its send can no longer take effect.
+/// Creates a key whose worker ended its lease. Its call can no longer take effect.
 async fn stale_key(world: &World, name: &str) -> LeasedKey {
     let leased = world.claim_key(new_key(name)).await;
     world.keys.end_lease(&leased.lease, Some(SETTLES_AFTER_MS + 1000)).await.unwrap();
@@ -66,7 +66,7 @@ async fn a_run_settles_all_due_keys_and_counts_them() {
 }
 
 #[tokio::test]
-async fn a_run_makes_no_more_calls_at_once_than_configured() {
+async fn a_run_makes_no_more_calls_concurrently_than_configured() {
     let mut world = World::new().await;
     // The limit counts takeovers, rechecks and final checks together.
     for n in 0..5 {

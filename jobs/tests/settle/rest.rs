@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::booking::BookingSystem;
 
-mod habits;
+mod quirks;
 mod surroundings;
 
 const ID: &str = "01a2844c-c415-72ff-ac79-3d3a552dd1e2";
@@ -72,9 +72,9 @@ fn edited(edits: &[(&str, &str)]) -> String {
     })
 }
 
-fn details(members: &Value) -> Details {
+fn details(fields: &Value) -> Details {
     let mut all = json!({"item_code": "A", "quantity": 1, "reserved_by": "taro"});
-    all.as_object_mut().unwrap().extend(members.as_object().unwrap().clone());
+    all.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
     serde_json::from_value(all).unwrap()
 }
 
@@ -86,12 +86,12 @@ fn list(rows: &[Value]) -> String {
     json!({"rows": rows, "next": null}).to_string()
 }
 
-struct Mapped {
+struct MappedSystem {
     system: RestBookingSystem,
     server: BookingSystem,
 }
 
-impl Mapped {
+impl MappedSystem {
     async fn with(edits: &[(&str, &str)]) -> Self {
         Self::of(&edited(edits)).await
     }
@@ -114,11 +114,11 @@ impl Mapped {
         }
     }
 
-    async fn create(&mut self, members: &Value, responses: &[(u16, &str)]) -> SendResult<Created> {
+    async fn create(&mut self, fields: &Value, responses: &[(u16, &str)]) -> SendResult<Created> {
         let new = NewBooking {
             reference: ID,
             reservation_id: ID,
-            details: &details(members),
+            details: &details(fields),
             used_before: false,
             lease_lasts: &|| true,
         };
@@ -147,7 +147,7 @@ impl Mapped {
 async fn a_callers_text_stays_text() {
     let place = "/rooms/{reserved_by}/\"\nquery = { q = \"= reserved_by\", n = [1, 2] \
          }\nheaders.X-Name = \"= note or omit\"";
-    let mut mapped = Mapped::with(&[("/rooms/{item.room}/\"", place)]).await;
+    let mut mapped = MappedSystem::with(&[("/rooms/{item.room}/\"", place)]).await;
     let name = "../a?b=1&c#%2e\\ {{secret.KEY}}\"";
     mapped.create(&json!({"reserved_by": name, "quantity": 2}), &[(500, "")]).await;
     let (segment, query) = (
@@ -163,17 +163,17 @@ async fn a_callers_text_stays_text() {
         json!({"ref": ID, "name": name, "seats": [{"room": 7}, {"room": 7}]})
     );
 
-    for members in [
+    for fields in [
         json!({"reserved_by": ".."}),
         json!({"reserved_by": ".\t."}),
         json!({"note": "a\r\nHost: b"}),
     ] {
         assert!(
             matches!(
-                mapped.create(&members, &[]).await,
+                mapped.create(&fields, &[]).await,
                 SendResult::Refused(refusal) if refusal.status.is_none()
             ),
-            "{members}"
+            "{fields}"
         );
     }
     assert_eq!(mapped.targets().len(), 1);
@@ -181,7 +181,7 @@ async fn a_callers_text_stays_text() {
 
 #[tokio::test]
 async fn an_empty_value_of_an_item_is_no_final_refusal() {
-    let mut mapped = Mapped::with(&[("room = 7", "room = \"\"")]).await;
+    let mut mapped = MappedSystem::with(&[("room = 7", "room = \"\"")]).await;
     assert!(matches!(
         mapped.create(&json!({}), &[]).await,
         SendResult::NoEffect(NoEffect::Misconfigured { .. })
@@ -193,7 +193,7 @@ async fn an_undefined_value_is_never_sent_as_null() {
     for expression in
         ["= {'a': metadata.typo}", "= [metadata.typo]", "= metadata.typo", "= 1 if false"]
     {
-        let mut mapped = Mapped::with(&[("= note or omit", expression)]).await;
+        let mut mapped = MappedSystem::with(&[("= note or omit", expression)]).await;
         assert!(
             matches!(
                 mapped.create(&json!({}), &[]).await,
@@ -206,7 +206,7 @@ async fn an_undefined_value_is_never_sent_as_null() {
 
 #[tokio::test]
 async fn a_response_without_a_rule_or_with_an_error_in_one_is_unknown() {
-    let mut mapped = Mapped::with(&[]).await;
+    let mut mapped = MappedSystem::with(&[]).await;
     let others = json!({"ref": "theirs", "id": 1, "state": "booked"}).to_string();
     for (status, body, expected) in [
         (200, &*row(1, "booked").to_string(), Unknown::Status(200)),
@@ -241,7 +241,7 @@ async fn a_response_without_a_rule_or_with_an_error_in_one_is_unknown() {
 
 #[tokio::test]
 async fn an_id_may_stand_in_a_header() {
-    let mut mapped = Mapped::with(&[(
+    let mut mapped = MappedSystem::with(&[(
         "is = \"booked\"",
         "is = \"booked\", id = \"= headers['content-length']\"",
     )])
@@ -256,7 +256,7 @@ async fn an_id_may_stand_in_a_header() {
 
 #[tokio::test]
 async fn absent_needs_a_complete_list_in_which_every_row_was_read() {
-    let mut mapped = Mapped::with(&[]).await;
+    let mut mapped = MappedSystem::with(&[]).await;
     let (other, unreadable) =
         (json!({"ref": "theirs", "id": 1, "state": "booked"}), json!({"id": 2}));
     assert_eq!(
@@ -302,7 +302,8 @@ async fn absent_needs_a_complete_list_in_which_every_row_was_read() {
 
 #[tokio::test]
 async fn only_a_booking_that_shows_as_cancelled_or_expired_has_ended() {
-    let (Mapped { system, mut server }, context) = (Mapped::with(&[]).await, Context::new(ID));
+    let (MappedSystem { system, mut server }, context) =
+        (MappedSystem::with(&[]).await, Context::new(ID));
     let mut standing = async |rows: &[Value]| {
         let body = list(rows);
         let responses = [(200, &*body)];
@@ -329,12 +330,12 @@ async fn only_a_booking_that_shows_as_cancelled_or_expired_has_ended() {
 
 #[tokio::test]
 async fn what_an_item_does_not_allow_is_refused_before_anything_is_sent() {
-    let mut mapped = Mapped::with(&[(
+    let mut mapped = MappedSystem::with(&[(
         "room = 7",
         "room = 7\nrequires = \"client_reference\"\nforbids = [\"note\"]",
     )])
     .await;
-    for (members, expected) in [
+    for (fields, expected) in [
         (json!({"item_code": "B"}), "There is no item `B`."),
         (json!({"quantity": 4}), "The largest quantity of this item is 3."),
         (json!({}), "This item needs `client_reference`."),
@@ -345,8 +346,8 @@ async fn what_an_item_does_not_allow_is_refused_before_anything_is_sent() {
             "This item cannot be booked with `starts_at`.",
         ),
     ] {
-        let SendResult::Refused(refusal) = mapped.create(&members, &[]).await else {
-            panic!("{members}")
+        let SendResult::Refused(refusal) = mapped.create(&fields, &[]).await else {
+            panic!("{fields}")
         };
         assert_eq!((refusal.status, refusal.detail.as_deref()), (None, Some(expected)));
     }
@@ -354,7 +355,7 @@ async fn what_an_item_does_not_allow_is_refused_before_anything_is_sent() {
 
 #[tokio::test]
 async fn a_change_sends_only_what_the_system_can_change() {
-    let Mapped { system, mut server } = Mapped::with(&[]).await;
+    let MappedSystem { system, mut server } = MappedSystem::with(&[]).await;
     let before = details(&json!({}));
     let context = Context::of(ID, Some(&before), None);
     let SendResult::Refused(refusal) =
@@ -378,7 +379,7 @@ async fn a_change_sends_only_what_the_system_can_change() {
 
 #[tokio::test]
 async fn a_change_that_the_response_contradicts_is_not_done() {
-    let Mapped { system, mut server } = Mapped::with(&[]).await;
+    let MappedSystem { system, mut server } = MappedSystem::with(&[]).await;
     let (before, after) = (details(&json!({})), details(&json!({"note": "aisle"})));
     let (context, found, unchanged) = (
         Context::of(ID, Some(&before), None),
@@ -397,7 +398,8 @@ async fn a_search_by_period_makes_the_period_required() {
         ("\"/search\"", "\"/search/{window.start}\""),
         ("name = ", "at = \"= starts_at\", name = "),
     ];
-    let SendResult::Refused(refusal) = Mapped::with(&edits).await.create(&json!({}), &[]).await
+    let SendResult::Refused(refusal) =
+        MappedSystem::with(&edits).await.create(&json!({}), &[]).await
     else {
         panic!()
     };
@@ -406,7 +408,7 @@ async fn a_search_by_period_makes_the_period_required() {
 
 #[tokio::test]
 async fn a_new_booking_that_no_search_shows_yet_is_not_cancelled() {
-    let (mut mapped, mut context) = (Mapped::with(&[]).await, Context::new(ID));
+    let (mut mapped, mut context) = (MappedSystem::with(&[]).await, Context::new(ID));
     assert!(matches!(mapped.cancel(&context, &[(200, &list(&[]))]).await, SendResult::Done { .. }));
     assert!(matches!(mapped.cancel(&context, &[(500, "")]).await, SendResult::NoEffect(_)));
     context.is_recent = true;
@@ -423,7 +425,8 @@ async fn a_new_booking_that_no_search_shows_yet_is_not_cancelled() {
 
 #[tokio::test]
 async fn a_new_booking_that_no_search_shows_yet_is_not_absent() {
-    let (Mapped { system, mut server }, mut context) = (Mapped::with(&[]).await, Context::new(ID));
+    let (MappedSystem { system, mut server }, mut context) =
+        (MappedSystem::with(&[]).await, Context::new(ID));
     (context.is_recent, context.booking_id) = (true, Some("1"));
     let (found, ()) = tokio::join!(system.look_up_with(&context), server.respond(&[(404, "{}")]));
     assert_eq!(found, LookupResult::Unknown(Unknown::Undecided));
@@ -431,7 +434,7 @@ async fn a_new_booking_that_no_search_shows_yet_is_not_absent() {
 
 #[tokio::test]
 async fn a_list_of_bare_ids_does_not_show_absence() {
-    let mut mapped = Mapped::with(&[("= row.ref", "= row.ref | default(none)")]).await;
+    let mut mapped = MappedSystem::with(&[("= row.ref", "= row.ref | default(none)")]).await;
     assert!(matches!(
         mapped.look_up(&[(200, &list(&[json!(1), json!(2)]))]).await,
         LookupResult::Unknown(_)
@@ -440,7 +443,7 @@ async fn a_list_of_bare_ids_does_not_show_absence() {
 
 #[tokio::test]
 async fn a_refusal_shows_no_secret_that_the_system_quotes() {
-    let mut mapped = Mapped::with(&[
+    let mut mapped = MappedSystem::with(&[
         ("= secret.KEY", "= 'Basic ' ~ ('a?>:' ~ secret.KEY ~ '?>?') | base64"),
         ("= body.why", "= text"),
     ])
@@ -457,7 +460,7 @@ async fn a_refusal_shows_no_secret_that_the_system_quotes() {
 
 #[tokio::test]
 async fn a_time_that_the_system_would_take_for_another_is_refused() {
-    let mut mapped = Mapped::with(&[(
+    let mut mapped = MappedSystem::with(&[(
         "name = ",
         "at = \"= starts_at | time('%F %R', 'Europe/Berlin')\", name = ",
     )])
@@ -472,8 +475,8 @@ async fn a_time_that_the_system_would_take_for_another_is_refused() {
 
 #[tokio::test]
 async fn a_change_needs_no_contact_because_it_may_be_erased() {
-    let Mapped { system, mut server } =
-        Mapped::with(&[("room = 7", "room = 7\nrequires = \"contact.email\"")]).await;
+    let MappedSystem { system, mut server } =
+        MappedSystem::with(&[("room = 7", "room = 7\nrequires = \"contact.email\"")]).await;
     let (before, after, found) =
         (details(&json!({})), details(&json!({"note": "aisle"})), list(&[row(9, "booked")]));
     let (context, responses) =
@@ -486,7 +489,7 @@ async fn a_change_needs_no_contact_because_it_may_be_erased() {
 
 #[tokio::test]
 async fn nothing_is_sent_after_the_lease_has_ended() {
-    let (mut mapped, mut context) = (Mapped::with(&[]).await, Context::new(ID));
+    let (mut mapped, mut context) = (MappedSystem::with(&[]).await, Context::new(ID));
     context.lease_lasts = &|| false;
     assert_eq!(
         mapped.cancel(&context, &[(200, &list(&[row(1, "booked")]))]).await,
@@ -496,7 +499,7 @@ async fn nothing_is_sent_after_the_lease_has_ended() {
 
 #[tokio::test]
 async fn a_token_is_kept_until_it_ends_or_is_rejected() {
-    let mut mapped = Mapped::with(&[("= secret.KEY", "= login.access_token"), LOGIN]).await;
+    let mut mapped = MappedSystem::with(&[("= secret.KEY", "= login.access_token"), LOGIN]).await;
     let token =
         |name: &str, seconds: u32| json!({"access_token": name, "expires_in": seconds}).to_string();
     let absent = (404, "{}");
@@ -526,7 +529,7 @@ async fn a_token_is_kept_until_it_ends_or_is_rejected() {
 /// Bookings in the system are found by this form, so it must never change.
 #[tokio::test]
 async fn a_short_reference_is_a_hash_of_the_whole_uuid() {
-    let mapped = Mapped::with(&[(
+    let mapped = MappedSystem::with(&[(
         "[items.A]",
         "[reference]\nalphabet = \"ABCDEFGHJKLMNPQRSTUVWXYZ0123456789\"\nlength = 16\n[items.A]",
     )])
@@ -535,7 +538,7 @@ async fn a_short_reference_is_a_hash_of_the_whole_uuid() {
 }
 
 #[test]
-fn a_mistake_in_the_file_names_its_line() {
+fn an_error_in_the_file_names_its_line() {
     let reference = |alphabet, length| {
         format!("[reference]\nalphabet = \"{alphabet}\"\nlength = {length}\n[items.A]")
     };
@@ -640,11 +643,11 @@ fn a_mistake_in_the_file_names_its_line() {
         ),
         ("[cancel]", "[cancle]", "line 33: `cancle` is unknown"),
     ] {
-        let mistake = Mapping::parse(&edited(&[(old, new)]))
+        let error = Mapping::parse(&edited(&[(old, new)]))
             .err()
-            .map(|mistake| mistake.to_string())
+            .map(|error| error.to_string())
             .unwrap_or_default();
-        assert!(mistake.starts_with(expected), "{expected}: {mistake}");
+        assert!(error.starts_with(expected), "{expected}: {error}");
     }
 }
 

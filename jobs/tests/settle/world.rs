@@ -7,16 +7,16 @@ use std::sync::Arc;
 use entity::database::{Database, DatabaseSettings};
 use entity::key::{Fingerprint, KeyDigest, Operation, Record, State};
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, Effect, Keys, LeasedKey, NewKey, OrderId, Precondition,
+    ClaimMode, ClaimResult, Keys, LeasedKey, NewKey, OrderId, Precondition, ReservationEffect,
 };
 use entity::tables::reservation::{self, Details, Reservation};
 use jobs::booking::HttpSettings;
 use jobs::booking::http::HttpBookingSystem;
 use jobs::engine::representation;
-use jobs::engine::settle::journal::Journal;
+use jobs::engine::settle::journal::CallLog;
 use jobs::engine::settle::policy::{Capabilities, Timing, Trigger};
 use jobs::engine::settle::{Outcome, SettleSettings, Settler};
-use jobs::gate::{Concurrency, Gate, GateSettings};
+use jobs::gate::{Concurrency, ConcurrencyLimiter, LimiterSettings};
 use jobs::process::boot_clock::BootInstant;
 use sea_orm::{ConnectionTrait as _, DatabaseConnection};
 use tokio::task::JoinHandle;
@@ -34,7 +34,7 @@ pub const JOB: Trigger = Trigger::Recovery { rebook: false };
 
 const BOOKING_TIMEOUT_MS: i64 = 10_000;
 const ABSENT_AFTER_MS: i64 = 10_000;
-/// A send can take effect for this long.
+/// A call can take effect for this long.
 pub const SETTLES_AFTER_MS: i64 = BOOKING_TIMEOUT_MS + ABSENT_AFTER_MS;
 pub const LEASE_MS: i64 = 60_000;
 pub const RETENTION: Duration = Duration::from_secs(3600);
@@ -43,7 +43,7 @@ pub struct World {
     pub keys: Keys,
     pub booking: BookingSystem,
     /// Without one, calls have no limit.
-    pub gate: Option<Gate>,
+    pub limiter: Option<ConcurrencyLimiter>,
     /// `RETRY_ACCEPTED_FOR`.
     pub retry_accepted_for: Duration,
     file: String,
@@ -60,7 +60,7 @@ impl World {
         Self {
             keys: Keys::new(db),
             booking: BookingSystem::listen().await,
-            gate: None,
+            limiter: None,
             retry_accepted_for: Duration::from_secs(300),
             file,
             _folder: folder,
@@ -130,13 +130,26 @@ impl World {
             rebook: false,
         };
         change(&mut settings);
-        let journal = Journal::start(self.keys.db().clone(), "test".into());
+        let call_log = CallLog::start(self.keys.db().clone(), "test".into());
         let timeout = Duration::from_millis(settings.timing.booking_timeout_ms.unsigned_abs());
-        let open =
-            || Gate::new(&GateSettings { concurrency: Concurrency::Off, rate: None, timeout });
-        let (keys, gate) = (self.keys.clone(), self.gate.clone().unwrap_or_else(open));
+        let open = || {
+            ConcurrencyLimiter::new(&LimiterSettings {
+                concurrency: Concurrency::Off,
+                rate: None,
+                timeout,
+            })
+        };
+        let (keys, limiter) = (self.keys.clone(), self.limiter.clone().unwrap_or_else(open));
         let (booking, tasks) = (jobs::booking::adapter::of(booking), TaskTracker::new());
-        Settler::of_parts(keys, booking, gate, settings, self.retry_accepted_for, journal, tasks)
+        Settler::from_parts(
+            keys,
+            booking,
+            limiter,
+            settings,
+            self.retry_accepted_for,
+            call_log,
+            tasks,
+        )
     }
 
     /// Claims a key with the order number 17, whose caller has a 202. `is_ensure`: it is the
@@ -184,7 +197,7 @@ impl World {
     /// Stores a confirmed reservation with quantity 1.
     pub async fn confirmed_reservation(&self) -> Reservation {
         let leased = self.claim_key(new_key("booked")).await;
-        let effect = Effect::Create(Reservation::new(
+        let effect = ReservationEffect::Create(Reservation::new(
             leased.record.reservation_id.clone(),
             "local".into(),
             details(1),

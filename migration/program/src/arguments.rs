@@ -23,28 +23,30 @@ pub fn parse<T: Parser>() -> Result<T, ExitCode> {
     parse_as(T::command())
 }
 
-/// As [`parse`], for a command whose name or help was changed.
+/// Like [`parse`], for a command whose name or help was changed.
 ///
 /// # Errors
-/// As [`parse`].
+/// Like [`parse`].
 pub fn parse_as<T: FromArgMatches>(mut command: Command) -> Result<T, ExitCode> {
     if let [_, flag, folder] = std::env::args_os().collect::<Vec<_>>().as_slice()
         && flag == "--write-manual"
     {
-        return Err(write_manual(command, folder.as_ref()));
+        return Err(write_manual_and_completions(command, folder.as_ref()));
     }
     if let Err(error) = rename_pghostaddr() {
         print_error(format_args!("cannot restart ({error}); rename PGHOSTADDR to PGHOST"));
         return Err(ExitCode::from(2));
     }
     // This is only a warning, because some settings ignore white space and work all the same.
-    if let Some(name) = find_setting(&command, std::env::vars_os(), |value| value.ends_with('\r')) {
+    if let Some(name) =
+        find_invalid_setting(&command, std::env::vars_os(), |value| value.ends_with('\r'))
+    {
         print_error(format_args!(
             "warning: the value of {name} ends with a carriage return: save the settings file \
              with LF line endings instead of CRLF"
         ));
     }
-    if let Some(name) = find_setting(&command, std::env::vars_os(), is_quoted) {
+    if let Some(name) = find_invalid_setting(&command, std::env::vars_os(), is_quoted) {
         print_error(format_args!(
             "the value of {name} is in quotes, which `docker --env-file` keeps as a part of it: \
              remove them"
@@ -54,10 +56,10 @@ pub fn parse_as<T: FromArgMatches>(mut command: Command) -> Result<T, ExitCode> 
     let matches = command.try_get_matches_from_mut(std::env::args_os());
     let arguments = matches
         .and_then(|matches| T::from_arg_matches(&matches))
-        .map_err(|error| explain(&error, &mut command))?;
+        .map_err(|error| print_help_or_error(&error, &mut command))?;
     let environment = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok()).collect();
     for (name, meant) in misspelt_settings(&command, &environment) {
-        if protects_bookings(&meant) {
+        if is_safety_critical(&meant) {
             print_error(format_args!("{name} is not a setting; did you mean {meant}?"));
             return Err(ExitCode::from(2));
         }
@@ -68,9 +70,10 @@ pub fn parse_as<T: FromArgMatches>(mut command: Command) -> Result<T, ExitCode> 
     Ok(arguments)
 }
 
-/// If `PGHOSTADDR` is set, restarts the program in this process with that value in `PGHOST` instead.
-/// Otherwise sqlx would prefer it to the host in `DATABASE_URL`, and open a database without our
-/// keys. sqlx cannot be told to ignore the variable, and only unsafe code can remove one.
+/// If `PGHOSTADDR` is set, restarts the program in this process with that value in `PGHOST`
+/// instead. Otherwise sqlx would prefer it to the host in `DATABASE_URL`, and open a database
+/// without our keys. sqlx cannot be told to ignore the variable, and only unsafe code can remove
+/// one.
 fn rename_pghostaddr() -> std::io::Result<()> {
     let Some(address) = std::env::var_os("PGHOSTADDR") else { return Ok(()) };
     let mut arguments = std::env::args_os();
@@ -81,7 +84,7 @@ fn rename_pghostaddr() -> std::io::Result<()> {
 
 /// Prints the help that was asked for, the commands of a group that was named alone, or the
 /// mistake.
-fn explain(error: &clap::Error, command: &mut Command) -> ExitCode {
+fn print_help_or_error(error: &clap::Error, command: &mut Command) -> ExitCode {
     if !error.use_stderr() {
         let _ = error.print();
         return ExitCode::SUCCESS;
@@ -95,7 +98,7 @@ fn explain(error: &clap::Error, command: &mut Command) -> ExitCode {
     {
         let _ = write!(std::io::stderr(), "{help}");
     } else {
-        print_error(one_line(error, command));
+        print_error(redacted_error_line(error, command));
     }
     ExitCode::from(2)
 }
@@ -105,7 +108,7 @@ fn explain(error: &clap::Error, command: &mut Command) -> ExitCode {
 /// all settings, so that a script can pass the same flags to each.
 #[must_use]
 pub fn show_used_settings(program: Command, uses: impl Fn(&[&str], &str) -> bool) -> Command {
-    fn show_in(
+    fn hide_in_subcommand(
         command: Command,
         group: &[&str],
         settings: &[Arg],
@@ -120,15 +123,17 @@ pub fn show_used_settings(program: Command, uses: impl Fn(&[&str], &str) -> bool
         };
         // A command that has its own copy of a global argument does not inherit it.
         let copies = settings.iter().map(|setting| setting.clone().hide(!is_used(setting)));
-        command.args(copies).mut_subcommands(|inner| show_in(inner, &words, settings, uses))
+        command
+            .args(copies)
+            .mut_subcommands(|inner| hide_in_subcommand(inner, &words, settings, uses))
     }
     let settings: Vec<Arg> =
         program.get_arguments().filter(|argument| argument.is_global_set()).cloned().collect();
-    program.mut_subcommands(|command| show_in(command, &[], &settings, &uses))
+    program.mut_subcommands(|command| hide_in_subcommand(command, &[], &settings, &uses))
 }
 
 /// clap's message in one line, without the value of a secret setting.
-fn one_line(error: &clap::Error, command: &Command) -> String {
+fn redacted_error_line(error: &clap::Error, command: &Command) -> String {
     let text = error.to_string();
     let first: Vec<_> =
         text.lines().take_while(|line| !line.trim().is_empty()).map(str::trim).collect();
@@ -151,7 +156,7 @@ fn one_line(error: &clap::Error, command: &Command) -> String {
 }
 
 /// Names the first setting whose value has a fault. Variables of other programs are left alone.
-fn find_setting(
+fn find_invalid_setting(
     command: &Command,
     environment: impl Iterator<Item = (OsString, OsString)>,
     has_fault: fn(&str) -> bool,
@@ -179,7 +184,7 @@ pub fn is_quoted(value: &str) -> bool {
 /// Whether the default of this setting can lose or repeat a booking: with `BOOKING_ULR`, the
 /// service would book in its sandbox. A name close to any other setting, such as `API_TOKEN`, may
 /// well belong to another program.
-fn protects_bookings(setting: &str) -> bool {
+fn is_safety_critical(setting: &str) -> bool {
     setting.starts_with("BOOKING_")
         || setting.starts_with("OCTO_")
         || matches!(setting, "DATABASE_URL" | "ABSENT_AFTER" | "KEY_RETENTION")
@@ -206,7 +211,7 @@ fn misspelt_settings(command: &Command, environment: &BTreeSet<String>) -> Vec<(
 
 /// Writes manual pages and shell completions for packages, in which every program has the prefix
 /// `reservation-`.
-fn write_manual(command: Command, folder: &Path) -> ExitCode {
+fn write_manual_and_completions(command: Command, folder: &Path) -> ExitCode {
     let name = match command.get_name() {
         "api" => "reservation-api",
         "jobs" => "reservation-jobs",
@@ -238,7 +243,7 @@ mod tests {
     fn a_value_in_quotes_is_found() {
         let command = Command::new("api").arg(Arg::new("token").long("token").env("BOOKING_TOKEN"));
         let found = |name: &str, value: &str| {
-            find_setting(&command, [(name.into(), value.into())].into_iter(), is_quoted)
+            find_invalid_setting(&command, [(name.into(), value.into())].into_iter(), is_quoted)
         };
         for (name, value) in [
             ("BOOKING_TOKEN", "\"abc123\""),

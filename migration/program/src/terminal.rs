@@ -9,9 +9,9 @@ use std::time::Duration;
 
 /// How long a line may wait for its reader. A pipe that nobody reads must stop neither a server nor
 /// its end.
-const READ_WITHIN: Duration = Duration::from_secs(1);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Does something that may block for ever, and waits for it only briefly.
+/// Does something that may block forever, and waits for it only briefly.
 pub fn briefly(work: impl FnOnce() + Send + 'static) {
     let (done, ended) = mpsc::channel();
     let started = std::thread::Builder::new().spawn(move || {
@@ -19,7 +19,7 @@ pub fn briefly(work: impl FnOnce() + Send + 'static) {
         let _ = done.send(());
     });
     if started.is_ok() {
-        let _ = ended.recv_timeout(READ_WITHIN);
+        let _ = ended.recv_timeout(WRITE_TIMEOUT);
     }
 }
 

@@ -130,7 +130,7 @@ impl MigrationTrait for Migration {
                     END $$"
                 ),
                 // Requests queue behind this lock, so it waits briefly. It comes first: of two
-                // webhooks made at once, the second must see the first.
+                // webhooks made at the same time, the second must see the first.
                 &format!(
                     "CREATE FUNCTION webhook_watch() RETURNS trigger LANGUAGE plpgsql \
                          SECURITY DEFINER

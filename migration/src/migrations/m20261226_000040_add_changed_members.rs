@@ -1,5 +1,5 @@
-//! A reservation counts the changes that note their members (`noted_changes`), and has a bit for
-//! each member that one of them changed (`changed_members`). `changed_at_ms` says when the last one
+//! A reservation counts the changes that note their fields (`noted_changes`), and has a bit for
+//! each field that one of them changed (`changed_members`). `changed_at_ms` says when the last one
 //! was stored, which may be long after its claim.
 
 use sea_orm_migration::prelude::*;

@@ -1,7 +1,7 @@
 //! | column | meaning |
 //! |---|---|
 //! | `accepted_at_ms` | The caller got a 202 at this time. |
-//! | `unsent_item` | The item of a key that the release job left because that item was paused. |
+//! | `unsent_item` | The item of a key that the release job left because that item's circuit breaker was open. |
 
 use sea_orm_migration::prelude::*;
 

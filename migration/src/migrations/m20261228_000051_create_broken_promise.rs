@@ -1,5 +1,6 @@
-//! What the release job must not send, and what it must tell a person: requests with a 202 that were
-//! given up, parked keys, and the latest closing of an order. The entities explain the columns.
+//! What the release job must not send, and what it must tell a person: requests with a 202 that
+//! were given up, parked keys, and the latest closing of an order. The entities explain the
+//! columns.
 
 use sea_orm_migration::prelude::*;
 

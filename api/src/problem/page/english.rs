@@ -1,10 +1,10 @@
 //! The texts of the pages in English.
 
-use crate::problem::page::{Frame, Text};
+use crate::problem::page::{ProblemPageLabels, ProblemPageText};
 use crate::problem::{Code, Retry};
 
-pub(super) fn frame(retry: Retry) -> Frame {
-    Frame {
+pub(super) fn labels(retry: Retry) -> ProblemPageLabels {
+    ProblemPageLabels {
         retry: "Can I retry?",
         advice: match retry {
             Retry::SameKey => {
@@ -33,15 +33,15 @@ pub(super) fn frame(retry: Retry) -> Frame {
     }
 }
 
-pub(super) fn text(code: Code) -> Text {
+pub(super) fn text(code: Code) -> ProblemPageText {
     match code {
-        Code::KeyMissing => Text {
+        Code::KeyMissing => ProblemPageText {
             happened: "The request has no `Idempotency-Key` header. `POST` and `PATCH` need one, \
                  so that a retry cannot book twice. Nothing was done.",
             to_do: "Create one random key, such as a UUID, for each new request. Store it, and \
                  send it with the request and with every retry.",
         },
-        Code::KeyMalformed => Text {
+        Code::KeyMalformed => ProblemPageText {
             happened: "The request does not have exactly one valid key. The header was sent twice, \
                  contains a list, has no closing quote, is empty, is longer than 255 characters, \
                  or contains characters that are not visible ASCII. Nothing was done.",
@@ -49,18 +49,18 @@ pub(super) fn text(code: Code) -> Text {
                  \"8e03978e-40d5-43e8-bc93-6894a57f9324\"`. Inside the quotes, write `\\\"` for a \
                  quote and `\\\\` for a backslash.",
         },
-        Code::RequestInvalid => Text {
+        Code::RequestInvalid => ProblemPageText {
             happened: "The body, a query parameter or a header does not match the API description. \
                  `errors` lists everything that is wrong, with a JSON Pointer to the place. \
                  Nothing was done.",
             to_do: "Correct everything in `errors`. JSON is read strictly: unknown and duplicate \
                  members are errors, and an integer has no fraction, exponent or quotes.",
         },
-        Code::Unauthenticated => Text {
+        Code::Unauthenticated => ProblemPageText {
             happened: "The token is missing, unknown or revoked. Nothing was done.",
             to_do: "Send `Authorization: Bearer TOKEN` with a valid token.",
         },
-        Code::Forbidden => Text {
+        Code::Forbidden => ProblemPageText {
             happened: "The server runs without tokens, so it accepts only requests from its own \
                  machine, and this request may come from elsewhere. Or the address is for \
                  operators, and the token is not an operator's. Nothing was done.",
@@ -69,78 +69,78 @@ pub(super) fn text(code: Code) -> Text {
                  `cargo run --bin api token create`), start the server again, and send the token. \
                  An operator's token needs `--role operator`.",
         },
-        Code::NotFound => Text {
+        Code::NotFound => ProblemPageText {
             happened: "This address does not exist, or it belongs to another account. A \
                  reservation also disappears if nothing was booked and its key became free again.",
             to_do: "Check the address. If you were retrying a request, send that request again \
                  with its key.",
         },
-        Code::AnswerErased => Text {
+        Code::AnswerErased => ProblemPageText {
             happened: "The request was carried out earlier, but its stored response held personal \
                  data that the operator has erased since.",
             to_do: "Do not send it again. The reservation itself can still be read by its id.",
         },
-        Code::MethodNotAllowed => Text {
+        Code::MethodNotAllowed => ProblemPageText {
             happened: "The address exists, but it does not support this method.",
             to_do: "Use one of the methods in the `Allow` header.",
         },
-        Code::RequestTimeout => Text {
+        Code::RequestTimeout => ProblemPageText {
             happened: "The request did not arrive completely in time. Nothing was done.",
             to_do: "Send it again.",
         },
-        Code::TooManyRequests => Text {
+        Code::TooManyRequests => ProblemPageText {
             happened: "The account creates new keys faster than it may, or the service is handling \
                  as many requests as it can. Nothing was done, and the key is unchanged. Replays \
                  of stored responses do not count.",
             to_do: "Wait for the seconds in `Retry-After`, then send the request again with the same key.",
         },
-        Code::KeyInProgress => Text {
+        Code::KeyInProgress => ProblemPageText {
             happened: "The first request with this key is still in progress, or waits for its \
                  turn. Once it has begun, it continues even if its caller has disconnected.",
             to_do: "Wait for the seconds in `Retry-After`, then send the request again to get the \
                  response. With `Prefer: wait=10` the service waits up to 10 seconds for it.",
         },
-        Code::ReservationBusy => Text {
+        Code::ReservationBusy => ProblemPageText {
             happened: "The reservation is still being created, or another change to it is not \
                  finished. Your request was not started.",
             to_do: "Wait for the seconds in `Retry-After`, read the reservation again, then send \
                  your request again.",
         },
-        Code::OutcomeUnknown => Text {
+        Code::OutcomeUnknown => ProblemPageText {
             happened: "The request was sent to the booking system, but it is not known yet whether \
                  it was booked.",
             to_do: "Keep this key. A new key could book twice. If the response has `Retry-After`, \
                  the service will check again, so send the same request again later. If it has \
                  none, an operator must settle the key.",
         },
-        Code::VersionStale => Text {
+        Code::VersionStale => ProblemPageText {
             happened: "The reservation has changed since you read it: `If-Match` does not name its \
                  current `ETag`. Nothing was changed.",
             to_do: "Read the reservation again and decide whether you still want the change. Then \
                  send it with the new `ETag`. If your tag begins with `W/`, a proxy has weakened \
                  it: send it without `W/`. Likewise, remove a suffix such as `-gzip`.",
         },
-        Code::IfMatchMissing => Text {
+        Code::IfMatchMissing => ProblemPageText {
             happened: "The request has no `If-Match` header. A change must name the version that \
                  it changes, so that it cannot overwrite a change by somebody else. Nothing was \
                  changed.",
             to_do: "Read the reservation and send its `ETag` in `If-Match`.",
         },
-        Code::BodyTooLarge => Text {
+        Code::BodyTooLarge => ProblemPageText {
             happened: "The body is larger than this service accepts. Nothing was done.",
             to_do: "Send a smaller body. A note has at most 1000 characters.",
         },
-        Code::MediaTypeUnsupported => Text {
+        Code::MediaTypeUnsupported => ProblemPageText {
             happened: "The body is not declared as JSON in UTF-8, or it is compressed. Nothing was done.",
             to_do: "Send `Content-Type: application/json` and no `Content-Encoding`.",
         },
-        Code::KeyReused => Text {
+        Code::KeyReused => ProblemPageText {
             happened: "This key was used before, with different content or for another \
                  reservation. `mismatch` lists the members that differ; it is empty if only the \
                  reservation differs. Nothing was done.",
             to_do: "For a retry, send exactly the first request. For a new request, create a new key.",
         },
-        Code::ReferenceReused => Text {
+        Code::ReferenceReused => ProblemPageText {
             happened: "This `client_reference` already has a reservation, or a request under way, \
                  with different content. `mismatch` lists the members that differ, and \
                  `reservation` shows the reservation if it is booked or cancelled. Nothing was \
@@ -149,42 +149,42 @@ pub(super) fn text(code: Code) -> Text {
                  Change or cancel the reservation that exists. Only a really new order needs a new \
                  reference.",
         },
-        Code::BookingRejected => Text {
+        Code::BookingRejected => ProblemPageText {
             happened: "The booking system refused the request, for example because the item is \
                  sold out, or the reservation can no longer be changed. `reason` and `reason_text` \
                  say why, if the booking system does. If it refuses a `POST` or `PATCH`, the \
                  refusal is stored with the key.",
             to_do: "Do not retry. If you decide to send another request, give it another key.",
         },
-        Code::Internal => Text {
+        Code::Internal => ProblemPageText {
             happened: "The service failed. The key records whether anything was booked.",
             to_do: "Send the request again with the same key. If this happens repeatedly, tell the \
                  operator.",
         },
-        Code::BookingSystemMisconfigured => Text {
+        Code::BookingSystemMisconfigured => ProblemPageText {
             happened: "The booking system does not accept calls from this service (401, 403, 404 \
                  or 405). This attempt booked nothing, and you can retry with the same key.",
             to_do: "The operator must correct the settings. After that, send the request again \
                  with the same key.",
         },
-        Code::BookingSystemUnavailable => Text {
+        Code::BookingSystemUnavailable => ProblemPageText {
             happened: "The service could not connect to the booking system. This attempt booked \
                  nothing, and you can retry with the same key.",
             to_do: "Wait for the seconds in `Retry-After`, then send the request again with the same key.",
         },
-        Code::BookingSystemBusy => Text {
+        Code::BookingSystemBusy => ProblemPageText {
             happened: "The booking system accepts no more requests at the moment. This attempt \
                  booked nothing, and you can retry with the same key.",
             to_do: "Wait for the seconds in `Retry-After`, then send the request again with the same key.",
         },
-        Code::OutcomePending => Text {
+        Code::OutcomePending => ProblemPageText {
             happened: "The request was sent to the booking system, but its outcome was not known \
                  in time. It may have been booked. The service continues to check.",
             to_do: "Wait for the seconds in `Retry-After`, then send the request again with the \
                  same key. You get the response as soon as the outcome is known. Do not create a \
                  new key.",
         },
-        Code::StorageUnavailable => Text {
+        Code::StorageUnavailable => ProblemPageText {
             happened: "The service cannot reach its database. Until it can, it sends nothing to \
                  the booking system.",
             to_do: "Wait for the seconds in `Retry-After`, then send the request again with the same key.",

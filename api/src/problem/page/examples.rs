@@ -2,44 +2,49 @@
 
 use crate::problem::Code;
 
-/// Stands for the address of the server.
-const SERVER: &str = "{server}";
+/// Stands for the URL of the server.
+const SERVER_PLACEHOLDER: &str = "{server}";
 const KEY: &str = r#""8e03978e-40d5-43e8-bc93-6894a57f9324""#;
 
 pub(super) fn curl(code: Code, server: &str) -> String {
-    command(code).replace(SERVER, server)
+    command(code).replace(SERVER_PLACEHOLDER, server)
 }
 
 fn command(code: Code) -> String {
-    let room = data("ROOM-101");
+    let room = curl_data_argument("ROOM-101");
     match code {
         Code::KeyMissing => format!(
-            "curl -i {SERVER}/reservations -H 'Content-Type: application/json' \\\n  {room}"
+            "curl -i {SERVER_PLACEHOLDER}/reservations -H 'Content-Type: application/json' \\\n  {room}"
         ),
         Code::KeyMalformed => post("\"no closing quote", &room),
         Code::RequestInvalid => post(KEY, r#"-d '{"item_code":"ROOM-101","quantity":1.0}'"#),
         Code::Unauthenticated => {
-            format!("curl -i {SERVER}/reservations -H 'Authorization: Bearer wrong'")
+            format!("curl -i {SERVER_PLACEHOLDER}/reservations -H 'Authorization: Bearer wrong'")
         }
-        Code::Forbidden => format!("curl -i {SERVER}/reservations -H 'Host: example.com'"),
-        Code::NotFound => format!("curl -i {SERVER}/reservations/nothing-here"),
-        Code::MethodNotAllowed => format!("curl -i -X PUT {SERVER}/reservations"),
+        Code::Forbidden => {
+            format!("curl -i {SERVER_PLACEHOLDER}/reservations -H 'Host: example.com'")
+        }
+        Code::NotFound => format!("curl -i {SERVER_PLACEHOLDER}/reservations/nothing-here"),
+        Code::MethodNotAllowed => format!("curl -i -X PUT {SERVER_PLACEHOLDER}/reservations"),
         Code::RequestTimeout => format!("(printf '{{'; sleep 15) | {}", post(KEY, "-X POST -T -")),
         Code::KeyInProgress => {
-            format!("for i in 1 2; do {} & done; wait", post("\"two-at-once\"", &data("SLOW-5")))
+            format!(
+                "for i in 1 2; do {} & done; wait",
+                post("\"two-at-once\"", &curl_data_argument("SLOW-5"))
+            )
         }
         Code::ReservationBusy => format!(
             "ID=$({} | tr -d '\\r' | sed -n 's|^location: .*/||p')\n\
-             curl -i -X DELETE {SERVER}/reservations/$ID",
+             curl -i -X DELETE {SERVER_PLACEHOLDER}/reservations/$ID",
             post(
                 "\"running-'$RANDOM'\"",
-                &format!("-s -H 'Prefer: respond-async' {}", data("SLOW-5"))
+                &format!("-s -H 'Prefer: respond-async' {}", curl_data_argument("SLOW-5"))
             )
         ),
         Code::OutcomeUnknown => {
             format!(
                 "curl -i \
-                 '{SERVER}/idempotency-keys/8e03978e-40d5-43e8-bc93-6894a57f9324?operation=createReservation'"
+                 '{SERVER_PLACEHOLDER}/idempotency-keys/8e03978e-40d5-43e8-bc93-6894a57f9324?operation=createReservation'"
             )
         }
         Code::VersionStale => patch("-H 'If-Match: \"an-old-one\"' "),
@@ -55,12 +60,12 @@ fn command(code: Code) -> String {
             post("\"one-key\"", &room.replace(":1,", ":'$n',"))
         ),
         Code::ReferenceReused => format!(
-            "for n in 1 2; do curl -i {SERVER}/reservations/ensure -H 'Content-Type: \
+            "for n in 1 2; do curl -i {SERVER_PLACEHOLDER}/reservations/ensure -H 'Content-Type: \
              application/json' \\\n  {}; done",
             room.replace(":1,", r#":'$n',"client_reference":"order-reused","#)
         ),
-        Code::BookingRejected => post("\"sold-out\"", &data("SOLD-OUT")),
-        Code::BookingSystemBusy => post("\"busy\"", &data("BUSY")),
+        Code::BookingRejected => post("\"sold-out\"", &curl_data_argument("SOLD-OUT")),
+        Code::BookingSystemBusy => post("\"busy\"", &curl_data_argument("BUSY")),
         Code::TooManyRequests
         | Code::Internal
         | Code::AnswerErased
@@ -71,20 +76,20 @@ fn command(code: Code) -> String {
     }
 }
 
-fn data(item_code: &str) -> String {
+fn curl_data_argument(item_code: &str) -> String {
     format!(r#"-d '{{"item_code":"{item_code}","quantity":1,"reserved_by":"Hanako Yamada"}}'"#)
 }
 
 fn post(key: &str, arguments: &str) -> String {
     format!(
-        "curl -i {SERVER}/reservations -H 'Content-Type: application/json' \\\n  -H \
+        "curl -i {SERVER_PLACEHOLDER}/reservations -H 'Content-Type: application/json' \\\n  -H \
          'Idempotency-Key: {key}' {arguments}"
     )
 }
 
 fn patch(if_match: &str) -> String {
     format!(
-        "curl -i -X PATCH {SERVER}/reservations/$ID -H 'Content-Type: application/json' \\\n  -H \
+        "curl -i -X PATCH {SERVER_PLACEHOLDER}/reservations/$ID -H 'Content-Type: application/json' \\\n  -H \
          'Idempotency-Key: \"a-change\"' {if_match}-d '{{\"quantity\":2}}'"
     )
 }

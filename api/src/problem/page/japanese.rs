@@ -1,10 +1,10 @@
 //! The texts of the pages in Japanese.
 
-use crate::problem::page::{Frame, Text};
+use crate::problem::page::{ProblemPageLabels, ProblemPageText};
 use crate::problem::{Code, Retry};
 
-pub(super) fn frame(retry: Retry) -> Frame {
-    Frame {
+pub(super) fn labels(retry: Retry) -> ProblemPageLabels {
+    ProblemPageLabels {
         retry: "リトライできますか",
         advice: match retry {
             Retry::SameKey => {
@@ -32,14 +32,14 @@ pub(super) fn frame(retry: Retry) -> Frame {
     }
 }
 
-pub(super) fn text(code: Code) -> Text {
+pub(super) fn text(code: Code) -> ProblemPageText {
     match code {
-        Code::KeyMissing => Text {
+        Code::KeyMissing => ProblemPageText {
             happened: "リクエストに `Idempotency-Key` ヘッダーがありません。リトライしても二重に予約されないように、`POST` と `PATCH` \
                  にはこのヘッダーが必要です。処理は何も行われていません。",
             to_do: "新しいリクエストごとに、UUID などのランダムなキーを 1 つ作ってください。キーを保存し、最初のリクエストにも、リトライにも、同じキーを付けて送ってください。",
         },
-        Code::KeyMalformed => Text {
+        Code::KeyMalformed => ProblemPageText {
             happened: "リクエストには、有効なキーを 1 つだけ付ける必要があります。このリクエストのヘッダーは、2 \
                  回送られている、リストになっている、閉じる引用符がない、空である、255 文字を超えている、表示可能な ASCII \
                  以外の文字を含む、のいずれかです。処理は何も行われていません。",
@@ -47,17 +47,17 @@ pub(super) fn text(code: Code) -> Text {
                  \"8e03978e-40d5-43e8-bc93-6894a57f9324\"`。引用符の中では、引用符を `\\\"`、バックスラッシュを `\\\\` \
                  と書きます。",
         },
-        Code::RequestInvalid => Text {
+        Code::RequestInvalid => ProblemPageText {
             happened: "ボディ、クエリパラメーター、またはヘッダーが API の仕様に合っていません。`errors` で、すべての誤りとその場所（JSON \
                  Pointer）を確認できます。処理は何も行われていません。",
             to_do: "`errors` にある誤りをすべて修正してください。JSON \
                  は厳密に検査します。未知のフィールドや重複したフィールドはエラーになり、整数には小数点、指数、引用符を付けられません。",
         },
-        Code::Unauthenticated => Text {
+        Code::Unauthenticated => ProblemPageText {
             happened: "トークンがないか、登録されていないか、失効しています。処理は何も行われていません。",
             to_do: "有効なトークンを `Authorization: Bearer TOKEN` で送ってください。",
         },
-        Code::Forbidden => Text {
+        Code::Forbidden => ProblemPageText {
             happened: "サーバーがトークンなしで動作しているため、同じマシンからのリクエストにだけ応答します。このリクエストは、`localhost` \
                  やループバックアドレス以外のホスト名を指定したか、プロキシを経由しています。または、運用担当者用の URL \
                  に、運用担当者用ではないトークンでアクセスしています。処理は何も行われていません。",
@@ -66,95 +66,95 @@ pub(super) fn text(code: Code) -> Text {
                  create`）でトークンを作り、サーバーを起動し直し、トークンを付けて送ってください。運用担当者用のトークンは `--role operator` \
                  を付けて作ります。",
         },
-        Code::NotFound => Text {
+        Code::NotFound => ProblemPageText {
             happened: "この URL は存在しないか、別のアカウントのものです。何も予約されずにキーが未使用に戻った場合は、その予約の URL もなくなります。",
             to_do: "URL を確認してください。リクエストをリトライしていた場合は、そのリクエストを同じキーでもう一度送ってください。",
         },
-        Code::AnswerErased => Text {
+        Code::AnswerErased => ProblemPageText {
             happened: "リクエストは以前に実行されましたが、保存されていたレスポンスに個人データが含まれていたため、運用担当者が消去しました。",
             to_do: "もう一度送らないでください。予約そのものは、ID を指定して読み取れます。",
         },
-        Code::MethodNotAllowed => Text {
+        Code::MethodNotAllowed => ProblemPageText {
             happened: "この URL は存在しますが、このメソッドには対応していません。",
             to_do: "`Allow` ヘッダーにあるメソッドを使ってください。",
         },
-        Code::RequestTimeout => Text {
+        Code::RequestTimeout => ProblemPageText {
             happened: "リクエスト全体が時間内に届きませんでした。処理は何も行われていません。",
             to_do: "もう一度送ってください。",
         },
-        Code::TooManyRequests => Text {
+        Code::TooManyRequests => ProblemPageText {
             happened: "アカウントが新しいキーを作る頻度が上限を超えたか、サービスが同時に処理できるリクエスト数の上限に達しています。処理は何も行われておらず、キーにも影響はありません。保存済みのレスポンスを受け取るだけのリクエストは、回数に含まれません。",
             to_do: "`Retry-After` の秒数だけ待ってから、同じキーでもう一度送ってください。",
         },
-        Code::KeyInProgress => Text {
+        Code::KeyInProgress => ProblemPageText {
             happened: "このキーの最初のリクエストがまだ処理中か、順番を待っています。一度始まった処理は、呼び出し元の接続が切れても続きます。",
             to_do: "`Retry-After` の秒数だけ待ってからもう一度送ると、レスポンスを受け取れます。`Prefer: wait=10` を付けると、サービスが最大 \
                  10 秒間、処理の完了を待ちます。",
         },
-        Code::ReservationBusy => Text {
+        Code::ReservationBusy => ProblemPageText {
             happened: "予約がまだ作成中であるか、この予約に対する別の変更が終わっていません。今回のリクエストの処理は始まっていません。",
             to_do: "`Retry-After` の秒数だけ待ち、予約を読み直してから、もう一度送ってください。",
         },
-        Code::OutcomeUnknown => Text {
+        Code::OutcomeUnknown => ProblemPageText {
             happened: "サービスは予約システムにリクエストを送信しましたが、予約されたかどうかはまだ分かっていません。",
             to_do: "このキーを使い続けてください。新しいキーで送ると、二重に予約されるおそれがあります。レスポンスに `Retry-After` \
                  があれば、サービスが後でもう一度確認するので、しばらくしてから同じリクエストを送ってください。なければ、運用担当者が結果を登録する必要があります。",
         },
-        Code::VersionStale => Text {
+        Code::VersionStale => ProblemPageText {
             happened: "予約は、読み取った後に変更されています。`If-Match` が現在の `ETag` と一致しません。何も変更されていません。",
             to_do: "予約を読み直し、変更がまだ必要かどうかを判断してください。必要であれば、新しい `ETag` を付けて送ってください。`ETag` が `W/` \
                  で始まる場合は、途中のプロキシが弱い `ETag` に変えています。`W/` を取り除いて送ってください。\
                  末尾に `-gzip` などが付いている場合も、同様に取り除いてください。",
         },
-        Code::IfMatchMissing => Text {
+        Code::IfMatchMissing => ProblemPageText {
             happened: "リクエストに `If-Match` \
                  ヘッダーがありません。ほかの人の変更を上書きしないように、どのバージョンを変更するのかを指定する必要があります。何も変更されていません。",
             to_do: "予約を読み取り、その `ETag` を `If-Match` に入れて送ってください。",
         },
-        Code::BodyTooLarge => Text {
+        Code::BodyTooLarge => ProblemPageText {
             happened: "ボディが、このサービスで受け付けられる大きさを超えています。処理は何も行われていません。",
             to_do: "ボディを小さくしてください。`note` は 1000 文字までです。",
         },
-        Code::MediaTypeUnsupported => Text {
+        Code::MediaTypeUnsupported => ProblemPageText {
             happened: "ボディが UTF-8 の JSON として送られていないか、圧縮されています。処理は何も行われていません。",
             to_do: "`Content-Type: application/json` を付け、`Content-Encoding` は付けずに送ってください。",
         },
-        Code::KeyReused => Text {
+        Code::KeyReused => ProblemPageText {
             happened: "このキーは以前、異なる内容のリクエスト、または別の予約に使われました。`mismatch` \
                  で、異なるフィールドを確認できます。予約だけが異なる場合は空です。処理は何も行われていません。",
             to_do: "リトライの場合は、最初とまったく同じリクエストを送ってください。新しいリクエストの場合は、新しいキーを作ってください。",
         },
-        Code::ReferenceReused => Text {
+        Code::ReferenceReused => ProblemPageText {
             happened: "この `client_reference` には、内容の異なる予約、または処理中のリクエストがすでにあります。`mismatch` \
                  で、異なるフィールドを確認できます。確定済みまたはキャンセル済みの予約は、`reservation` に入っています。処理は何も行われていません。",
             to_do: "同じ注文を別の参照番号で送ると二重予約になるため、送らないでください。既存の予約を変更するか、キャンセルしてください。新しい参照番号を使うのは、本当に新しい注文の場合だけです。",
         },
-        Code::BookingRejected => Text {
+        Code::BookingRejected => ProblemPageText {
             happened: "売り切れなどの理由で予約システムがリクエストを拒否したか、予約がもう変更できない状態になっています。予約システムが理由を返した場合は、`reason` \
                  と `reason_text` で確認できます。予約システムが `POST` または `PATCH` を拒否した場合、その結果はキーとともに保存されます。",
             to_do: "リトライしないでください。別のリクエストを送る場合は、別のキーを使ってください。",
         },
-        Code::Internal => Text {
+        Code::Internal => ProblemPageText {
             happened: "サービスでエラーが発生しました。予約されたかどうかは、キーとともに記録されています。",
             to_do: "同じキーでもう一度送ってください。繰り返し発生する場合は、運用担当者に知らせてください。",
         },
-        Code::BookingSystemMisconfigured => Text {
+        Code::BookingSystemMisconfigured => ProblemPageText {
             happened: "予約システムが、このサービスからの呼び出しを受け付けていません（401、403、404 または 405）。今回の試行では何も予約されていません。同じキーで再送できます。",
             to_do: "運用担当者が設定を修正する必要があります。修正後に、同じキーでもう一度送ってください。",
         },
-        Code::BookingSystemUnavailable => Text {
+        Code::BookingSystemUnavailable => ProblemPageText {
             happened: "サービスが予約システムに接続できませんでした。今回の試行では何も予約されていません。同じキーで再送できます。",
             to_do: "`Retry-After` の秒数だけ待ってから、同じキーでもう一度送ってください。",
         },
-        Code::BookingSystemBusy => Text {
+        Code::BookingSystemBusy => ProblemPageText {
             happened: "予約システムが、現在これ以上のリクエストを受け付けていません。今回の試行では何も予約されていません。同じキーで再送できます。",
             to_do: "`Retry-After` の秒数だけ待ってから、同じキーでもう一度送ってください。",
         },
-        Code::OutcomePending => Text {
+        Code::OutcomePending => ProblemPageText {
             happened: "サービスは予約システムにリクエストを送信しましたが、時間内に結果が分かりませんでした。予約されている可能性があります。サービスは確認を続けています。",
             to_do: "`Retry-After` の秒数だけ待ってから、同じキーでもう一度送ってください。結果が分かり次第、レスポンスを受け取れます。新しいキーは作らないでください。",
         },
-        Code::StorageUnavailable => Text {
+        Code::StorageUnavailable => ProblemPageText {
             happened: "サービスがデータベースに接続できません。接続できるようになるまで、予約システムには何も送信しません。",
             to_do: "`Retry-After` の秒数だけ待ってから、同じキーでもう一度送ってください。",
         },

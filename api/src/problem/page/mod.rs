@@ -8,14 +8,14 @@ mod japanese;
 use crate::problem::{Code, language::Language};
 
 /// Words between backticks are shown as code.
-struct Text {
+struct ProblemPageText {
     /// Also says whether anything was booked.
     happened: &'static str,
     to_do: &'static str,
 }
 
 /// The headings and links of a page, and the advice that belongs to its `retry`.
-struct Frame {
+struct ProblemPageLabels {
     retry: &'static str,
     advice: &'static str,
     happened: &'static str,
@@ -26,15 +26,15 @@ struct Frame {
 }
 
 /// Returns a self-contained HTML page without scripts. Its relative links work under any sub-path.
-/// `server` is the address in its command.
+/// `server` is the URL in its command.
 #[must_use]
 pub fn page(code: Code, language: Language, server: &str) -> String {
     let (text, frame, other) = match language {
         Language::English => {
-            (english::text(code), english::frame(code.retry()), Language::Japanese)
+            (english::text(code), english::labels(code.retry()), Language::Japanese)
         }
         Language::Japanese => {
-            (japanese::text(code), japanese::frame(code.retry()), Language::English)
+            (japanese::text(code), japanese::labels(code.retry()), Language::English)
         }
     };
     let status = code.status();
@@ -80,11 +80,11 @@ nav {{ margin-top: 2rem; }}
         name = code.as_str(),
         retry_heading = frame.retry,
         retry = code.retry().as_str(),
-        advice = marked(frame.advice),
+        advice = render_inline_code(frame.advice),
         happened_heading = frame.happened,
-        happened = marked(text.happened),
+        happened = render_inline_code(text.happened),
         to_do_heading = frame.to_do,
-        to_do = marked(text.to_do),
+        to_do = render_inline_code(text.to_do),
         example_heading = frame.example,
         example = escape(&examples::curl(code, server)),
         all_docs = frame.all_docs,
@@ -94,7 +94,7 @@ nav {{ margin-top: 2rem; }}
 }
 
 /// Escapes the text and shows words between backticks as code.
-fn marked(text: &str) -> String {
+fn render_inline_code(text: &str) -> String {
     escape(text)
         .split('`')
         .enumerate()
@@ -153,6 +153,9 @@ mod tests {
 
     #[test]
     fn html_in_a_text_is_escaped() {
-        assert_eq!(marked("a `<b>` & \"c\""), "a <code>&lt;b&gt;</code> &amp; &quot;c&quot;");
+        assert_eq!(
+            render_inline_code("a `<b>` & \"c\""),
+            "a <code>&lt;b&gt;</code> &amp; &quot;c&quot;"
+        );
     }
 }

@@ -4,8 +4,8 @@ use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use serde::Serialize;
 
-/// An absent member stays as it is, and `null` (`Some(None)`) clears an optional one. The members
-/// stand in sorted order, as in [`Details`].
+/// An absent field stays as it is, and `null` (`Some(None)`) clears an optional one. The fields
+/// appear in sorted order, as in [`Details`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Change {
     #[serde(skip_serializing_if = "Option::is_none")]

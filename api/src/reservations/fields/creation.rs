@@ -22,7 +22,7 @@ impl Creation {
     pub fn canonical(&self) -> Vec<u8> {
         match self.extras.is_empty() {
             true => fingerprint::canonical(&self.details),
-            // Slower, but it sorts the members, and the names in `metadata` by their UTF-16 form.
+            // Slower, but it sorts the fields, and the names in `metadata` by their UTF-16 form.
             false => serde_json_canonicalizer::to_vec(self).expect("a plain struct serializes"),
         }
     }

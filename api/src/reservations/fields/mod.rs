@@ -13,7 +13,7 @@ use serde_json::Value;
 pub use self::change::Change;
 pub use self::creation::Creation;
 pub use self::document::{ChangeReservationBody, CreateReservationBody, NewContactBody};
-pub(crate) use self::order::{Order, OrderNumber};
+pub(crate) use self::order::{OrderNumber, OrderRequest};
 pub use self::validate::{change, check_period, create, creation};
 use crate::body::StrictBody;
 use crate::problem::FieldError;
@@ -50,10 +50,10 @@ mod tests {
     use super::*;
     use crate::body::StrictJson;
 
-    /// The compiler leads a new member as far as the response. These places are not Rust, or need
+    /// The compiler leads a new field as far as the response. These places are not Rust, or need
     /// not name it to compile.
     #[test]
-    fn every_member_of_a_reservation_is_accepted_described_and_labelled() {
+    fn every_field_of_a_reservation_is_accepted_described_and_labelled() {
         let schemas = &crate::openapi::document::document()["components"]["schemas"];
         let sandbox: Value =
             serde_json::from_str(include_str!("../../sandbox/openapi.json")).unwrap();
@@ -69,8 +69,8 @@ mod tests {
                 .any(|cell| cell.contains(&format!("`{name}`")))
         };
         let mut lacking = Vec::new();
-        let members = schemas["Reservation"]["properties"].as_object().unwrap().keys();
-        for name in members.filter(|name| {
+        let fields = schemas["Reservation"]["properties"].as_object().unwrap().keys();
+        for name in fields.filter(|name| {
             !["id", "status", "booking_id", "created_at", "updated_at"].contains(&name.as_str())
         }) {
             let is_sent = |schema: &str| {

@@ -9,12 +9,12 @@ use crate::body::StrictBody;
 use crate::problem::FieldError;
 
 #[derive(Debug)]
-pub(crate) struct Order {
+pub(crate) struct OrderRequest {
     pub(crate) reference: String,
     pub(crate) creation: Creation,
 }
 
-impl StrictBody for Order {
+impl StrictBody for OrderRequest {
     /// `openapi/document.rs` derives `EnsureReservation` from it.
     type Schema = CreateReservationBody;
 

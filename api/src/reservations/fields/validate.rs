@@ -12,7 +12,7 @@ use poem_openapi::types::Type;
 use serde_json::{Map, Value};
 
 use super::{Change, ChangeReservationBody, CreateReservationBody, Creation, NewContactBody};
-use crate::body::to_member;
+use crate::body::to_field;
 use crate::problem::{FieldError, MAX_ERRORS};
 
 // Longest texts, in Unicode characters.
@@ -27,12 +27,12 @@ pub(super) const METADATA_VALUE_MAX: usize = 500;
 
 pub(super) const METADATA_PAIRS_MAX: usize = 50;
 
-// A member that the document lacks is refused.
-static CREATE: LazyLock<Vec<&str>> = LazyLock::new(members_of::<CreateReservationBody>);
-static CONTACT: LazyLock<Vec<&str>> = LazyLock::new(members_of::<NewContactBody>);
-static CHANGE: LazyLock<Vec<&str>> = LazyLock::new(members_of::<ChangeReservationBody>);
+// A field that the document lacks is refused.
+static CREATE_FIELDS: LazyLock<Vec<&str>> = LazyLock::new(fields_of::<CreateReservationBody>);
+static CONTACT_FIELDS: LazyLock<Vec<&str>> = LazyLock::new(fields_of::<NewContactBody>);
+static CHANGE_FIELDS: LazyLock<Vec<&str>> = LazyLock::new(fields_of::<ChangeReservationBody>);
 
-fn members_of<Schema: Type>() -> Vec<&'static str> {
+fn fields_of<Schema: Type>() -> Vec<&'static str> {
     Registry::new()
         .create_fake_schema::<Schema>()
         .properties
@@ -41,29 +41,29 @@ fn members_of<Schema: Type>() -> Vec<&'static str> {
         .collect()
 }
 
-/// Validates the body of `POST /reservations`. An optional member may be absent or null; both mean
+/// Validates the body of `POST /reservations`. An optional field may be absent or null; both mean
 /// the same.
 ///
 /// # Errors
 /// Every error in the body; the list is never empty.
 pub fn creation(value: &Value) -> Result<Creation, Vec<FieldError>> {
-    let mut members = Members::of(value, &CREATE)?;
-    let item_code = members.required("item_code", |v| text(v, 1, ITEM_CODE_MAX));
-    let quantity = members.required("quantity", quantity);
-    let reserved_by = members.required("reserved_by", |v| text(v, 1, RESERVED_BY_MAX));
-    let starts_at = members.nullable("starts_at", instant).flatten();
-    let ends_at = members.nullable("ends_at", instant).flatten();
-    let note = members.nullable("note", |v| text(v, 0, NOTE_MAX)).flatten();
-    let reference = members
+    let mut fields = FieldReader::of(value, &CREATE_FIELDS)?;
+    let item_code = fields.required("item_code", |v| text(v, 1, ITEM_CODE_MAX));
+    let quantity = fields.required("quantity", quantity);
+    let reserved_by = fields.required("reserved_by", |v| text(v, 1, RESERVED_BY_MAX));
+    let starts_at = fields.nullable("starts_at", parse_timestamp).flatten();
+    let ends_at = fields.nullable("ends_at", parse_timestamp).flatten();
+    let note = fields.nullable("note", |v| text(v, 0, NOTE_MAX)).flatten();
+    let reference = fields
         .nullable("client_reference", |v| client_reference(v.as_str().unwrap_or_default()))
         .flatten();
     let extras = Extras {
-        contact: members.object("contact", contact),
-        metadata: members.object("metadata", metadata),
+        contact: fields.object("contact", contact),
+        metadata: fields.object("metadata", metadata),
     };
-    members.check_period(starts_at, ends_at);
+    fields.check_period(starts_at, ends_at);
     match (item_code, quantity, reserved_by) {
-        (Some(item_code), Some(quantity), Some(reserved_by)) if members.errors.is_empty() => {
+        (Some(item_code), Some(quantity), Some(reserved_by)) if fields.errors.is_empty() => {
             Ok(Creation {
                 details: Details {
                     item_code,
@@ -77,19 +77,19 @@ pub fn creation(value: &Value) -> Result<Creation, Vec<FieldError>> {
                 extras,
             })
         }
-        _ => Err(members.errors),
+        _ => Err(fields.errors),
     }
 }
 
 /// Reads a body that has only `client_reference`.
 pub(super) fn order_number(value: &Value) -> Result<String, Vec<FieldError>> {
-    let mut members = Members::of(value, &["client_reference"])?;
+    let mut fields = FieldReader::of(value, &["client_reference"])?;
     let number =
-        members.required("client_reference", |v| client_reference(v.as_str().unwrap_or_default()));
-    number.filter(|_| members.errors.is_empty()).ok_or(members.errors)
+        fields.required("client_reference", |v| client_reference(v.as_str().unwrap_or_default()));
+    number.filter(|_| fields.errors.is_empty()).ok_or(fields.errors)
 }
 
-/// As [`creation`], for a body that may have no extras.
+/// Like [`creation`], for a body that may have no extras.
 ///
 /// # Errors
 /// Every error in the body; the list is never empty.
@@ -104,14 +104,16 @@ pub fn create(value: &Value) -> Result<Details, Vec<FieldError>> {
 
 /// Generated clients send an empty object for a contact that was not set, so that means none.
 fn contact(value: &Value) -> Result<Option<Contact>, Vec<FieldError>> {
-    let mut members = Members::of(value, &CONTACT)?;
-    let email = members.nullable("email", email).flatten();
-    let contact =
-        Contact { email, phone: members.nullable("phone", |v| line(v, PHONE_MAX)).flatten() };
-    if members.errors.is_empty() {
+    let mut fields = FieldReader::of(value, &CONTACT_FIELDS)?;
+    let email = fields.nullable("email", email).flatten();
+    let contact = Contact {
+        email,
+        phone: fields.nullable("phone", |v| single_line_text(v, PHONE_MAX)).flatten(),
+    };
+    if fields.errors.is_empty() {
         Ok(Some(contact).filter(|contact| *contact != Contact::default()))
     } else {
-        Err(members.errors)
+        Err(fields.errors)
     }
 }
 
@@ -123,20 +125,20 @@ fn metadata(value: &Value) -> Result<BTreeMap<String, String>, Vec<FieldError>> 
             format!("must be an object of at most {METADATA_PAIRS_MAX} strings"),
         )]
     })?;
-    let mut members = Members { object, errors: Vec::new() };
+    let mut fields = FieldReader { object, errors: Vec::new() };
     let pairs = object.keys().filter_map(|name| {
-        let value = members.present(name, |value| {
-            line(&name.as_str().into(), METADATA_NAME_MAX)
+        let value = fields.optional(name, |value| {
+            single_line_text(&name.as_str().into(), METADATA_NAME_MAX)
                 .map_err(|rule| format!("its name {rule}"))?;
             text(value, 0, METADATA_VALUE_MAX)
         });
         Some((name.clone(), value?))
     });
     let pairs = pairs.collect();
-    if members.errors.is_empty() { Ok(pairs) } else { Err(members.errors) }
+    if fields.errors.is_empty() { Ok(pairs) } else { Err(fields.errors) }
 }
 
-/// Validates the body of `PATCH /reservations/{id}`. An absent member keeps its value, and null
+/// Validates the body of `PATCH /reservations/{id}`. An absent field keeps its value, and null
 /// clears it.
 ///
 /// If only one end of the period changes, call [`check_period`] again with the other end from the
@@ -145,18 +147,18 @@ fn metadata(value: &Value) -> Result<BTreeMap<String, String>, Vec<FieldError>> 
 /// # Errors
 /// Every error in the body; the list is never empty. A body that changes nothing is an error too.
 pub fn change(value: &Value) -> Result<Change, Vec<FieldError>> {
-    let mut members = Members::of(value, &CHANGE)?;
+    let mut fields = FieldReader::of(value, &CHANGE_FIELDS)?;
     let change = Change {
-        quantity: members.present("quantity", quantity),
-        starts_at: members.nullable("starts_at", instant),
-        ends_at: members.nullable("ends_at", instant),
-        note: members.nullable("note", |v| text(v, 0, NOTE_MAX)),
+        quantity: fields.optional("quantity", quantity),
+        starts_at: fields.nullable("starts_at", parse_timestamp),
+        ends_at: fields.nullable("ends_at", parse_timestamp),
+        note: fields.nullable("note", |v| text(v, 0, NOTE_MAX)),
     };
-    members.check_period(change.starts_at.flatten(), change.ends_at.flatten());
-    if members.errors.is_empty() && change == Change::default() {
-        members.report("", "the body changes nothing; it needs at least one member");
+    fields.check_period(change.starts_at.flatten(), change.ends_at.flatten());
+    if fields.errors.is_empty() && change == Change::default() {
+        fields.report_error("", "the body changes nothing; it needs at least one member");
     }
-    if members.errors.is_empty() { Ok(change) } else { Err(members.errors) }
+    if fields.errors.is_empty() { Ok(change) } else { Err(fields.errors) }
 }
 
 /// Checks that a period ends after it starts. Either end may be open.
@@ -172,24 +174,24 @@ pub fn check_period(starts: Option<Timestamp>, ends: Option<Timestamp>) -> Resul
     }
 }
 
-/// Reads the members of one object and collects their errors.
-struct Members<'v> {
+/// Reads the fields of one object and collects their errors.
+struct FieldReader<'v> {
     object: &'v Map<String, Value>,
     errors: Vec<FieldError>,
 }
 
-impl<'v> Members<'v> {
+impl<'v> FieldReader<'v> {
     fn of(value: &'v Value, known: &[&str]) -> Result<Self, Vec<FieldError>> {
         let object =
             value.as_object().ok_or_else(|| vec![FieldError::new("", "must be a JSON object")])?;
-        let mut members = Self { object, errors: Vec::new() };
+        let mut fields = Self { object, errors: Vec::new() };
         for name in object.keys().filter(|name| !known.contains(&name.as_str())) {
-            members.report(&to_member(name), "this request has no such member");
+            fields.report_error(&to_field(name), "this request has no such member");
         }
-        // Errors in known members come later and are always reported, however many unknown members
+        // Errors in known fields come later and are always reported, however many unknown fields
         // there are.
-        members.errors.truncate(MAX_ERRORS);
-        Ok(members)
+        fields.errors.truncate(MAX_ERRORS);
+        Ok(fields)
     }
 
     fn required<T>(
@@ -198,13 +200,13 @@ impl<'v> Members<'v> {
         read: impl FnOnce(&Value) -> Result<T, String>,
     ) -> Option<T> {
         if !self.object.contains_key(name) {
-            self.report(&to_member(name), "is required");
+            self.report_error(&to_field(name), "is required");
         }
-        self.present(name, read)
+        self.optional(name, read)
     }
 
-    /// Reads a member that may be absent, but not null.
-    fn present<T>(
+    /// Reads a field that may be absent, but not null.
+    fn optional<T>(
         &mut self,
         name: &str,
         read: impl FnOnce(&Value) -> Result<T, String>,
@@ -212,13 +214,13 @@ impl<'v> Members<'v> {
         match read(self.object.get(name)?) {
             Ok(value) => Some(value),
             Err(detail) => {
-                self.report(&to_member(name), &detail);
+                self.report_error(&to_field(name), &detail);
                 None
             }
         }
     }
 
-    /// Reads a member that may be absent (`None`) or null (`Some(None)`).
+    /// Reads a field that may be absent (`None`) or null (`Some(None)`).
     fn nullable<T>(
         &mut self,
         name: &str,
@@ -226,11 +228,11 @@ impl<'v> Members<'v> {
     ) -> Option<Option<T>> {
         match self.object.get(name)? {
             Value::Null => Some(None),
-            _ => self.present(name, read).map(Some),
+            _ => self.optional(name, read).map(Some),
         }
     }
 
-    /// Reads a member that has members of its own. Absent and null mean the default.
+    /// Reads a field that has fields of its own. Absent and null mean the default.
     fn object<T: Default>(
         &mut self,
         name: &str,
@@ -241,7 +243,7 @@ impl<'v> Members<'v> {
         };
         read(value).unwrap_or_else(|errors| {
             errors.iter().for_each(|error| {
-                self.report(&format!("{}{}", to_member(name), error.pointer), &error.detail)
+                self.report_error(&format!("{}{}", to_field(name), error.pointer), &error.detail)
             });
             T::default()
         })
@@ -251,7 +253,7 @@ impl<'v> Members<'v> {
         self.errors.extend(check_period(starts, ends).err());
     }
 
-    fn report(&mut self, pointer: &str, detail: &str) {
+    fn report_error(&mut self, pointer: &str, detail: &str) {
         self.errors.push(FieldError::new(pointer, detail));
     }
 }
@@ -266,21 +268,21 @@ fn text(value: &Value, min: usize, max: usize) -> Result<String, String> {
 }
 
 /// A text that may end up in a header or a line of the booking system.
-fn line(value: &Value, max: usize) -> Result<String, String> {
+fn single_line_text(value: &Value, max: usize) -> Result<String, String> {
     let line = text(value, 1, max).ok().filter(|text| !text.contains(char::is_control));
     line.ok_or_else(|| {
         format!("must be a string of 1 to {max} characters, none of them a control character")
     })
 }
 
-/// Catches a value in the wrong member. The booking system decides which addresses it takes.
+/// Catches a value in the wrong field. The booking system decides which addresses it takes.
 fn email(value: &Value) -> Result<String, String> {
     let has_both_parts = |address: &str| {
         address
             .rsplit_once('@')
             .is_some_and(|(local, domain)| !local.is_empty() && !domain.is_empty())
     };
-    let address = line(value, EMAIL_MAX)
+    let address = single_line_text(value, EMAIL_MAX)
         .ok()
         .filter(|address| has_both_parts(address) && !address.contains(char::is_whitespace));
     address.ok_or_else(|| {
@@ -302,7 +304,7 @@ fn quantity(value: &Value) -> Result<i32, String> {
     })
 }
 
-fn instant(value: &Value) -> Result<Timestamp, String> {
+fn parse_timestamp(value: &Value) -> Result<Timestamp, String> {
     value.as_str().and_then(|text| Timestamp::parse(text).ok()).ok_or_else(|| {
         "must be an RFC 3339 date-time with an offset, such as 2030-01-02T10:00:00+09:00".to_owned()
     })
@@ -343,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn each_error_in_a_create_names_its_member() {
+    fn each_error_in_a_create_names_its_field() {
         for (over, want) in [
             (json!({"item_code": ""}), "/item_code"),
             (json!({"item_code": "x".repeat(65)}), "/item_code"),
@@ -448,7 +450,7 @@ mod tests {
     }
 
     #[test]
-    fn all_errors_are_reported_at_once() {
+    fn all_errors_are_reported_together() {
         let body = json!({"x": 1, "quantity": 0, "note": [], "starts_at": "?", "item_code": "A"});
         assert_eq!(
             pointers(create(&body)),

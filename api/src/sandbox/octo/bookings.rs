@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::products::Behaviour;
-use crate::sandbox::event_log::State;
+use crate::sandbox::event_log::EventState;
 
 /// A hold lasts this long.
 const HOLD_MS: i64 = 30 * 60 * 1000;
@@ -39,7 +39,7 @@ pub(super) struct Bookings {
     order: Vec<String>,
 }
 
-impl State for Bookings {
+impl EventState for Bookings {
     type Event = Booking;
 
     fn apply(&mut self, booking: Booking) {
@@ -57,12 +57,12 @@ impl Bookings {
     }
 
     /// The newest first.
-    pub(super) fn newest(&self) -> impl Iterator<Item = &Booking> {
+    pub(super) fn newest_first(&self) -> impl Iterator<Item = &Booking> {
         self.order.iter().rev().filter_map(|uuid| self.by_uuid.get(uuid))
     }
 
     /// Units that are held or booked at this availability.
-    pub(super) fn units_at(&self, product: &str, availability: &str, now_ms: i64) -> usize {
+    pub(super) fn reserved_units(&self, product: &str, availability: &str, now_ms: i64) -> usize {
         let here = |booking: &&Booking| {
             booking.product == product
                 && booking.availability.as_ref().is_some_and(|a| a["id"] == availability)

@@ -32,7 +32,9 @@ use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 
 use super::event_log::{EventLog, Storage};
-use super::routes::{NEVER, as_json, cut, read, response, storage as failed};
+use super::routes::{
+    HANG_DURATION, cut_connection, error_to_json, read_json_body, response, storage_error as failed,
+};
 use crate::server::middleware::{add_security_headers, check_is_local};
 use bookings::{Booking, Bookings};
 use products::Behaviour;
@@ -40,9 +42,9 @@ use products::Behaviour;
 /// The file `OCTO_ITEMS` for the products of this sandbox.
 pub const ITEMS: &str = include_str!("items.toml");
 const LIST_LIMIT: usize = 100;
-const SLOW: Duration = Duration::from_secs(5);
+const SLOW_CONFIRM_DELAY: Duration = Duration::from_secs(5);
 
-type Log = Arc<EventLog<Bookings>>;
+type BookingLog = Arc<EventLog<Bookings>>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Dialect {
@@ -56,7 +58,7 @@ pub(super) async fn endpoint(
     storage: Storage,
     loopback_only: bool,
 ) -> io::Result<impl Endpoint<Output = Response> + 'static> {
-    let log: Log = Arc::new(EventLog::new(storage));
+    let log: BookingLog = Arc::new(EventLog::new(storage));
     // This read makes an unusable file stop the start instead of the first booking.
     transact(&log, |_, _| ((), None)).await?;
     let routes = |dialect| {
@@ -81,12 +83,12 @@ pub(super) async fn endpoint(
         }
         Ok(request)
     });
-    Ok(local.catch_all_error(as_json).around(add_security_headers))
+    Ok(local.catch_all_error(error_to_json).around(add_security_headers))
 }
 
 /// Shows the bookings and the time to `decide`, and stores the booking that it returns.
 async fn transact<T: Send + 'static>(
-    log: &Log,
+    log: &BookingLog,
     decide: impl FnOnce(&Bookings, i64) -> (T, Option<Booking>) + Send + 'static,
 ) -> io::Result<T> {
     let log = Arc::clone(log);
@@ -103,23 +105,23 @@ fn now_ms() -> i64 {
     chrono::Utc::now().timestamp_millis()
 }
 
-type Answer = (StatusCode, Value);
+type JsonResponse = (StatusCode, Value);
 
-fn ok(booking: &Booking, now_ms: i64) -> Answer {
+fn ok(booking: &Booking, now_ms: i64) -> JsonResponse {
     (StatusCode::OK, booking.to_json(now_ms))
 }
 
-fn error(code: &str, message: &str) -> Answer {
+fn error(code: &str, message: &str) -> JsonResponse {
     (StatusCode::BAD_REQUEST, json!({"error": code, "errorMessage": message}))
 }
 
-fn unknown(dialect: Dialect) -> Answer {
+fn unknown_booking_error(dialect: Dialect) -> JsonResponse {
     let (status, body) =
         error("INVALID_BOOKING_UUID", "The uuid was missing, invalid or used already");
     (if dialect == Dialect::Standard { StatusCode::NOT_FOUND } else { status }, body)
 }
 
-fn answer((status, body): Answer) -> Response {
+fn into_response((status, body): JsonResponse) -> Response {
     response(status, &body)
 }
 
@@ -135,7 +137,7 @@ fn overview() -> Response {
 
 #[handler]
 fn supplier() -> Response {
-    answer((
+    into_response((
         StatusCode::OK,
         json!({
             "id": "sandbox",
@@ -154,7 +156,7 @@ struct Page {
 #[handler]
 fn product_list(Query(Page { page }): Query<Page>, Data(dialect): Data<&Dialect>) -> Response {
     let (list, next) = products::list(*dialect, page.as_deref());
-    let response = answer((StatusCode::OK, list));
+    let response = into_response((StatusCode::OK, list));
     match next {
         Some(cursor) => response.with_header("Octo-Next-Page", cursor).into_response(),
         None => response,
@@ -173,13 +175,17 @@ struct Dates {
 async fn check_availability(
     request: &Request,
     body: Body,
-    Data(log): Data<&Log>,
+    Data(log): Data<&BookingLog>,
     Data(dialect): Data<&Dialect>,
 ) -> Result<Response> {
     let dialect = *dialect;
-    let Dates { product_id, local_date_start, local_date_end } = read(request, body).await?;
+    let Dates { product_id, local_date_start, local_date_end } =
+        read_json_body(request, body).await?;
     if Behaviour::of(&product_id).is_none() {
-        return Ok(answer(error("INVALID_PRODUCT_ID", "The productId was missing or invalid")));
+        return Ok(into_response(error(
+            "INVALID_PRODUCT_ID",
+            "The productId was missing or invalid",
+        )));
     }
     let found = transact(log, move |bookings, now_ms| {
         (
@@ -193,10 +199,10 @@ async fn check_availability(
             None,
         )
     });
-    Ok(answer((StatusCode::OK, found.await.map_err(failed)?.into())))
+    Ok(into_response((StatusCode::OK, found.await.map_err(failed)?.into())))
 }
 
-/// The members that a hold or a change can set.
+/// The fields that a hold or a change can set.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Members {
@@ -235,7 +241,7 @@ impl Members {
         mut booking: Booking,
         now: (&Bookings, i64),
         dialect: Dialect,
-    ) -> (Answer, Option<Booking>) {
+    ) -> (JsonResponse, Option<Booking>) {
         match self.write_to(&mut booking, now, dialect) {
             Ok(()) => (ok(&booking, now.1), Some(booking)),
             Err(refused) => (refused, None),
@@ -249,7 +255,7 @@ impl Members {
         booking: &mut Booking,
         now: (&Bookings, i64),
         dialect: Dialect,
-    ) -> Result<(), Answer> {
+    ) -> Result<(), JsonResponse> {
         let before = booking.units.len();
         if let Some(units) = self.unit_items {
             if units.is_empty() {
@@ -264,14 +270,14 @@ impl Members {
         }
         let moves = self.availability_id.is_some();
         if let Some(id) = self.availability_id {
-            let found = products::find(now, dialect, &booking.product, &id);
+            let found = products::find_availability(now, dialect, &booking.product, &id);
             booking.availability = Some(found.ok_or_else(|| {
                 error("INVALID_AVAILABILITY_ID", "The availabilityId was missing or invalid")
             })?);
         }
         if let Some(availability) = &booking.availability {
             let id = availability["id"].as_str().unwrap_or_default();
-            let left = products::find(now, dialect, &booking.product, id)
+            let left = products::find_availability(now, dialect, &booking.product, id)
                 .and_then(|a| a["vacancies"].as_u64())
                 .unwrap_or(0);
             let more = if moves {
@@ -309,17 +315,23 @@ impl Members {
 async fn hold(
     request: &Request,
     body: Body,
-    Data(log): Data<&Log>,
+    Data(log): Data<&BookingLog>,
     Data(dialect): Data<&Dialect>,
 ) -> Result<Response> {
-    let (members, dialect): (Members, _) = (read(request, body).await?, *dialect);
-    let product = members.product_id.clone().unwrap_or_default();
+    let (fields, dialect): (Members, _) = (read_json_body(request, body).await?, *dialect);
+    let product = fields.product_id.clone().unwrap_or_default();
     match Behaviour::of(&product) {
         None => {
-            return Ok(answer(error("INVALID_PRODUCT_ID", "The productId was missing or invalid")));
+            return Ok(into_response(error(
+                "INVALID_PRODUCT_ID",
+                "The productId was missing or invalid",
+            )));
         }
         Some(Behaviour::SoldOut) => {
-            return Ok(answer(error("UNPROCESSABLE_ENTITY", "There is no availability left")));
+            return Ok(into_response(error(
+                "UNPROCESSABLE_ENTITY",
+                "There is no availability left",
+            )));
         }
         Some(Behaviour::Busy) => {
             let busy = response(
@@ -331,7 +343,7 @@ async fn hold(
         Some(_) => {}
     }
     let held = transact(log, move |bookings, now_ms| {
-        let uuid = members
+        let uuid = fields
             .uuid
             .as_ref()
             .map_or_else(|| uuid::Uuid::new_v4().to_string(), |uuid| uuid.to_ascii_lowercase());
@@ -347,16 +359,16 @@ async fn hold(
                 ),
             };
         }
-        let first = !bookings.newest().any(|b| {
-            b.reseller_reference.is_some() && b.reseller_reference == members.reseller_reference
+        let first = !bookings.newest_first().any(|b| {
+            b.reseller_reference.is_some() && b.reseller_reference == fields.reseller_reference
         });
         let mut booking = Booking::new(uuid, product, now_ms);
         if first && Behaviour::of(&booking.product) == Some(Behaviour::Expired) {
             booking.expires_at_ms = now_ms;
         }
-        members.apply_to(booking, (bookings, now_ms), dialect)
+        fields.apply_to(booking, (bookings, now_ms), dialect)
     });
-    Ok(answer(held.await.map_err(failed)?))
+    Ok(into_response(held.await.map_err(failed)?))
 }
 
 #[handler]
@@ -364,10 +376,10 @@ async fn confirm(
     request: &Request,
     Path(uuid): Path<String>,
     body: Body,
-    Data(log): Data<&Log>,
+    Data(log): Data<&BookingLog>,
     Data(dialect): Data<&Dialect>,
 ) -> Result<Response> {
-    let (members, dialect): (Members, _) = (read(request, body).await?, *dialect);
+    let (fields, dialect): (Members, _) = (read_json_body(request, body).await?, *dialect);
     let found = uuid.clone();
     let product =
         transact(log, move |bookings, _| (bookings.find(&found).map(|b| b.product.clone()), None))
@@ -375,20 +387,20 @@ async fn confirm(
             .map_err(failed)?;
     let behaviour = product.as_deref().and_then(Behaviour::of).unwrap_or(Behaviour::Proper);
     if behaviour == Behaviour::Slow {
-        tokio::time::sleep(SLOW).await;
+        tokio::time::sleep(SLOW_CONFIRM_DELAY).await;
     }
     let confirmed = transact(log, move |bookings, now_ms| {
         let Some(mut booking) = bookings.find(&uuid).cloned() else {
-            return (unknown(dialect), None);
+            return (unknown_booking_error(dialect), None);
         };
         match (booking.status(now_ms), dialect) {
             ("ON_HOLD", _) | ("EXPIRED" | "CANCELLED", Dialect::Variant) => {}
-            ("EXPIRED", Dialect::Standard) => return (unknown(dialect), None),
+            ("EXPIRED", Dialect::Standard) => return (unknown_booking_error(dialect), None),
             ("CONFIRMED" | "PENDING", _) => return (ok(&booking, now_ms), None),
             _ => return (error("UNPROCESSABLE_ENTITY", "The booking cannot be confirmed"), None),
         }
         booking.full_name =
-            members.contact.and_then(|contact| contact.full_name).or(booking.full_name);
+            fields.contact.and_then(|contact| contact.full_name).or(booking.full_name);
         booking.confirmed_at_ms = Some(now_ms);
         booking.cancelled_at_ms = None;
         (ok(&booking, now_ms), Some(booking))
@@ -397,12 +409,12 @@ async fn confirm(
     match behaviour {
         _ if confirmed.0 != StatusCode::OK => {}
         Behaviour::Timeout => {
-            tokio::time::sleep(NEVER).await;
-            return cut(request).await;
+            tokio::time::sleep(HANG_DURATION).await;
+            return cut_connection(request).await;
         }
-        Behaviour::Drop => return cut(request).await,
+        Behaviour::Drop => return cut_connection(request).await,
         Behaviour::Error => {
-            return Ok(answer(error(
+            return Ok(into_response(error(
                 "INTERNAL_SERVER_ERROR",
                 "There was an un-recoverable error, please try again",
             )));
@@ -414,13 +426,13 @@ async fn confirm(
         }
         _ => {}
     }
-    Ok(answer(confirmed))
+    Ok(into_response(confirmed))
 }
 
 #[handler]
 async fn find(
     Path(uuid): Path<String>,
-    Data(log): Data<&Log>,
+    Data(log): Data<&BookingLog>,
     Data(dialect): Data<&Dialect>,
 ) -> Result<Response> {
     let dialect = *dialect;
@@ -428,9 +440,9 @@ async fn find(
         Some(booking) if dialect == Dialect::Standard || booking.status(now_ms) != "EXPIRED" => {
             (ok(booking, now_ms), None)
         }
-        _ => (unknown(dialect), None),
+        _ => (unknown_booking_error(dialect), None),
     });
-    Ok(answer(found.await.map_err(failed)?))
+    Ok(into_response(found.await.map_err(failed)?))
 }
 
 #[handler]
@@ -438,18 +450,20 @@ async fn change(
     request: &Request,
     Path(uuid): Path<String>,
     body: Body,
-    Data(log): Data<&Log>,
+    Data(log): Data<&BookingLog>,
     Data(dialect): Data<&Dialect>,
 ) -> Result<Response> {
-    let (members, dialect): (Members, _) = (read(request, body).await?, *dialect);
+    let (fields, dialect): (Members, _) = (read_json_body(request, body).await?, *dialect);
     let changed = transact(log, move |bookings, now_ms| {
-        let Some(booking) = bookings.find(&uuid).cloned() else { return (unknown(dialect), None) };
+        let Some(booking) = bookings.find(&uuid).cloned() else {
+            return (unknown_booking_error(dialect), None);
+        };
         if !matches!(booking.status(now_ms), "ON_HOLD" | "CONFIRMED") {
             return (error("UNPROCESSABLE_ENTITY", "The booking cannot be changed"), None);
         }
-        members.apply_to(booking, (bookings, now_ms), dialect)
+        fields.apply_to(booking, (bookings, now_ms), dialect)
     });
-    Ok(answer(changed.await.map_err(failed)?))
+    Ok(into_response(changed.await.map_err(failed)?))
 }
 
 #[handler]
@@ -457,10 +471,10 @@ async fn cancel(
     request: &Request,
     Path(uuid): Path<String>,
     body: Body,
-    Data(log): Data<&Log>,
+    Data(log): Data<&BookingLog>,
     Data(dialect): Data<&Dialect>,
 ) -> Result<Response> {
-    let _reason: Value = read(request, body).await?;
+    let _reason: Value = read_json_body(request, body).await?;
     if *dialect == Dialect::Variant {
         return Ok(Response::builder()
             .status(StatusCode::NOT_FOUND)
@@ -473,16 +487,16 @@ async fn cancel(
 #[handler]
 async fn cancel_by_delete(
     Path(uuid): Path<String>,
-    Data(log): Data<&Log>,
+    Data(log): Data<&BookingLog>,
     Data(dialect): Data<&Dialect>,
 ) -> Result<Response> {
     cancel_booking(uuid, log, *dialect).await
 }
 
-async fn cancel_booking(uuid: String, log: &Log, dialect: Dialect) -> Result<Response> {
+async fn cancel_booking(uuid: String, log: &BookingLog, dialect: Dialect) -> Result<Response> {
     let cancelled = transact(log, move |bookings, now_ms| {
         let Some(mut booking) = bookings.find(&uuid).cloned() else {
-            return (unknown(dialect), None);
+            return (unknown_booking_error(dialect), None);
         };
         if matches!(booking.status(now_ms), "CANCELLED" | "EXPIRED" | "REJECTED") {
             return (error("UNPROCESSABLE_ENTITY", "The booking cannot be cancelled"), None);
@@ -490,7 +504,7 @@ async fn cancel_booking(uuid: String, log: &Log, dialect: Dialect) -> Result<Res
         booking.cancelled_at_ms = Some(now_ms);
         (ok(&booking, now_ms), Some(booking))
     });
-    Ok(answer(cancelled.await.map_err(failed)?))
+    Ok(into_response(cancelled.await.map_err(failed)?))
 }
 
 #[derive(Deserialize)]
@@ -500,14 +514,17 @@ struct Filter {
 }
 
 #[handler]
-async fn list_bookings(Query(filter): Query<Filter>, Data(log): Data<&Log>) -> Result<Response> {
+async fn list_bookings(
+    Query(filter): Query<Filter>,
+    Data(log): Data<&BookingLog>,
+) -> Result<Response> {
     let found = transact(log, move |bookings, now_ms| {
         let wanted = |b: &&Booking| {
             filter.reseller_reference.is_none() || b.reseller_reference == filter.reseller_reference
         };
         (
             bookings
-                .newest()
+                .newest_first()
                 .filter(wanted)
                 .take(LIST_LIMIT)
                 .map(|b| b.to_json(now_ms))
@@ -515,5 +532,5 @@ async fn list_bookings(Query(filter): Query<Filter>, Data(log): Data<&Log>) -> R
             None,
         )
     });
-    Ok(answer((StatusCode::OK, found.await.map_err(failed)?.into())))
+    Ok(into_response((StatusCode::OK, found.await.map_err(failed)?.into())))
 }

@@ -9,7 +9,7 @@ use super::bookings::Bookings;
 /// Units that can be booked per start time or day.
 const CAPACITY: usize = 20;
 /// Products on a page of the variant.
-const PAGE: usize = 2;
+const PAGE_SIZE: usize = 2;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Behaviour {
@@ -68,7 +68,7 @@ fn schedule(product: &str) -> Option<(&'static str, &'static [u32])> {
 
 /// The products of a page, and the cursor of the next one.
 pub(super) fn list(dialect: Dialect, page: Option<&str>) -> (Value, Option<String>) {
-    let length = if dialect == Dialect::Standard { PRODUCTS.len() } else { PAGE };
+    let length = if dialect == Dialect::Standard { PRODUCTS.len() } else { PAGE_SIZE };
     let first = page.and_then(|cursor| cursor.parse().ok()).unwrap_or(0_usize);
     let next = first.saturating_add(length);
     let products =
@@ -128,7 +128,7 @@ pub(super) fn availabilities(
     let days = first.iter_days().take_while(|day| *day <= last).take(366);
     let opens = hours.is_empty();
     let all_day = opens && dialect == Dialect::Standard;
-    // The standard allows both members for a product with start times, too.
+    // The standard allows both fields for a product with start times, too.
     let shows_all_day = all_day || product == "day-trip";
     let shows_hours = opens || product == "boat-tour";
     let tour_hours = if product == "walking-tour" { 2 } else { 4 };
@@ -140,14 +140,14 @@ pub(super) fn availabilities(
         }
     });
     let availability = |(day, hour): (NaiveDate, u32)| {
-        let start = local(zone, day, hour)?;
+        let start = local_time(zone, day, hour)?;
         let end = match (all_day, opens) {
-            (true, _) => local(zone, day.checked_add_days(Days::new(1))?, 0)?,
-            (false, true) => local(zone, day, 17)?,
-            (false, false) => local(zone, day, hour + tour_hours)?,
+            (true, _) => local_time(zone, day.checked_add_days(Days::new(1))?, 0)?,
+            (false, true) => local_time(zone, day, 17)?,
+            (false, false) => local_time(zone, day, hour + tour_hours)?,
         };
         let id = start.to_rfc3339();
-        let left = CAPACITY.saturating_sub(bookings.units_at(product, &id, now_ms));
+        let left = CAPACITY.saturating_sub(bookings.reserved_units(product, &id, now_ms));
         Some(json!({
             "id": id, "localDateTimeStart": id, "localDateTimeEnd": end.to_rfc3339(),
             "utcCutoffAt": start.to_utc(), "allDay": shows_all_day,
@@ -161,7 +161,7 @@ pub(super) fn availabilities(
     starts.filter_map(availability).collect()
 }
 
-fn local(zone: &str, day: NaiveDate, hour: u32) -> Option<DateTime<FixedOffset>> {
+fn local_time(zone: &str, day: NaiveDate, hour: u32) -> Option<DateTime<FixedOffset>> {
     let time: jiff::civil::DateTime = format!("{day}T{hour:02}:00").parse().ok()?;
     in_zone(zone, time.in_tz(zone).ok()?.timestamp().as_second())
 }
@@ -174,7 +174,7 @@ fn in_zone(zone: &str, second: i64) -> Option<DateTime<FixedOffset>> {
 
 /// The availability with this id, if the product has it. An id is the time of its start, which may
 /// have another offset and no seconds.
-pub(super) fn find(
+pub(super) fn find_availability(
     now: (&Bookings, i64),
     dialect: Dialect,
     product: &str,

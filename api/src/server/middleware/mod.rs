@@ -12,7 +12,7 @@ use poem::{Endpoint, IntoResponse, Request, Response, Result};
 use tokio_util::sync::CancellationToken;
 use tracing::{Instrument as _, Span};
 
-use crate::auth::CREATE_TOKEN;
+use crate::auth::CREATE_TOKEN_ADVICE;
 use crate::auth::OperatorCaller;
 use crate::body::{receive_file, receive_strictly};
 use crate::problem::{Code, FieldError, Problem};
@@ -30,7 +30,7 @@ use crate::state::Service;
 /// # Errors
 /// `forbidden`
 pub fn check_is_local(request: &Request) -> Result<(), Problem> {
-    if !names_loopback_only(request) {
+    if !has_only_loopback_hosts(request) {
         return Err(Problem::new(
             Code::Forbidden,
             "A server without tokens accepts only requests to localhost or a loopback address. \
@@ -44,7 +44,7 @@ pub fn check_is_local(request: &Request) -> Result<(), Problem> {
             format!(
                 "The header `{header}` shows that a proxy passed this request on. \
                  A server without tokens accepts only requests from its own machine. \
-                 Nothing was done. Create a token with {CREATE_TOKEN}, start the server again, and \
+                 Nothing was done. Create a token with {CREATE_TOKEN_ADVICE}, start the server again, and \
                  send `Authorization: Bearer TOKEN`."
             ),
         )),
@@ -53,7 +53,10 @@ pub fn check_is_local(request: &Request) -> Result<(), Problem> {
 
 /// Refuses what a web page of another origin asks an open server to do, unless that is one of the
 /// listed `origins`. A browser sends a `POST` without a body, such as a refresh, with no preflight.
-pub(super) fn check_page(request: &Request, origins: &[String]) -> Result<(), Problem> {
+pub(super) fn refuse_cross_origin_writes(
+    request: &Request,
+    origins: &[String],
+) -> Result<(), Problem> {
     let sent = |name| request.headers().get(name).map(HeaderValue::as_bytes);
     let is_foreign = sent("sec-fetch-site")
         .is_some_and(|site| !matches!(site, b"same-origin" | b"none"))
@@ -78,7 +81,7 @@ fn proxy_header(headers: &HeaderMap) -> Option<&HeaderName> {
 
 /// Checks every host name in the request, and requires at least one. HTTP/1.1 has it in `Host` and
 /// may repeat it in the request line; HTTP/2 has it in `:authority`.
-fn names_loopback_only(request: &Request) -> bool {
+fn has_only_loopback_hosts(request: &Request) -> bool {
     let target = request.uri().authority().map(|authority| authority.as_str().as_bytes());
     let hosts = request.headers().get_all(header::HOST).iter().map(HeaderValue::as_bytes);
     let mut names = target.into_iter().chain(hosts).peekable();

@@ -5,7 +5,7 @@
 //! A new adapter needs a simulator and a line in [`SYSTEMS`]. The mappings run against the real
 //! programs: json-server here, pretix in `pretix.rs`.
 
-use crate::common::dice::Dice;
+use crate::common::seeded_rng::SeededRng;
 use crate::support::gateway::{Call, FAULTS, Fault, Gateway};
 use crate::support::prelude::*;
 use crate::support::real_systems::JsonServer;
@@ -18,10 +18,10 @@ tests!(
     both [
         every_adapter_books_once_whatever_breaks,
         every_adapter_books_once_after_a_crash: "slow",
-        every_adapter_survives_a_storm: "slow",
+        every_adapter_survives_a_chaos_run: "slow",
         json_server_books_once_whatever_breaks: "needs json-server",
         json_server_books_once_after_a_crash: "needs json-server",
-        json_server_survives_a_storm: "needs json-server",
+        json_server_survives_a_chaos_run: "needs json-server",
     ]
 );
 
@@ -104,12 +104,12 @@ impl Supplier {
 }
 
 /// A booking system behind a gateway, as the suite sees it.
-pub trait Subject {
+pub trait SystemUnderTest {
     fn name(&self) -> String;
     fn gateway(&self) -> &Gateway;
     /// The service that books `ROOM-101` there.
     fn service(&self, case: &Case) -> Setup;
-    /// As [`Supplier::guests`], counted in the system's own data.
+    /// Like [`Supplier::guests`], counted in the system's own data.
     async fn bookings(&self, service: &Service) -> BTreeMap<String, (usize, usize)>;
 
     fn calls(&self) -> &'static [Call] {
@@ -121,7 +121,7 @@ pub trait Subject {
     }
 }
 
-impl Subject for Supplier {
+impl SystemUnderTest for Supplier {
     fn name(&self) -> String {
         format!("{:?}", self.system)
     }
@@ -149,7 +149,7 @@ struct Guest {
 }
 
 /// One guest for each call and fault, and one whose calls are left alone.
-fn guests(case: &Case, supplier: &impl Subject) -> BTreeMap<String, Guest> {
+fn guests(case: &Case, supplier: &impl SystemUnderTest) -> BTreeMap<String, Guest> {
     let faults = supplier
         .calls()
         .iter()
@@ -173,7 +173,7 @@ fn guests(case: &Case, supplier: &impl Subject) -> BTreeMap<String, Guest> {
 }
 
 async fn expect_one_booking_each(
-    supplier: &impl Subject,
+    supplier: &impl SystemUnderTest,
     service: &Service,
     guests: &BTreeMap<String, Guest>,
 ) {
@@ -196,15 +196,15 @@ async fn expect_one_booking_each(
     .await;
 }
 
-pub async fn books_once_whatever_breaks(case: &Case, supplier: &impl Subject) {
+pub async fn books_once_whatever_breaks(case: &Case, supplier: &impl SystemUnderTest) {
     let service = supplier.service(case).start().await;
     let guests = guests(case, supplier);
     expect_one_booking_each(supplier, &service, &guests).await;
     assert_eq!(supplier.gateway().pending(), 0, "{}: every fault happens", supplier.name());
 }
 
-/// The process is killed while all calls are under way, several times at another moment.
-pub async fn books_once_after_a_crash(case: &Case, supplier: &impl Subject) {
+/// The process is killed while all calls are in flight, several times at another moment.
+pub async fn books_once_after_a_crash(case: &Case, supplier: &impl SystemUnderTest) {
     let guests = guests(case, supplier);
     for pause_ms in [30, 120, 400] {
         let service = supplier.service(case).set("LEASE", "1s").start().await;
@@ -226,16 +226,16 @@ pub async fn books_once_after_a_crash(case: &Case, supplier: &impl Subject) {
 
 /// Up to four random calls break for each guest, while two processes that share the database are
 /// killed at random.
-pub async fn survives_a_storm(case: &Case, supplier: &impl Subject, storm: u64) {
-    let mut dice = Dice::of(storm, &supplier.name());
+pub async fn survives_a_chaos_run(case: &Case, supplier: &impl SystemUnderTest, chaos_run: u64) {
+    let mut rng = SeededRng::of(chaos_run, &supplier.name());
     let mut guests = BTreeMap::new();
     for number in 0..20 {
-        let name = format!("guest {number} of storm {storm}");
-        for _ in 0..dice.between(1, 4) {
+        let name = format!("guest {number} of storm {chaos_run}");
+        for _ in 0..rng.between(1, 4) {
             supplier.gateway().on(
                 &name,
-                *dice.one_of(supplier.calls()),
-                *dice.one_of(&supplier.faults()),
+                *rng.one_of(supplier.calls()),
+                *rng.one_of(&supplier.faults()),
             );
         }
         let body = json!({"item_code": "ROOM-101", "quantity": 1, "reserved_by": name});
@@ -248,11 +248,11 @@ pub async fn survives_a_storm(case: &Case, supplier: &impl Subject, storm: u64) 
     ];
     for _ in 0..4 {
         let send = |guest: &Guest| {
-            tokio::spawn(dice.one_of(&services).post(&guest.key, &guest.body).attempt())
+            tokio::spawn(rng.one_of(&services).post(&guest.key, &guest.body).attempt())
         };
         let requests: Vec<_> = guests.values().map(send).collect();
-        sleep_ms(dice.between(10, 1500)).await;
-        let killed = dice.one_of(&services);
+        sleep_ms(rng.between(10, 1500)).await;
+        let killed = rng.one_of(&services);
         killed.kill_9();
         for request in requests {
             // Many connections break.
@@ -263,13 +263,13 @@ pub async fn survives_a_storm(case: &Case, supplier: &impl Subject, storm: u64) 
     expect_one_booking_each(supplier, &services[0], &guests).await;
     let faults = planned - supplier.gateway().pending();
     eprintln!(
-        "{}: {faults} faults and 4 kills in storm {storm}: one booking per guest, no hold left",
+        "{}: {faults} faults and 4 kills in storm {chaos_run}: one booking per guest, no hold left",
         supplier.name()
     );
 }
 
-/// `STORMS=20` runs more storms, each with other faults.
-pub fn storms() -> std::ops::Range<u64> {
+/// `STORMS=20` runs more chaos tests, each with other faults.
+pub fn chaos_runs() -> std::ops::Range<u64> {
     0..std::env::var("STORMS").map_or(1, |text| text.parse().expect("STORMS is a number"))
 }
 
@@ -285,9 +285,11 @@ async fn every_adapter_books_once_after_a_crash(case: &Case) {
     }
 }
 
-async fn every_adapter_survives_a_storm(case: &Case) {
-    for (storm, system) in storms().flat_map(|storm| SYSTEMS.map(|system| (storm, system))) {
-        survives_a_storm(case, &Supplier::start(case, system).await, storm).await;
+async fn every_adapter_survives_a_chaos_run(case: &Case) {
+    for (chaos_run, system) in
+        chaos_runs().flat_map(|chaos_run| SYSTEMS.map(|system| (chaos_run, system)))
+    {
+        survives_a_chaos_run(case, &Supplier::start(case, system).await, chaos_run).await;
     }
 }
 
@@ -302,7 +304,7 @@ pub fn count_by_guest<'a>(
     guests
 }
 
-impl Subject for JsonServer {
+impl SystemUnderTest for JsonServer {
     fn name(&self) -> String {
         "json-server".into()
     }
@@ -333,8 +335,8 @@ async fn json_server_books_once_after_a_crash(case: &Case) {
     books_once_after_a_crash(case, &JsonServer::start(case).await).await;
 }
 
-async fn json_server_survives_a_storm(case: &Case) {
-    for storm in storms() {
-        survives_a_storm(case, &JsonServer::start(case).await, storm).await;
+async fn json_server_survives_a_chaos_run(case: &Case) {
+    for chaos_run in chaos_runs() {
+        survives_a_chaos_run(case, &JsonServer::start(case).await, chaos_run).await;
     }
 }

@@ -1,6 +1,6 @@
 //! The shipped files for Microsoft 365, Google Calendar and Garoon, each against its mock.
 
-use crate::support::calendars::{Answer, Calendar, Trouble, Vendor};
+use crate::support::calendars::{Calendar, InjectedFault, RoomResponse, Vendor};
 use crate::support::client::Request;
 use crate::support::prelude::*;
 
@@ -94,7 +94,7 @@ impl<'a> Office<'a> {
 
     async fn booked(&self, day: u8) -> String {
         let id = self.outcome(&self.request(period(day))).await.expect_reserved().id();
-        assert_eq!(self.calendar.state().newest().answer, Answer::Accepted);
+        assert_eq!(self.calendar.state().newest().answer, RoomResponse::Accepted);
         id
     }
 
@@ -104,7 +104,7 @@ impl<'a> Office<'a> {
         self.service.request("POST", &target).await.json()["result"].take()
     }
 
-    /// Cancels twice. Nothing else stands.
+    /// Cancels twice. Nothing else is active.
     async fn cancel(&self, id: &str) {
         for _ in 0..2 {
             self.outcome(&self.service.delete(id)).await.expect_no_content();
@@ -141,15 +141,15 @@ impl<'a> Office<'a> {
     async fn books_once_through_troubles(&self) {
         let events = self.calendar.state().events.len();
         let request = self.request(period(3));
-        self.calendar.state().troubles.push_back(Trouble::ResponseLost);
+        self.calendar.state().troubles.push_back(InjectedFault::ResponseLost);
         self.calendar.state().lags = true;
         self.stays_open(&request).await;
         self.calendar.state().lags = false;
         let id = self.outcome(&request).await.expect_reserved().id();
-        self.calendar.state().troubles.push_back(Trouble::StaffWereFaster);
+        self.calendar.state().troubles.push_back(InjectedFault::StaffWereFaster);
         self.cancel(&id).await;
 
-        for trouble in [Trouble::RequestLost, Trouble::Throttled] {
+        for trouble in [InjectedFault::RequestLost, InjectedFault::Throttled] {
             self.calendar.state().troubles.push_back(trouble);
             let id = self.late_outcome(&self.request(period(4))).await.expect_reserved().id();
             self.case.age_reservations().await;
@@ -182,7 +182,7 @@ impl<'a> Office<'a> {
         let id = self.booked(6).await;
         self.calendar.state().newest().sent["end"]["dateTime"] = "2031-07-06T12:00:00Z".into();
         assert_eq!(self.refreshed(&id).await, "changed");
-        self.calendar.state().newest().answer = Answer::Replaced;
+        self.calendar.state().newest().answer = RoomResponse::Replaced;
         assert_eq!(self.refreshed(&id).await, "differs");
         self.calendar.state().newest().is_deleted = true;
         let result = if shows_deleted { "cancelled" } else { "not_found" };
@@ -194,16 +194,16 @@ impl<'a> Office<'a> {
         self.calendar.state().has_manager = true;
         let request = self.request(period(7));
         self.stays_open(&request).await;
-        self.calendar.state().newest().answer = Answer::Replaced;
+        self.calendar.state().newest().answer = RoomResponse::Replaced;
         self.stays_open(&request).await;
-        self.calendar.state().newest().answer = Answer::Declined;
+        self.calendar.state().newest().answer = RoomResponse::Declined;
         self.outcome(&request).await.expect_problem(422, "booking-rejected");
 
         let request = self.request(period(7));
         self.stays_open(&request).await;
-        self.calendar.state().newest().answer = Answer::Accepted;
+        self.calendar.state().newest().answer = RoomResponse::Accepted;
         let id = self.outcome(&request).await.expect_reserved().id();
-        self.calendar.state().newest().answer = Answer::Declined;
+        self.calendar.state().newest().answer = RoomResponse::Declined;
         assert_eq!(self.refreshed(&id).await, "cancelled");
 
         let request = self.request(period(7));
@@ -258,12 +258,12 @@ async fn a_facility_with_approval(case: &Case, is_awkward: bool) {
 
     let request = office.request(period(8));
     office.stays_open(&request).await;
-    office.calendar.state().newest().answer = Answer::Accepted;
+    office.calendar.state().newest().answer = RoomResponse::Accepted;
     let id = office.outcome(&request).await.expect_reserved().id();
     let change = office.service.patch(&id, &case.key(), "*", &period(9));
     if !is_awkward {
         office.stays_open(&change).await;
-        office.calendar.state().newest().answer = Answer::Accepted;
+        office.calendar.state().newest().answer = RoomResponse::Accepted;
     }
     assert_eq!(office.outcome(&change).await.status, 200);
     assert_eq!(office.refreshed(&id).await, "same");
@@ -366,7 +366,7 @@ async fn a_colleagues_copy_is_not_ours(case: &Case) {
 async fn without_a_stored_id_every_copy_counts(case: &Case) {
     let office = garoon_office(case, false).await;
     let request = office.request(period(1));
-    office.calendar.state().troubles.push_back(Trouble::ResponseLost);
+    office.calendar.state().troubles.push_back(InjectedFault::ResponseLost);
     office.calendar.state().lags = true;
     office.stays_open(&request).await;
     copy_newest(&office.calendar);
@@ -400,7 +400,7 @@ async fn garoons_header_names_an_error_without_its_body(case: &Case) {
         (change(), 404, 422),
     ] {
         case.age_reservations().await;
-        office.calendar.state().troubles.push_back(Trouble::Error(theirs, "GRN_ANY"));
+        office.calendar.state().troubles.push_back(InjectedFault::Error(theirs, "GRN_ANY"));
         let reply = request.await;
         assert_eq!((reply.status, reply.text().contains("GRN_ANY")), (ours, ours == 422));
     }
@@ -413,7 +413,7 @@ async fn google_names_its_quota_and_shows_an_all_day_event(case: &Case) {
     let calendar = Calendar::start(case, Vendor::Google, false).await;
     calendar.edit_mapping(|file| file.replace("zone = \"UTC\"", "zone = \"Asia/Tokyo\""));
     let office = Office::open(case, Vendor::Google, calendar).await;
-    office.calendar.state().troubles.push_back(Trouble::Error(403, "quotaExceeded"));
+    office.calendar.state().troubles.push_back(InjectedFault::Error(403, "quotaExceeded"));
     let id = office.booked(1).await;
     office.calendar.state().newest().sent["end"]["dateTime"] = "2031-07-02T00:00:00Z".into();
     office.calendar.state().is_all_day = true;

@@ -12,7 +12,7 @@ use tokio_rustls::rustls::{RootCertStore, ServerConfig, crypto};
 
 use crate::common::mock;
 use crate::common::process::{Process, Program};
-use crate::common::wire::{Unframed, Wire, response};
+use crate::common::wire::{HttpConnection, UnframedBody, response};
 use crate::support::openssl::{openssl, version_1};
 use crate::support::prelude::*;
 use crate::support::service::Setup;
@@ -56,13 +56,13 @@ fn set_ours(case: &Case, certificate: &str) {
 }
 
 /// TLS 1.3 in front of the booking system. It demands a client certificate.
-struct Front {
+struct TlsProxy {
     server: mock::Server,
     port: u16,
     trusts_us: Arc<AtomicBool>,
 }
 
-impl Front {
+impl TlsProxy {
     async fn start(case: &Case, upstream: &Upstream, own: &str) -> Self {
         let certificate = |name| CertificateDer::from_pem_file(case.folder().join(name)).unwrap();
         let acceptors = ["good.crt", "ca.crt"].map(|root| {
@@ -92,10 +92,10 @@ impl Front {
 
 async fn forward(
     (tls, trusts_us, plain): ([TlsAcceptor; 2], Arc<AtomicBool>, u16),
-    mut wire: Wire,
+    mut wire: HttpConnection,
 ) {
     if let Ok(mut outer) = tls[usize::from(trusts_us.load(SeqCst))].accept(&mut wire.stream).await {
-        let mut inner = Wire::connect(plain).await.unwrap().stream;
+        let mut inner = HttpConnection::connect(plain).await.unwrap().stream;
         let _ = tokio::io::copy_bidirectional(&mut outer, &mut inner).await;
     }
     // Closing with an unread request would reset the connection, and the alert might get lost.
@@ -111,7 +111,7 @@ async fn a_certificate_page_of_nginx_is_no_refusal(case: &Case) {
     ] {
         let port = mock::serve(&title, |title, mut wire| async move {
             let page = format!("<html>\r\n<head><title>400 {title}</title></head>");
-            while wire.read(Unframed::Empty).await.is_ok() {
+            while wire.read(UnframedBody::Empty).await.is_ok() {
                 let _ = wire.write(&response(400, "text/html", &[], page.as_bytes())).await;
             }
         });
@@ -148,7 +148,7 @@ async fn an_expired_certificate_is_named_and_books_after_its_renewal(case: &Case
     set_ours(case, &read(case, "expired.crt"));
     sleep_ms(1100).await;
     let upstream = case.upstream_with(false, false).await;
-    let front = Front::start(case, &upstream, "good.crt").await;
+    let front = TlsProxy::start(case, &upstream, "good.crt").await;
     let service = front.before(case.api(&upstream)).start().await;
     let body = case.body();
     // The alert races with our request.
@@ -168,7 +168,7 @@ async fn an_alert_on_a_connection_that_may_be_old_proves_nothing(case: &Case) {
     make_certificates(case);
     set_ours(case, &read(case, "good.crt"));
     let upstream = case.upstream().await;
-    let front = Front::start(case, &upstream, "good.crt").await;
+    let front = TlsProxy::start(case, &upstream, "good.crt").await;
     let service = front.before(case.api(&upstream)).start().await;
     let id = service.settle(&case.key(), &case.body()).await.expect_reserved().id();
     front.trusts_us.store(false, SeqCst);
@@ -185,7 +185,7 @@ async fn an_alert_on_a_connection_that_may_be_old_proves_nothing(case: &Case) {
 async fn converted_and_joined_files_are_read(case: &Case) {
     make_certificates(case);
     let upstream = case.upstream().await;
-    let front = Front::start(case, &upstream, "good.crt").await;
+    let front = TlsProxy::start(case, &upstream, "good.crt").await;
     let check = || front.before(case.jobs(&upstream)).arguments(["booking", "check"]).run();
     for name in ["予約システム", "Büro"] {
         let export = "pkcs12 -export -in good.crt -inkey all.key -passout pass:x -out user.pfx";
@@ -203,7 +203,7 @@ async fn converted_and_joined_files_are_read(case: &Case) {
 async fn a_certificate_that_only_openssl_accepts_is_explained(case: &Case) {
     make_certificates(case);
     let upstream = case.upstream().await;
-    let front = Front::start(case, &upstream, "ca.crt").await;
+    let front = TlsProxy::start(case, &upstream, "ca.crt").await;
     let version_1 = version_1(case.folder(), "all.key");
     for (ours, says) in [(read(case, "good.crt"), "needs CA:FALSE"), (version_1, "version 3")] {
         set_ours(case, &ours);
@@ -217,7 +217,7 @@ async fn a_byte_order_mark_in_the_ca_file_is_named(case: &Case) {
     make_certificates(case);
     set_ours(case, &read(case, "good.crt"));
     let upstream = case.upstream().await;
-    let front = Front::start(case, &upstream, "good.crt").await;
+    let front = TlsProxy::start(case, &upstream, "good.crt").await;
     let run = |words: &str| front.before(case.jobs(&upstream)).arguments(words.split(' ')).run();
     let url = format!("https://127.0.0.1:{}", front.port);
     run(&format!("webhook create --account shop {url}")).await.expect_success();
@@ -267,7 +267,7 @@ async fn a_certificate_of_an_older_ca_with_the_same_name_is_named(case: &Case) {
     set_ours(case, &read(case, "good.crt"));
     make_certificates(case);
     let upstream = case.upstream_with(false, false).await;
-    let front = Front::start(case, &upstream, "good.crt").await;
+    let front = TlsProxy::start(case, &upstream, "good.crt").await;
     let service = front.before(case.api(&upstream)).start().await;
     post_until_refused(case, &service, &case.body()).await;
     let says = format!("(DecryptError); check {SETTING}");

@@ -4,7 +4,7 @@
 use std::sync::{Arc, Mutex};
 
 use crate::common::mock;
-use crate::common::wire::{Unframed, Wire, response};
+use crate::common::wire::{HttpConnection, UnframedBody, response};
 use crate::support::prelude::*;
 use crate::support::service::{Exit, Setup};
 
@@ -54,8 +54,8 @@ struct System<'a> {
 }
 
 /// The response to the third booking gets lost.
-async fn serve(rows: Rows, mut wire: Wire) {
-    while let Ok(request) = wire.read(Unframed::Empty).await {
+async fn serve(rows: Rows, mut wire: HttpConnection) {
+    while let Ok(request) = wire.read(UnframedBody::Empty).await {
         let (status, body) = {
             let mut rows = rows.lock().unwrap();
             match request.start_line.split(' ').next() {

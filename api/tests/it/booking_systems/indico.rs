@@ -42,7 +42,7 @@ async fn shift(row: &Value, day: &str) {
     manager("PATCH", &format!("/rooms/api/bookings/{}", row["id"]), booking).await;
 }
 
-/// The bookings of a room that stand or wait, from this day to the 28th.
+/// The bookings of a room that are active or wait, from this day to the 28th.
 async fn standing(room: u8, day: &str) -> Vec<Value> {
     let days = format!("from={day}&to={}28", &day[..8]);
     let target = format!("/export/room/Office/{room}.json?detail=reservations&nocache=yes&{days}");

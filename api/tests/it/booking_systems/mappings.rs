@@ -15,10 +15,10 @@ tests!("needs json-server": both [
     the_system_gets_contact_and_metadata_and_an_item_may_require_them,
     a_change_that_needs_an_erased_person_is_refused,
     two_bookings_under_one_reference_wait_for_a_person,
-    no_operator_cancels_here_only_what_may_stand,
+    no_operator_cancels_here_only_what_may_be_active,
     a_cancelled_order_is_withdrawn_before_its_host_decides,
-    a_misspelt_filter_or_member_books_once,
-    a_mistake_in_the_settings_stops_the_start,
+    a_misspelt_filter_or_field_books_once,
+    an_error_in_the_settings_stops_the_start,
     no_process_speaks_another_language_than_its_database,
     a_moved_booking_that_no_search_shows_yet_is_not_cancelled,
     a_search_that_outlasts_the_lag_is_not_believed,
@@ -33,7 +33,7 @@ tests!("needs json-server": both [
     a_booking_with_fewer_places_is_logged,
     callers_get_the_details_of_a_mapping,
     the_check_takes_no_other_refusal_for_deduplication,
-    the_check_names_a_wrong_address,
+    the_check_names_a_wrong_url,
     the_check_tries_a_name_in_ascii_after_a_refusal,
     the_check_passes_and_leaves_nothing,
     the_check_fails_if_the_file_claims_too_much,
@@ -92,7 +92,7 @@ async fn the_system_gets_contact_and_metadata_and_an_item_may_require_them(case:
     let program = |name| server.program(case, name, &edits).set("BOOKING_TIMEOUT", "10s");
     let service = program("api").start().await;
     let more = json!({"contact": {"email": "taro@example.com"}, "metadata": {"bed": "twin"}});
-    for (lacks, member) in [("contact", "contact.email"), ("metadata", "metadata.bed")] {
+    for (lacks, field) in [("contact", "contact.email"), ("metadata", "metadata.bed")] {
         let mut body = changed(&request("taro"), more.clone());
         body.as_object_mut().unwrap().remove(lacks);
         let refused = service.post(&case.key(), &body).await;
@@ -100,7 +100,7 @@ async fn the_system_gets_contact_and_metadata_and_an_item_may_require_them(case:
             refused.expect_problem(422, "booking-rejected").json()["detail"]
                 .as_str()
                 .unwrap()
-                .contains(member),
+                .contains(field),
             "{refused:?}"
         );
     }
@@ -207,7 +207,7 @@ async fn two_bookings_under_one_reference_wait_for_a_person(case: &Case) {
     );
 }
 
-async fn no_operator_cancels_here_only_what_may_stand(case: &Case) {
+async fn no_operator_cancels_here_only_what_may_be_active(case: &Case) {
     let server = JsonServer::start(case).await;
     let program = |name| server.program(case, name, &[STATES]).set("BOOKING_TIMEOUT", "10s");
     let service = program("api").start().await;
@@ -240,7 +240,7 @@ async fn a_cancelled_order_is_withdrawn_before_its_host_decides(case: &Case) {
     assert_eq!(service.reservation(&id).await.json()["status"], "rejected");
 }
 
-async fn a_misspelt_filter_or_member_books_once(case: &Case) {
+async fn a_misspelt_filter_or_field_books_once(case: &Case) {
     let server = JsonServer::start(case).await;
     server
         .call("POST", "/bookings", &json!({"guest": "somebody else", "reference": "theirs"}))
@@ -350,7 +350,7 @@ async fn operators_compare_adopt_and_settle_by_the_form_of_a_reference(case: &Ca
     assert_eq!(server.rows().await, rows[..1]);
 }
 
-async fn a_mistake_in_the_settings_stops_the_start(case: &Case) {
+async fn an_error_in_the_settings_stops_the_start(case: &Case) {
     let server = JsonServer::start(case).await;
     let api = |edits: Edits<'_>| server.program(case, "api", edits).set("BOOKING_TIMEOUT", "10s");
     for (setup, expected) in [
@@ -790,7 +790,7 @@ async fn the_check_takes_no_other_refusal_for_deduplication(case: &Case) {
     }
 }
 
-async fn the_check_names_a_wrong_address(case: &Case) {
+async fn the_check_names_a_wrong_url(case: &Case) {
     let server = JsonServer::start(case).await;
     let check = async |url: &str| {
         let setup = case.program("jobs").set("BOOKING_URL", url).set("BOOKING_TIMEOUT", "10s");

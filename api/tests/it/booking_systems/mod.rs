@@ -1,4 +1,4 @@
-//! The adapters, the sandbox and the gate.
+//! The adapters, the sandbox and the concurrency limiter.
 
 pub(crate) mod adapters;
 mod calendars;
@@ -13,6 +13,6 @@ mod other_side;
 mod own_systems;
 mod pretix;
 mod proxies;
-mod rush;
 mod sandbox;
 mod time_zones;
+mod traffic_spike;

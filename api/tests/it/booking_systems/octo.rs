@@ -12,7 +12,7 @@ tests!(both [
 ] sqlite [
     a_tour_is_booked_only_for_its_start,
     a_202_that_the_supplier_still_decides_is_not_at_risk,
-    a_mistake_in_the_items_stops_the_start,
+    an_error_in_the_items_stops_the_start,
     a_supplier_that_is_down_does_not_stop_the_start,
     the_command_to_try_names_an_item_of_the_supplier,
 ]);
@@ -237,11 +237,11 @@ async fn an_item_that_cannot_be_booked_is_refused_with_its_reason(case: &Case) {
     }
 }
 
-async fn a_mistake_in_the_items_stops_the_start(case: &Case) {
+async fn an_error_in_the_items_stops_the_start(case: &Case) {
     let supplier = Supplier::start(case, SYSTEMS[1]).await;
     let file = case.folder().join("items.toml");
     let good = "[items.A]\nproduct = \"room-101\"\noption = \"DEFAULT\"\nunit = \"person\"\n";
-    for (text, mistake) in [
+    for (text, error) in [
         (good.replace("unit = \"person\"\n", ""), "line 1: missing field `unit`"),
         (good.replace("room-101", "room-102"), "items.A: the supplier has no product \"room-102\""),
         (good.replace("person", "dog"), "items.A: the option has no unit \"dog\""),
@@ -250,8 +250,8 @@ async fn a_mistake_in_the_items_stops_the_start(case: &Case) {
         let ended = supplier.api(case).set("OCTO_ITEMS", file.display()).run().await;
         assert_eq!(ended.status, Some(1), "{ended:?}");
         assert!(
-            ended.stderr.trim_end().lines().count() == 1 && ended.stderr.contains(mistake),
-            "{mistake}: {ended:?}"
+            ended.stderr.trim_end().lines().count() == 1 && ended.stderr.contains(error),
+            "{error}: {ended:?}"
         );
         let checked = supplier
             .api(case)
@@ -259,7 +259,7 @@ async fn a_mistake_in_the_items_stops_the_start(case: &Case) {
             .arguments(["octo", "check"])
             .run()
             .await;
-        assert!(checked.status == Some(1) && checked.stderr.contains(mistake), "{checked:?}");
+        assert!(checked.status == Some(1) && checked.stderr.contains(error), "{checked:?}");
     }
     std::fs::write(&file, good).unwrap();
     let checked = supplier

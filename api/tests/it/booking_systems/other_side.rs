@@ -1,4 +1,4 @@
-//! Limits of the booking system: it forgets keys, a gateway responds in its place, and a send
+//! Limits of the booking system: it forgets keys, a gateway responds in its place, and a call
 //! arrives late.
 
 use crate::support::prelude::*;
@@ -84,7 +84,7 @@ async fn a_404_from_a_gateway_is_not_believed(case: &Case) {
     case.expect_no_orphans(&upstream, &service).await;
 }
 
-/// The last send may still arrive, whatever the operator found out.
+/// The last call may still arrive, whatever the operator found out.
 async fn a_change_that_an_operator_settled_cannot_undo_the_next_one(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
     let service = case
@@ -131,7 +131,7 @@ async fn a_change_that_an_operator_settled_cannot_undo_the_next_one(case: &Case)
 }
 
 /// This booking system does not recognise repeated sends. So the next change must wait until no
-/// earlier send can still arrive.
+/// earlier call can still arrive.
 async fn a_delayed_change_cannot_undo_the_next_one(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
     let service = case
@@ -143,7 +143,7 @@ async fn a_delayed_change_cannot_undo_the_next_one(case: &Case) {
         .await;
     let first = service.post(&case.key(), &case.body()).await;
     first.expect_created();
-    // The first send takes effect only after the service has stopped waiting for it.
+    // The first call takes effect only after the service has stopped waiting for it.
     upstream.on_change([vec![Delay(2500), Answer], vec![Answer]]);
     let two = service.patch(&first.id(), &case.key(), &first.etag(), &json!({"quantity": 2})).await;
     assert_eq!((two.status, upstream.requests("PATCH").len()), (200, 2), "{two:?}");

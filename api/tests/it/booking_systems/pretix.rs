@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::adapters::{self, Subject};
+use super::adapters::{self, SystemUnderTest};
 use crate::support::Engine;
 use crate::support::case::run;
 use crate::support::gateway::Gateway;
@@ -11,7 +11,7 @@ use crate::support::prelude::*;
 use crate::support::real_systems::{Edits, Pretix};
 use crate::support::service::Setup;
 
-impl Subject for Pretix {
+impl SystemUnderTest for Pretix {
     fn name(&self) -> String {
         "pretix".into()
     }
@@ -45,9 +45,9 @@ fn it_passes_the_conformance_suite() {
     run(Engine::Sqlite, "crashes", async move |case| {
         adapters::books_once_after_a_crash(case, &pretix().await).await
     });
-    for storm in adapters::storms() {
+    for chaos_run in adapters::chaos_runs() {
         run(Engine::Postgres, "storm", async move |case| {
-            adapters::survives_a_storm(case, &pretix().await, storm).await
+            adapters::survives_a_chaos_run(case, &pretix().await, chaos_run).await
         });
     }
 }
@@ -217,7 +217,7 @@ fn the_check_passes_the_mapping_and_catches_wrong_ones() {
 
 #[test]
 #[ignore = "needs pretix: run `make test-pretix`"]
-fn a_rush_of_300_callers_gets_the_100_seats() {
+fn a_spike_of_300_callers_gets_the_100_seats() {
     run(Engine::Postgres, "rush", async |case| {
         let pretix = Pretix::with_product("0.00", 100).await;
         let service = pretix.service(case).start().await;
@@ -272,7 +272,7 @@ fn an_order_that_the_token_cannot_see_is_not_cancelled() {
 
 #[test]
 #[ignore = "needs pretix: run `make test-pretix`"]
-fn the_mistakes_of_an_operator_are_no_final_refusals() {
+fn the_errors_of_an_operator_are_no_final_refusals() {
     run(Engine::Sqlite, "mistakes", async |case| {
         let mut pretix = Pretix::with_product("0.00", 3).await;
         // In an event in German, pretix would also answer in German.

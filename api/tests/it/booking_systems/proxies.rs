@@ -1,7 +1,7 @@
 //! `BOOKING_PROXY` and `WEBHOOK_PROXY`. Every address here is one of the test's own, on loopback.
 
 use crate::support::prelude::*;
-use crate::support::receiver::{Receiver, Then};
+use crate::support::receiver::{Receiver, ReceiverAction};
 
 tests!(
     sqlite [
@@ -34,7 +34,7 @@ async fn bookings_go_through_their_proxy(case: &Case) {
 async fn a_proxy_that_refuses_has_booked_nothing(case: &Case) {
     let (upstream, proxy) = (
         case.upstream().await,
-        Receiver::start(|_| Then::Say("407 Proxy Authentication Required")).await,
+        Receiver::start(|_| ReceiverAction::Say("407 Proxy Authentication Required")).await,
     );
     for (scheme, status, code) in [
         ("http:", 502, "booking-system-misconfigured"),
@@ -58,8 +58,8 @@ const CERTIFICATES: &str = "/etc/ssl/certs/ca-certificates.crt";
 
 async fn webhooks_go_through_their_proxy(case: &Case) {
     let (proxy, near) = (
-        Receiver::start(|_| Then::Say("403 Forbidden")).await,
-        Receiver::start(|_| Then::Say("204 No Content")).await,
+        Receiver::start(|_| ReceiverAction::Say("403 Forbidden")).await,
+        Receiver::start(|_| ReceiverAction::Say("204 No Content")).await,
     );
     // The service does not take this spelling of loopback for its own machine.
     let far = format!("[::ffff:7f00:1]:{}", free_port());

@@ -19,13 +19,13 @@ const CALLERS: usize = 12;
 const RESPONSES: usize = 60;
 
 /// A key, its body and its final response.
-type Finished = (String, Value, Reply);
+type FinishedRequest = (String, Value, Reply);
 
 /// Callers that send new requests, and retry them until they succeed, until [`Load::end`].
 struct Load {
     stopped: Arc<AtomicBool>,
     responses: Arc<AtomicUsize>,
-    callers: Vec<tokio::task::JoinHandle<Vec<Finished>>>,
+    callers: Vec<tokio::task::JoinHandle<Vec<FinishedRequest>>>,
 }
 
 impl Load {
@@ -63,7 +63,7 @@ impl Load {
         .await;
     }
 
-    async fn end(self) -> Vec<Finished> {
+    async fn end(self) -> Vec<FinishedRequest> {
         self.stopped.store(true, Ordering::SeqCst);
         together(self.callers)
             .await

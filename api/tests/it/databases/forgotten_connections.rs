@@ -1,7 +1,7 @@
 //! The network forgets open connections to PostgreSQL without a word, or a machine vanishes in the
 //! middle of a transaction.
 
-use crate::common::proxy::{Proxy, Verdict};
+use crate::common::proxy::{Proxy, ProxyAction};
 use crate::support::prelude::*;
 
 tests!(postgres [
@@ -12,8 +12,8 @@ tests!(postgres [
     a_start_ends_if_the_network_forgets_its_connection,
 ]);
 
-/// The forgotten connections stay open for ever and carry nothing; new ones work. One claim is
-/// under way, and others arrive meanwhile.
+/// The forgotten connections stay open forever and carry nothing; new ones work. One claim is in
+/// progress, and others arrive meanwhile.
 async fn bookings_go_on_after_the_network_forgets_all_connections(case: &Case) {
     let upstream = case.upstream().await;
     let link = case.database.link().await;
@@ -21,7 +21,7 @@ async fn bookings_go_on_after_the_network_forgets_all_connections(case: &Case) {
     for _ in 0..2 {
         let bodies =
             |count: usize| (0..count).map(|_| (case.key(), case.body())).collect::<Vec<_>>();
-        // More at once than the pool has connections, so that all of them are open.
+        // More at the same time than the pool has connections, so that all of them are open.
         for reply in together(bodies(40).iter().map(|(key, body)| service.post(key, body))).await {
             reply.expect_created();
         }
@@ -65,7 +65,7 @@ async fn a_machine_that_vanishes_while_it_stores_a_change_keeps_no_lock(case: &C
     let made = vanishing.post(&case.key(), &case.body()).await;
     made.expect_created();
     let (key, change) = (case.key(), json!({"quantity": 2}));
-    upstream.on_change([vec![Gate("answer"), Answer]]);
+    upstream.on_change([vec![Barrier("answer"), Answer]]);
     let _change = vanishing.patch(&made.id(), &key, &made.etag(), &change).in_flight();
     eventually("the change is sent", async || {
         (!upstream.requests("PATCH").is_empty()).then_some(())
@@ -75,7 +75,7 @@ async fn a_machine_that_vanishes_while_it_stores_a_change_keeps_no_lock(case: &C
         .database
         .hold_lock("SELECT 1 FROM idempotency_key WHERE operation = 'changeReservation' FOR UPDATE")
         .await;
-    upstream.open_gate("answer");
+    upstream.open_barrier("answer");
     // The worker has written the reservation and needs its key. There the machine stops.
     let waits = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = current_database() \
          AND wait_event_type = 'Lock' AND query LIKE '%answer_status = $3%'";
@@ -124,7 +124,7 @@ async fn a_start_ends_if_the_network_forgets_its_connection(case: &Case) {
         let forget = move |is_request: bool, piece: &[u8]| {
             is_forgotten |=
                 is_request && piece.windows(question.len()).any(|text| text == question.as_bytes());
-            if is_forgotten { Verdict::Keep } else { Verdict::Pass }
+            if is_forgotten { ProxyAction::Keep } else { ProxyAction::Pass }
         };
         let proxy = Proxy::inspected(case.database.address(), move || Box::new(forget)).await;
         let url = case

@@ -70,12 +70,12 @@ async fn run_three_processes(case: &Case, url: &str) {
 
     // One server dies during a booking, and the release job recovers the key.
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("never")]]);
+    upstream.on_post(&body, [vec![Barrier("never")]]);
     let interrupted = one.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     one.kill_9();
     let _ = interrupted.await;
-    case.lapse_leases().await;
+    case.expire_leases().await;
     eventually("the key is settled or released", async || {
         let state = two.key_state(&key).await?;
         (state != "in_progress").then_some(())

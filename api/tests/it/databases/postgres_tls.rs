@@ -4,7 +4,7 @@ use std::os::unix::fs::{MetadataExt as _, chown};
 
 use tempfile::TempDir;
 
-use super::postgres_addresses::private_server;
+use super::postgres_urls::private_server;
 use crate::common::postgres::Server;
 use crate::common::proxy::Proxy;
 use crate::support::openssl::openssl;
@@ -67,8 +67,8 @@ async fn renewed_certificates_need_no_restart(case: &Case) {
     }
 }
 
-/// The pool closes each forgotten connection. If it waited for the other side, that would use up the
-/// whole `DATABASE_ACQUIRE_TIMEOUT` of a request.
+/// The pool closes each forgotten connection. If it waited for the other side, that would use up
+/// the whole `DATABASE_ACQUIRE_TIMEOUT` of a request.
 async fn no_request_fails_after_the_network_forgets_encrypted_connections(case: &Case) {
     let (server, _folder) = start_server(case).await;
     let proxy = Proxy::to(server.address()).await;

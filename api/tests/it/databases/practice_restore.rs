@@ -1,7 +1,7 @@
 //! Runs "Practise a restore" from `docs/operate/backups.md` in a shell that has the live settings.
 
 use crate::support::prelude::*;
-use crate::support::receiver::{Receiver, Then};
+use crate::support::receiver::{Receiver, ReceiverAction};
 
 tests!(sqlite [the_copy_reaches_nothing_live: "slow", a_restore_says_to_stop_cron]);
 
@@ -11,7 +11,8 @@ async fn ctl(case: &Case, words: &str) -> String {
 }
 
 async fn the_copy_reaches_nothing_live(case: &Case) {
-    let (upstream, receiver) = (case.upstream().await, Receiver::start(|_| Then::Say("200")).await);
+    let (upstream, receiver) =
+        (case.upstream().await, Receiver::start(|_| ReceiverAction::Say("200")).await);
     let live = case.api(&upstream).set("SCHEDULER", "off").start().await;
     for _ in 0..2 {
         ctl(case, &format!("webhook create --account local {}", receiver.url())).await;

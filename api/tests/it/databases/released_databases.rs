@@ -24,7 +24,7 @@
 
 use crate::support::Engine;
 use crate::support::prelude::*;
-use crate::support::receiver::{Receiver, Then};
+use crate::support::receiver::{Receiver, ReceiverAction};
 use sea_orm::ConnectionTrait as _;
 
 tests!(both [
@@ -99,8 +99,8 @@ async fn opens_with_closed_orders_and_a_202(case: &Case, release: &str) {
     assert_eq!(upstream.request_count(), 0);
     its_webhook_gets_old_and_new_events(case, &upstream, &service).await;
 
-    // The release job keeps the promise of the 202, and sends nothing else.
-    case.lapse_leases().await;
+    // The release job sends an accepted request, and sends nothing else.
+    case.expire_leases().await;
     case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await.expect_success();
     let waiting = json!({
         "item_code": "ROOM-106", "quantity": 1, "reserved_by": "花子", "note": "late, \"quiet\""
@@ -143,7 +143,7 @@ async fn its_webhook_gets_old_and_new_events(case: &Case, upstream: &Upstream, s
     );
 
     // The stored event and a new one reach the webhook, signed with the stored secret.
-    let receiver = Receiver::start(|_| Then::Say("204 Fine")).await;
+    let receiver = Receiver::start(|_| ReceiverAction::Say("204 Fine")).await;
     receiver.verify_with(&case.database.texts("SELECT secret AS name FROM webhook").await[0]);
     case.database.execute(&format!("UPDATE webhook SET url = '{}'", receiver.url())).await;
     let body = changed(&case.body(), json!({"client_reference": "order-18"}));

@@ -6,17 +6,17 @@ use crate::support::prelude::*;
 tests!(both [
     each_request_path_sends_the_documented_number_of_statements,
     a_key_used_by_another_account_costs_the_same_statements: "slow",
-    the_journal_has_every_call_and_no_personal_data,
+    the_call_log_has_every_call_and_no_personal_data,
     a_waiting_duplicate_reads_less_and_less_often,
 ] postgres [
-    responses_do_not_wait_for_the_journal,
+    responses_do_not_wait_for_the_call_log,
 ]);
 
-const JOURNAL: &str = "SELECT count(*) AS n FROM attempt_journal";
+const CALL_LOG: &str = "SELECT count(*) AS n FROM attempt_journal";
 
 /// Statements that `/metrics` itself sends. It reads the job runs, the number of unknown keys, the
-/// oldest event for a webhook, the webhooks that are off, the bookings of closed orders, the
-/// oldest promise at risk, the broken promises, and the keys that wait for approval.
+/// oldest event for a webhook, the webhooks that are off, the bookings of closed orders, the oldest
+/// accepted request at risk, the given-up requests, and the keys that wait for approval.
 const METRICS: u64 = 8;
 
 /// The number of statements since the process started. Each call adds [`METRICS`].
@@ -94,7 +94,7 @@ async fn a_waiting_duplicate_reads_less_and_less_often(case: &Case) {
         .start()
         .await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("answer"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("answer"), Answer]]);
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     let before = statements(&service).await;
@@ -104,7 +104,7 @@ async fn a_waiting_duplicate_reads_less_and_less_often(case: &Case) {
     // often.
     let sent = statements(&service).await - before - METRICS;
     assert!((2..=15).contains(&sent), "{sent} statements");
-    upstream.open_gate("answer");
+    upstream.open_barrier("answer");
     duplicate.await.unwrap().expect_replay_of(&first.await.unwrap());
 }
 
@@ -174,23 +174,25 @@ async fn a_key_used_by_another_account_costs_the_same_statements(case: &Case) {
     assert_eq!(fresh(true).await, fresh(false).await);
 }
 
-async fn the_journal_has_every_call_and_no_personal_data(case: &Case) {
+async fn the_call_log_has_every_call_and_no_personal_data(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let (key, body) = (case.key(), changed(&case.body(), json!({"note": "for hanako"})));
     upstream.on_post(&body, [vec![Book, Status(500)], vec![Answer]]);
     let reference = service.settle(&key, &body).await.id();
-    // The journal has the send, the lookup that found the booking, and the end of the attempt.
-    let of_key = format!("{JOURNAL} WHERE reference = '{reference}'");
+    // The call log has the booking call, the lookup that found the booking, and the end of the
+    // attempt.
+    let of_key = format!("{CALL_LOG} WHERE reference = '{reference}'");
     eventually("the journal is written", async || {
         (case.database.number(&of_key).await == 3).then_some(())
     })
     .await;
-    let personal = format!("{JOURNAL} WHERE reference || what || result || worker LIKE '%hanako%'");
+    let personal =
+        format!("{CALL_LOG} WHERE reference || what || result || worker LIKE '%hanako%'");
     assert_eq!(case.database.number(&personal).await, 0);
 }
 
-/// The journal is written in the background. Requests succeed even while it cannot be written.
-async fn responses_do_not_wait_for_the_journal(case: &Case) {
+/// The call log is written in the background. Requests succeed even while it cannot be written.
+async fn responses_do_not_wait_for_the_call_log(case: &Case) {
     let (_, service) = case.start_service().await;
     let blocked =
         case.database.hold_lock("LOCK TABLE attempt_journal IN ACCESS EXCLUSIVE MODE").await;
@@ -198,7 +200,7 @@ async fn responses_do_not_wait_for_the_journal(case: &Case) {
         service.post(&case.key(), &case.body()).await.expect_created();
     }
     blocked.release().await;
-    let ended = format!("{JOURNAL} WHERE what = 'attempt'");
+    let ended = format!("{CALL_LOG} WHERE what = 'attempt'");
     eventually("the journal catches up", async || {
         (case.database.number(&ended).await == 50).then_some(())
     })

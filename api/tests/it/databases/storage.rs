@@ -67,7 +67,7 @@ async fn without_storage_nothing_is_booked(case: &Case) {
 }
 
 /// A 202 would show the reservation, but the database is down. The error must not say that nothing
-/// was sent, because the change is under way. Its response arrives while the database is still
+/// was sent, because the change is in progress. Its response arrives while the database is still
 /// down, and is stored later.
 async fn a_running_change_is_never_reported_as_not_sent(case: &Case) {
     let upstream = case.upstream().await;
@@ -80,7 +80,7 @@ async fn a_running_change_is_never_reported_as_not_sent(case: &Case) {
     let service = setup.start().await;
     let made = service.settle(&case.key(), &case.body()).await;
     made.expect_created();
-    upstream.on_change([vec![Gate("go on"), Answer]]);
+    upstream.on_change([vec![Barrier("go on"), Answer]]);
     let change = service.patch(&made.id(), &case.key(), &made.etag(), &json!({"quantity": 2}));
     let first = change.clone().prefer("wait=2").in_flight();
     eventually("the booking system receives the change", async || {
@@ -90,7 +90,7 @@ async fn a_running_change_is_never_reported_as_not_sent(case: &Case) {
     link.down();
     let refused = first.await.unwrap();
     refused.expect_problem(503, "outcome-pending");
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     // Longer than a statement waits for a connection.
     sleep_ms(2500).await;
     link.up().await;
@@ -124,11 +124,11 @@ async fn a_response_that_cannot_be_stored_yet_is_stored_later(case: &Case) {
         .start()
         .await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("answer now"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("answer now"), Answer]]);
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     let blocked = case.database.block_writes().await;
-    upstream.open_gate("answer now");
+    upstream.open_barrier("answer now");
     let booking = upstream.wait_for_booking(&body).await;
     sleep_ms(4000).await;
     let early = service.post(&key, &body).await;
@@ -144,8 +144,8 @@ async fn a_response_that_cannot_be_stored_yet_is_stored_later(case: &Case) {
 }
 
 /// The database is down from before the booking response until after the lease. The caller gets 503
-/// `outcome-pending` when the lease lapses.
-/// `ANSWER_WITHIN` is longer than any test. A retry gets the stored response.
+/// `outcome-pending` when the lease expires. `ANSWER_WITHIN` is longer than any test. A retry gets
+/// the stored response.
 async fn a_caller_gets_503_at_the_end_of_the_lease_if_storage_is_down(case: &Case) {
     let upstream = case.upstream().await;
     if case.engine == Engine::Postgres {
@@ -158,7 +158,7 @@ async fn a_caller_gets_503_at_the_end_of_the_lease_if_storage_is_down(case: &Cas
         .set("BOOKING_TIMEOUT", "20s");
     let service = setup.set("ANSWER_WITHIN", "1h").start().await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("answer now"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("answer now"), Answer]]);
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     let blocked = match case.engine {
@@ -168,7 +168,7 @@ async fn a_caller_gets_503_at_the_end_of_the_lease_if_storage_is_down(case: &Cas
             None
         }
     };
-    upstream.open_gate("answer now");
+    upstream.open_barrier("answer now");
     let booking = upstream.wait_for_booking(&body).await;
     let refused = first.await.unwrap();
     refused.expect_problem(503, "outcome-pending");
@@ -184,7 +184,7 @@ async fn a_caller_gets_503_at_the_end_of_the_lease_if_storage_is_down(case: &Cas
     service.reservation(&reply.id()).await.expect_same_reservation(&reply);
 }
 
-/// The first process loses the database, its lease lapses, and another process takes over and
+/// The first process loses the database, its lease expires, and another process takes over and
 /// finishes. The first caller gets either the stored response or `outcome-pending`.
 async fn after_a_lost_lease_the_caller_gets_the_stored_response_or_503(case: &Case) {
     let upstream = case.upstream().await;
@@ -200,8 +200,8 @@ async fn after_a_lost_lease_the_caller_gets_the_stored_response_or_503(case: &Ca
     let service = settings(case.api(&upstream)).set("SCHEDULER", "off").start().await;
     for down_until_response in [false, true] {
         let (key, body) = (case.key(), case.body());
-        let gate = if down_until_response { "away" } else { "back before" };
-        upstream.on_post(&body, [vec![Gate(gate), Answer], vec![Answer]]);
+        let barrier = if down_until_response { "away" } else { "back before" };
+        upstream.on_post(&body, [vec![Barrier(barrier), Answer], vec![Answer]]);
         let first = service.post(&key, &body).in_flight();
         upstream.wait_for_post(&body).await;
         link.down();
@@ -212,9 +212,9 @@ async fn after_a_lost_lease_the_caller_gets_the_stored_response_or_503(case: &Ca
             link.up().await;
             let refused = first.await.unwrap();
             refused.expect_replay_of(&stored);
-            upstream.open_gate(gate);
+            upstream.open_barrier(barrier);
         } else {
-            upstream.open_gate(gate);
+            upstream.open_barrier(barrier);
             first.await.unwrap().expect_problem(503, "outcome-pending");
             link.up().await;
         }
@@ -237,7 +237,7 @@ async fn no_database_connection_is_held_during_a_booking_call(case: &Case) {
     first.expect_created();
     let bodies: Vec<_> = (0..100).map(|_| (case.key(), case.body())).collect();
     for (_, body) in &bodies {
-        upstream.on_post(body, [vec![Gate("go on"), Answer]]);
+        upstream.on_post(body, [vec![Barrier("go on"), Answer]]);
     }
     let waiting: Vec<_> =
         bodies.iter().map(|(key, body)| service.post(key, body).in_flight()).collect();
@@ -245,7 +245,7 @@ async fn no_database_connection_is_held_during_a_booking_call(case: &Case) {
         bodies.iter().all(|(_, b)| !upstream.posts(b).is_empty()).then_some(())
     })
     .await;
-    // All calls wait at the gate, and other requests still get a database connection.
+    // All calls wait at the barrier, and other requests still get a database connection.
     for _ in 0..5 {
         service.post(&known.0, &known.1).await.expect_replay_of(&first);
         assert_eq!(service.reservation(&first.id()).await.status, 200);
@@ -254,7 +254,7 @@ async fn no_database_connection_is_held_during_a_booking_call(case: &Case) {
     if case.engine == Engine::Postgres {
         assert_eq!(case.database.idle_in_transaction().await, 0);
     }
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     for reply in together(waiting).await {
         reply.unwrap().expect_created();
     }
@@ -307,7 +307,7 @@ async fn a_service_that_cannot_write_is_not_ready(case: &Case) {
     };
     let blocked = case.database.block_writes().await;
     wait_for_readiness(503).await;
-    // Many readiness checks at once must not use up the connections that reads need.
+    // Many readiness checks at the same time must not use up the connections that reads need.
     together((0..40).map(|_| service.get("/health/ready"))).await;
     service.reservation(&first.id()).await.expect_same_reservation(&first);
     blocked.release().await;
@@ -396,11 +396,11 @@ async fn a_finalize_with_a_lost_acknowledgement_is_read_back(case: &Case) {
         .start()
         .await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("answer now"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("answer now"), Answer]]);
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     link.lose_acknowledgement_after(0);
-    upstream.open_gate("answer now");
+    upstream.open_barrier("answer now");
     link.wait_for_lost_acknowledgement().await;
     let first = first.await.unwrap();
     assert!(matches!(first.status, 201 | 503), "{first:?}");
@@ -415,11 +415,11 @@ async fn a_lost_database_connection_is_replaced(case: &Case) {
     let link = case.database.link().await;
     let service = case.api(&upstream).set("LEASE", "5s").set("BOOKING_TIMEOUT", "5s").start().await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("answer now"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("answer now"), Answer]]);
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     link.cut();
-    upstream.open_gate("answer now");
+    upstream.open_barrier("answer now");
     let first = first.await.unwrap();
     assert!(matches!(first.status, 201 | 503), "{first:?}");
     assert_eq!(service.settle(&key, &body).await.status, 201);

@@ -127,13 +127,13 @@ async fn a_full_disk_causes_no_booking_and_no_loss(case: &Case) {
     expect_normal_booking(&service, &upstream, &key, &body).await;
 
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("answer now"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("answer now"), Answer]]);
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     service.set_disk_full(true);
-    upstream.open_gate("answer now");
+    upstream.open_barrier("answer now");
     let booking = upstream.wait_for_booking(&body).await;
-    // Wait until the lease has lapsed.
+    // Wait until the lease has expired.
     first.await.unwrap().expect_problem(503, "outcome-pending");
     sleep_ms(2500).await;
     service.set_disk_full(false);

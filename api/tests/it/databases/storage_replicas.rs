@@ -141,7 +141,7 @@ async fn other_processes_start_while_one_dies_during_its_migration(case: &Case) 
 }
 
 /// One process works on a schema without the last migration. Two processes of the next release then
-/// start at once.
+/// start at the same time.
 async fn an_upgrade_under_load_fails_no_request(case: &Case) {
     let (upstream, old) = case.start_service().await;
     let database = case.database.connect().await;
@@ -182,14 +182,14 @@ async fn a_key_claimed_by_one_process_is_in_progress_for_the_other(case: &Case) 
     let setup = || case.api(&upstream).set("LEASE", "20s").set("BOOKING_TIMEOUT", "15s");
     let (one, two) = (setup().start().await, setup().start().await);
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
     let first = one.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     two.post(&key, &body).await.expect_problem(409, "key-in-progress");
     two.post(&key, &changed(&body, json!({"quantity": 2}))).await.expect_problem(422, "key-reused");
     let waiting = two.post(&key, &body).prefer("wait=10").in_flight();
     sleep_ms(300).await;
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     let first = first.await.unwrap();
     first.expect_created();
     waiting.await.unwrap().expect_replay_of(&first);

@@ -44,10 +44,10 @@ async fn an_unreadable_response_is_explained_without_its_values(case: &Case) {
         let body = case.body();
         upstream.on_post(&body, [answer(&response)]);
         service.settle(&case.key(), &body).await.expect_reserved();
-        let in_journal =
+        let in_call_log =
             format!("SELECT count(*) AS n FROM attempt_journal WHERE result LIKE '%{cause}%'");
         eventually(cause, async || {
-            (service.log().contains(cause) && case.database.number(&in_journal).await > 0)
+            (service.log().contains(cause) && case.database.number(&in_call_log).await > 0)
                 .then_some(())
         })
         .await;

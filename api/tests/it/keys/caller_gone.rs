@@ -1,6 +1,6 @@
 //! The service finishes its work even if the caller's connection breaks.
 
-use crate::common::wire::Wire;
+use crate::common::wire::HttpConnection;
 use crate::support::prelude::*;
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
@@ -20,8 +20,8 @@ async fn work_continues_when_the_caller_hangs_up(case: &Case) {
         case.api(&upstream).set("LEASE", "60s").set("BOOKING_TIMEOUT", "20s").start().await;
     for reset in [false, true] {
         let (key, body) = (case.key(), case.body());
-        let gate = if reset { "after the reset" } else { "after the close" };
-        upstream.on_post(&body, [vec![Gate(gate), Answer]]);
+        let barrier = if reset { "after the reset" } else { "after the close" };
+        upstream.on_post(&body, [vec![Barrier(barrier), Answer]]);
         let wire = service.post(&key, &body).send().await.unwrap();
         upstream.wait_for_post(&body).await;
         if reset {
@@ -30,7 +30,7 @@ async fn work_continues_when_the_caller_hangs_up(case: &Case) {
             drop(wire);
         }
         sleep_ms(200).await;
-        upstream.open_gate(gate);
+        upstream.open_barrier(barrier);
         let reply = service.settle(&key, &body).await;
         assert_eq!((reply.status, reply.is_replay()), (201, true), "{reply:?}");
         assert_eq!(service.key_record(&key).await.unwrap()["attempt"], 1);
@@ -46,7 +46,7 @@ async fn a_proxy_timeout_does_not_stop_the_work(case: &Case) {
     let service =
         case.api(&upstream).set("LEASE", "60s").set("BOOKING_TIMEOUT", "20s").start().await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("after the proxy timeout"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("after the proxy timeout"), Answer]]);
     let impatient = watch::Sender::new(false);
     let proxy = proxy(service.port(), &impatient).await;
     let request = service.post(&key, &body).via_port(proxy);
@@ -68,7 +68,7 @@ async fn a_proxy_timeout_does_not_stop_the_work(case: &Case) {
     impatient.send_replace(true);
     assert_eq!(waiting.await.unwrap().status, 504);
     impatient.send_replace(false);
-    upstream.open_gate("after the proxy timeout");
+    upstream.open_barrier("after the proxy timeout");
     let reply = request.until_final().await;
     assert_eq!((reply.status, reply.is_replay()), (201, true), "{reply:?}");
     assert_eq!(service.key_record(&key).await.unwrap()["attempt"], 1);
@@ -131,7 +131,7 @@ async fn callers_who_hang_up_during_an_outage_are_not_served_after_it(case: &Cas
         .set("DATABASE_ACQUIRE_TIMEOUT", "1s")
         .set("LEASE", "60s")
         .set("SCHEDULER", "off");
-    // Every request tries to claim. One that waited for its turn would be sent away with the first
+    // Every request tries to claim. One that waited for a slot would be sent away with the first
     // claim that fails.
     let service = setup.set("BOOKING_CONCURRENCY", "off").start().await;
     let blocked = case.database.block_writes().await;
@@ -152,6 +152,6 @@ async fn callers_who_hang_up_during_an_outage_are_not_served_after_it(case: &Cas
 }
 
 /// Ends the connection with a TCP reset instead of a normal close.
-fn end_by_reset(wire: Wire) {
+fn end_by_reset(wire: HttpConnection) {
     let _ = wire.stream.set_zero_linger();
 }

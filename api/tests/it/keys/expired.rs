@@ -74,7 +74,7 @@ async fn a_key_claimed_again_survives_the_cleanup_job(case: &Case) {
     for reply in together(keys.iter().map(|(key, body)| service.post(key, body))).await {
         reply.expect_created();
     }
-    // All keys expire at once. Now the cleanup jobs and the callers compete for them.
+    // All keys expire at the same time. Now the cleanup jobs and the callers compete for them.
     case.database.execute("UPDATE idempotency_key SET expires_at_ms = 1").await;
     keys.iter().for_each(|(key, _)| case.ledger.new_life(key));
     let second = together(keys.iter().map(|(key, body)| service.post(key, body))).await;
@@ -105,7 +105,7 @@ async fn a_key_claimed_again_during_its_deletion_survives(case: &Case) {
          'BEGIN PERFORM pg_advisory_xact_lock_shared(4711); RETURN OLD; END'; CREATE TRIGGER wait \
          BEFORE DELETE ON idempotency_key FOR EACH ROW EXECUTE FUNCTION wait()";
     case.database.execute(slow).await;
-    let gate = case.database.hold_lock("SELECT pg_advisory_xact_lock(4711)").await;
+    let lock = case.database.hold_lock("SELECT pg_advisory_xact_lock(4711)").await;
     let cleanup_once = || case.jobs(&upstream).arguments(["--once", "--job", "cleanup"]);
     let cleanup = cleanup_once().spawn();
     let wait_for_blocked_sessions = |n: i64| {
@@ -122,7 +122,7 @@ async fn a_key_claimed_again_during_its_deletion_survives(case: &Case) {
     let other = changed(&body, json!({"quantity": 2}));
     let second = service.post(&key, &other).in_flight();
     wait_for_blocked_sessions(2).await;
-    gate.release().await;
+    lock.release().await;
     let second = second.await.unwrap();
     assert_eq!(second.expect_created()["quantity"], 2);
     assert_ne!(second.id(), first.id());
@@ -158,8 +158,8 @@ async fn an_expired_key_leaves_nothing_to_its_next_use(case: &Case) {
     let service = setup().start().await;
     let bodies =
         [changed(&booked.1, json!({"quantity": 7})), changed(&refused.1, json!({"quantity": 8}))];
-    upstream.on_post(&bodies[0], [vec![Gate("answer now"), Status(409)]]);
-    upstream.on_post(&bodies[1], [vec![Gate("answer now"), Answer]]);
+    upstream.on_post(&bodies[0], [vec![Barrier("answer now"), Status(409)]]);
+    upstream.on_post(&bodies[1], [vec![Barrier("answer now"), Answer]]);
     let mut second = Vec::new();
     for ((key, _), body) in [&booked, &refused].into_iter().zip(&bodies) {
         case.ledger.new_life(key);
@@ -174,7 +174,7 @@ async fn an_expired_key_leaves_nothing_to_its_next_use(case: &Case) {
         assert!(record["completed_at"].is_null() && record["expires_at"].is_null(), "{record}");
         service.post(key, body).await.expect_problem(409, "key-in-progress");
     }
-    upstream.open_gate("answer now");
+    upstream.open_barrier("answer now");
     let second = [second.remove(0).await.unwrap(), second.remove(0).await.unwrap()];
     second[0].expect_problem(422, "booking-rejected");
     assert_eq!(second[1].expect_created()["quantity"], 8);

@@ -15,7 +15,7 @@ tests!(both [
     a_first_request_that_outlasts_its_wait_gets_202,
     an_accepted_change_shows_the_current_reservation,
     a_waiter_runs_the_request_when_the_key_is_unclaimed,
-    a_waiter_takes_over_when_the_lease_lapses,
+    a_waiter_takes_over_when_the_lease_expires,
 ]);
 
 /// Calls to the booking system last as long as the test wants.
@@ -32,14 +32,14 @@ async fn a_duplicate_that_waits_gets_the_stored_response(case: &Case) {
     let upstream = case.upstream().await;
     let service = start_waiting_service(case, &upstream, "1m").await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     let before = statements(&service).await;
     let waiting = service.post(&key, &body).prefer("wait=60").in_flight();
     until_statement_after(before, &service).await;
     assert!(!waiting.is_finished(), "{:?}", waiting.await);
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     let (first, waited) = (first.await.unwrap(), waiting.await.unwrap());
     first.expect_created();
     waited.expect_replay_of(&first);
@@ -51,7 +51,7 @@ async fn a_wait_ends_after_its_time_or_at_the_limit(case: &Case) {
     let upstream = case.upstream().await;
     let service = start_waiting_service(case, &upstream, "2s").await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     // The second wait is capped by WAIT_LIMIT. The work continues in both cases.
@@ -65,7 +65,7 @@ async fn a_wait_ends_after_its_time_or_at_the_limit(case: &Case) {
         );
     }
     assert!(!first.is_finished());
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     first.await.unwrap().expect_created();
 }
 
@@ -73,7 +73,7 @@ async fn respond_async_returns_202_and_the_key_stores_the_result(case: &Case) {
     let upstream = case.upstream().await;
     let service = start_waiting_service(case, &upstream, "2s").await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
     let first = service.post(&key, &body).prefer("respond-async").await;
     let duplicate = service.post(&key, &body).prefer("respond-async").await;
     for reply in [&first, &duplicate] {
@@ -99,7 +99,7 @@ async fn respond_async_returns_202_and_the_key_stores_the_result(case: &Case) {
     assert_eq!(service.get(first.header("location").unwrap()).await.json()["status"], "pending");
     let busy = service.delete(&first.id()).await;
     busy.expect_problem(409, "reservation-busy");
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     eventually("the reservation is confirmed", async || {
         (service.reservation(&first.id()).await.json()["status"] == "confirmed").then_some(())
     })
@@ -132,14 +132,14 @@ async fn a_first_request_that_outlasts_its_wait_gets_202(case: &Case) {
     let upstream = case.upstream().await;
     let service = start_waiting_service(case, &upstream, "1m").await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
     let first = service.post(&key, &body).prefer("wait=1").await;
     assert_eq!(
         (first.status, first.header("preference-applied")),
         (202, Some("wait=1")),
         "{first:?}"
     );
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     assert_eq!(service.settle(&key, &body).await.id(), first.id());
     // A request that finishes in time gets the normal response.
     service.post(&case.key(), &case.body()).prefer("wait=60").await.expect_created();
@@ -150,7 +150,7 @@ async fn an_accepted_change_shows_the_current_reservation(case: &Case) {
     let service = start_waiting_service(case, &upstream, "2s").await;
     let first = service.post(&case.key(), &case.body()).await;
     first.expect_created();
-    upstream.on_change([vec![Gate("go on"), Answer]]);
+    upstream.on_change([vec![Barrier("go on"), Answer]]);
     let key = case.key();
     let change = service
         .patch(&first.id(), &key, &first.etag(), &json!({"quantity": 6}))
@@ -160,7 +160,7 @@ async fn an_accepted_change_shows_the_current_reservation(case: &Case) {
     let other =
         service.patch(&first.id(), &case.key(), &first.etag(), &json!({"quantity": 7})).await;
     other.expect_problem(409, "reservation-busy");
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     eventually("the change is made", async || {
         (service.reservation(&first.id()).await.json()["quantity"] == 6).then_some(())
     })
@@ -177,18 +177,18 @@ async fn a_waiter_runs_the_request_when_the_key_is_unclaimed(case: &Case) {
     let upstream = case.upstream().await;
     let service = start_waiting_service(case, &upstream, "1m").await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("go on"), Busy(429, "1")], vec![Answer]]);
+    upstream.on_post(&body, [vec![Barrier("go on"), Busy(429, "1")], vec![Answer]]);
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     let waiting = service.post(&key, &body).prefer("wait=60").in_flight();
     sleep_ms(300).await;
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     first.await.unwrap().expect_problem(503, "booking-system-busy");
     waiting.await.unwrap().expect_created();
     assert_eq!(upstream.posts(&body).len(), 2);
 }
 
-async fn a_waiter_takes_over_when_the_lease_lapses(case: &Case) {
+async fn a_waiter_takes_over_when_the_lease_expires(case: &Case) {
     let upstream = case.upstream().await;
     let service = case
         .api(&upstream)
@@ -216,7 +216,7 @@ async fn check_duplicates(
     table: &[(&[&str], u16, Option<&str>)],
 ) {
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     for (preferences, status, applied) in table {
@@ -238,7 +238,7 @@ async fn check_duplicates(
             _ => drop(reply.expect_problem(409, "key-in-progress")),
         }
     }
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     let first = first.await.unwrap();
     first.expect_created();
     // For a stored response, the preferences do not matter.

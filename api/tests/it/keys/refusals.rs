@@ -6,11 +6,11 @@ tests!(both [
     a_refusal_is_final_stored_and_replayed,
     a_refusal_of_a_duplicated_send_is_not_believed,
     a_refusal_is_stored_only_after_a_readable_lookup,
-    without_lookup_a_refusal_is_stored_at_once,
+    without_lookup_a_refusal_is_stored_immediately,
     a_replay_has_the_stored_headers_and_a_new_date,
-    a_send_without_effect_unclaims_the_key,
+    a_call_without_effect_unclaims_the_key,
     headers_of_the_booking_system_are_not_passed_on,
-    after_an_unknown_send_a_refusal_is_not_believed_until_absent_after,
+    after_an_unknown_call_a_refusal_is_not_believed_until_absent_after,
     the_rate_limit_uses_up_no_key,
     the_rate_limit_refuses_no_replay,
 ]);
@@ -91,7 +91,7 @@ async fn a_refusal_is_stored_only_after_a_readable_lookup(case: &Case) {
     }
 }
 
-async fn without_lookup_a_refusal_is_stored_at_once(case: &Case) {
+async fn without_lookup_a_refusal_is_stored_immediately(case: &Case) {
     let upstream = case.upstream_with(true, false).await;
     let service = case.api(&upstream).start().await;
     let (key, body) = (case.key(), case.body());
@@ -143,7 +143,7 @@ async fn a_replay_has_the_stored_headers_and_a_new_date(case: &Case) {
     }
 }
 
-async fn a_send_without_effect_unclaims_the_key(case: &Case) {
+async fn a_call_without_effect_unclaims_the_key(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let script =
         [401, 403, 404, 405].map(|status| (Status(status), 502, "booking-system-misconfigured"));
@@ -241,12 +241,12 @@ async fn headers_of_the_booking_system_are_not_passed_on(case: &Case) {
     }
 }
 
-async fn after_an_unknown_send_a_refusal_is_not_believed_until_absent_after(case: &Case) {
+async fn after_an_unknown_call_a_refusal_is_not_believed_until_absent_after(case: &Case) {
     let upstream = case.upstream().await;
     let service =
         case.api(&upstream).set("ANSWER_WITHIN", "2s").set("ABSENT_AFTER", "20s").start().await;
     let (key, body) = (case.key(), case.body());
-    // The first send takes effect only after the service has stopped waiting for it. A repeated
+    // The first call takes effect only after the service has stopped waiting for it. A repeated
     // send is refused meanwhile.
     upstream.on_post(&body, [vec![Delay(3000), Book, Answer], vec![Status(409)]]);
     service.post(&key, &body).await.expect_problem(503, "outcome-pending");

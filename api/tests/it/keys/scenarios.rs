@@ -5,8 +5,8 @@ use crate::support::prelude::*;
 tests!(both [
     a_request_without_a_key_is_refused_and_books_nothing,
     the_same_key_twice_gives_the_same_bytes_and_one_booking,
-    another_body_is_refused_but_another_member_order_is_not,
-    ten_at_once_under_one_key_book_once,
+    another_body_is_refused_but_another_field_order_is_not,
+    ten_concurrent_requests_with_one_key_book_once,
     ten_waiting_duplicates_all_get_the_same_response,
     ten_keys_make_ten_reservations,
     an_expired_key_counts_as_new_before_its_deletion,
@@ -38,7 +38,7 @@ async fn the_same_key_twice_gives_the_same_bytes_and_one_booking(case: &Case) {
     );
 }
 
-async fn another_body_is_refused_but_another_member_order_is_not(case: &Case) {
+async fn another_body_is_refused_but_another_field_order_is_not(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let (key, body) = (case.key(), case.body());
     let first = service.post(&key, &body).await;
@@ -59,20 +59,20 @@ async fn another_body_is_refused_but_another_member_order_is_not(case: &Case) {
     assert_eq!(upstream.bookings_of(&body).len(), 1);
 }
 
-async fn ten_at_once_under_one_key_book_once(case: &Case) {
+async fn ten_concurrent_requests_with_one_key_book_once(case: &Case) {
     let upstream = case.upstream().await;
     let service =
         case.api(&upstream).set("LEASE", "10s").set("BOOKING_TIMEOUT", "9s").start().await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("all have arrived"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("all have arrived"), Answer]]);
     let replies: Vec<_> = (0..10).map(|_| service.post(&key, &body).in_flight()).collect();
     upstream.wait_for_post(&body).await;
-    // Nine requests get 409 at once. The one that books waits for the gate.
+    // Nine requests get 409 immediately. The one that books waits at the barrier.
     eventually("nine requests have a response", async || {
         (replies.iter().filter(|r| r.is_finished()).count() == 9).then_some(())
     })
     .await;
-    upstream.open_gate("all have arrived");
+    upstream.open_barrier("all have arrived");
     let mut created = Vec::new();
     for reply in together(replies).await {
         let reply = reply.unwrap();
@@ -135,7 +135,7 @@ async fn an_expired_key_counts_as_new_before_its_deletion(case: &Case) {
     eventually("the key expires", async || service.key_state(&key).await.is_none().then_some(()))
         .await;
     case.ledger.new_life(&key);
-    // Two requests with another body arrive at once. Exactly one of them books.
+    // Two requests with another body arrive at the same time. Exactly one of them books.
     let other = changed(&body, json!({"quantity": 3}));
     upstream.on_post(&body, [vec![Delay(300), Answer]]);
     let replies = together([

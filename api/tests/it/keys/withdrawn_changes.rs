@@ -76,13 +76,13 @@ async fn a_change_that_may_have_arrived_is_not_withdrawn(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("BOOKING_TIMEOUT", "20s").start().await;
     let id = service.post(&case.key(), &case.body()).await.expect_reserved().id();
-    upstream.on_change([vec![Status(403)], vec![Gate("answer"), Answer]]);
+    upstream.on_change([vec![Status(403)], vec![Barrier("answer"), Answer]]);
     let patch = || service.patch(&id, "change", "*", &change());
     assert_eq!(patch().prefer("respond-async").await.status, 202);
     eventually("it is sent again", async || (upstream.requests("PATCH").len() == 2).then_some(()))
         .await;
     service.delete(&id).await.expect_problem(409, "reservation-busy");
-    upstream.open_gate("answer");
+    upstream.open_barrier("answer");
     assert_eq!(patch().until_final().await.status, 200);
 }
 
@@ -91,7 +91,7 @@ async fn the_worker_of_a_withdrawn_change_sends_nothing(case: &Case) {
     let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "20s");
     let service = setup.set("BOOKING_CONCURRENCY", 1).start().await;
     let id = service.post(&case.key(), &case.body()).await.expect_reserved().id();
-    upstream.on_post(&slow, [vec![Gate("answer"), Answer]]);
+    upstream.on_post(&slow, [vec![Barrier("answer"), Answer]]);
     assert_eq!(service.post(&case.key(), &slow).prefer("respond-async").await.status, 202);
     upstream.wait_for_post(&slow).await;
     assert_eq!(
@@ -100,7 +100,7 @@ async fn the_worker_of_a_withdrawn_change_sends_nothing(case: &Case) {
     );
     let other = case.api(&upstream).start().await;
     other.delete(&id).await.expect_no_content();
-    upstream.open_gate("answer");
+    upstream.open_barrier("answer");
     eventually("the worker ends", async || service.log().contains("lease_lost").then_some(()))
         .await;
     assert!(upstream.requests("PATCH").is_empty());

@@ -5,12 +5,12 @@ use crate::support::prelude::*;
 
 tests!(both [
     health_and_metrics_report_the_state,
-    responses_contain_the_public_address,
+    responses_contain_the_public_url,
 ] sqlite [
     the_served_and_the_committed_document_are_the_same,
     the_document_has_everything_that_generators_need,
     the_docs_page_loads_nothing_from_other_hosts,
-    pages_show_the_address_that_their_reader_knows,
+    pages_show_the_url_that_their_reader_knows,
     pages_of_allowed_origins_may_call,
     a_preflight_is_subject_to_the_host_check,
     the_examples_are_real_responses,
@@ -67,10 +67,10 @@ async fn the_document_has_everything_that_generators_need(case: &Case) {
             // Tools would fill in such a value, and then all callers would send the same key.
             if header == "idempotency-key" {
                 keyed += 1;
-                for member in ["example", "examples", "default", "const", "enum"] {
+                for field in ["example", "examples", "default", "const", "enum"] {
                     assert!(
-                        parameter[member].is_null() && parameter["schema"][member].is_null(),
-                        "{name}: the key has {member}"
+                        parameter[field].is_null() && parameter["schema"][field].is_null(),
+                        "{name}: the key has {field}"
                     );
                 }
             }
@@ -96,7 +96,7 @@ async fn the_document_has_everything_that_generators_need(case: &Case) {
             }
         }
     }
-    // Strict generated clients refuse a member that a later release adds, unless the schema allows
+    // Strict generated clients refuse a field that a later release adds, unless the schema allows
     // it.
     for (name, schema) in document["components"]["schemas"]
         .as_object()
@@ -276,7 +276,7 @@ async fn pages_of_allowed_origins_may_call(case: &Case) {
     }
 }
 
-async fn responses_contain_the_public_address(case: &Case) {
+async fn responses_contain_the_public_url(case: &Case) {
     let upstream = case.upstream().await;
     let service = case
         .api(&upstream)
@@ -369,7 +369,7 @@ async fn a_sub_path_may_have_the_name_of_a_path(case: &Case) {
     assert_eq!(service.get("/reservations/").unchecked().await.status, 302);
 }
 
-async fn pages_show_the_address_that_their_reader_knows(case: &Case) {
+async fn pages_show_the_url_that_their_reader_knows(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let page = async |service: &Service| {
         service.get("/problems/key-missing").header("Host", "localhost:4711").await.text()
@@ -474,16 +474,15 @@ async fn the_examples_are_real_responses(case: &Case) {
         ("booking-system-misconfigured", booking_system_replies(vec![Status(401)]).await),
         ("body-too-large", post().key("c").body("x".repeat(70_000)).await),
         ("changeReservation-202", {
-            upstream.on_change([vec![Gate("never"), Answer]]);
+            upstream.on_change([vec![Barrier("never"), Answer]]);
             patch().header("If-Match", first.etag()).prefer("respond-async").await
         }),
     ] {
         let mut pair = [reply.json(), document["components"]["examples"][name]["value"].clone()];
-        for (member, value) in
-            pair.iter_mut().flat_map(|response| response.as_object_mut().unwrap())
+        for (field, value) in pair.iter_mut().flat_map(|response| response.as_object_mut().unwrap())
         {
             if ["id", "booking_id", "created_at", "updated_at", "instance", "reservation"]
-                .contains(&member.as_str())
+                .contains(&field.as_str())
             {
                 *value = json!("differs each time");
             }

@@ -83,7 +83,7 @@ async fn the_restored_key_of_an_adopted_order_is_not_sent(case: &Case) {
         upstream.wait_for_post(order).await;
     }
     service.kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
 
     let later = Case::new(case.engine).await;
     let booked = ensure(&later.api(&upstream).start().await, &adopted).until_final().await.json();

@@ -5,7 +5,7 @@ use crate::support::prelude::*;
 
 tests!(both [
     only_a_confirmed_reservation_of_the_same_item_is_named,
-    a_creation_that_was_sent_again_is_under_way,
+    a_creation_that_was_sent_again_is_in_flight,
     a_change_that_was_sent_again_must_be_compared,
 ] sqlite [
     the_list_counts_the_requests_that_it_leaves_out,
@@ -49,7 +49,7 @@ async fn only_a_confirmed_reservation_of_the_same_item_is_named(case: &Case) {
     assert!(listed.contains("compare its times and quantity"), "{listed}");
 }
 
-async fn a_creation_that_was_sent_again_is_under_way(case: &Case) {
+async fn a_creation_that_was_sent_again_is_in_flight(case: &Case) {
     let (upstream, service) = start(case).await;
     let other = item_of_order(case);
     upstream.on_post(&other, [vec![Silence]]);
@@ -70,13 +70,13 @@ async fn a_change_that_was_sent_again_must_be_compared(case: &Case) {
     let id = service.post(&case.key(), &case.body()).await.id();
     let patch =
         |key: &str, quantity: u8| service.patch(&id, key, "*", &json!({"quantity": quantity}));
-    upstream.on_change([vec![Answer], vec![Status(401)], vec![Gate("answer"), Answer]]);
+    upstream.on_change([vec![Answer], vec![Status(401)], vec![Barrier("answer"), Answer]]);
     assert_eq!(patch("earlier", 2).await.status, 200);
     accept(patch("dropped", 3)).await;
     assert_eq!(cause(&service, 0).await["code"], "send_again");
     accept(patch("repeated", 3)).await;
     assert_eq!(cause(&service, 0).await["code"], "request_under_way");
-    upstream.open_gate("answer");
+    upstream.open_barrier("answer");
     assert_eq!(patch("repeated", 3).until_final().await.status, 200);
     assert_eq!(cause(&service, 0).await["code"], "changed_since");
 }

@@ -1,7 +1,7 @@
 //! A cancellation that does not succeed shows in the history, and that of a closed order also on
 //! the list *Needs a person* and in its gauge.
 
-use super::desk::Desk;
+use super::desk::OperatorClient;
 use crate::support::gateway::{Call, Fault};
 use crate::support::prelude::*;
 use crate::support::real_systems::JsonServer;
@@ -16,7 +16,7 @@ tests!(both [
     an_unknown_outcome_is_listed_once_only_a_person_can_settle_it,
     a_cancellation_that_gets_a_stored_500_is_listed_and_has_a_way_out,
 ] sqlite [
-    two_bookings_under_one_reference_are_listed_at_once: "needs json-server",
+    two_bookings_under_one_reference_are_listed_immediately: "needs json-server",
 ]);
 
 /// Books an order, and returns the id of its reservation.
@@ -32,7 +32,7 @@ async fn cancel(service: &Service, number: &str) -> u16 {
 
 /// The kind and the cause of each entry. The gauge must count those that are no keys.
 async fn listed(service: &Service) -> Vec<String> {
-    let list = Desk::at(service).await.call("attention", "", None).await.json();
+    let list = OperatorClient::at(service).await.call("attention", "", None).await.json();
     let items = list["items"].as_array().unwrap();
     let bookings = items.iter().filter(|item| item["key"].is_null()).count();
     let gauge = format!("reservation_api_uncancelled_bookings {bookings}\n");
@@ -45,7 +45,7 @@ async fn listed(service: &Service) -> Vec<String> {
 }
 
 async fn dismiss(service: &Service, id: &str, body: Value) -> u16 {
-    Desk::at(service).await.call("reservations/{id}/dismiss", id, Some(body)).await.status
+    OperatorClient::at(service).await.call("reservations/{id}/dismiss", id, Some(body)).await.status
 }
 
 async fn clean_up(case: &Case, upstream: &Upstream) {
@@ -54,7 +54,7 @@ async fn clean_up(case: &Case, upstream: &Upstream) {
 
 async fn a_refusal_is_listed_until_it_is_dismissed_or_the_booking_is_cancelled(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    let (desk, id) = (Desk::at(&service).await, book(case, &service, "order-1").await);
+    let (desk, id) = (OperatorClient::at(&service).await, book(case, &service, "order-1").await);
     let run = async |words: &str| {
         let arguments = ["attention"].into_iter().chain(words.split(' '));
         case.program("reservation-ctl").arguments(arguments).run().await
@@ -121,7 +121,7 @@ async fn a_refusal_is_repeated_only_if_the_shop_asks_again(case: &Case) {
 
 async fn a_refusal_keeps_its_reason_when_an_operator_fails_otherwise(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    let (desk, id) = (Desk::at(&service).await, book(case, &service, "order-1").await);
+    let (desk, id) = (OperatorClient::at(&service).await, book(case, &service, "order-1").await);
     upstream.on_change([vec![Refuse(409, "Too late to cancel")], vec![Status(403)]]);
     assert_eq!(cancel(&service, "order-1").await, 422);
     let body = json!({"reason": "by phone", "version": 1});
@@ -132,7 +132,7 @@ async fn a_refusal_keeps_its_reason_when_an_operator_fails_otherwise(case: &Case
 
 async fn a_cancellation_that_keeps_failing_is_listed_and_goes_on_if_it_is_dismissed(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    let (desk, id) = (Desk::at(&service).await, book(case, &service, "order-1").await);
+    let (desk, id) = (OperatorClient::at(&service).await, book(case, &service, "order-1").await);
     upstream.on_change([vec![Status(403)]]);
     assert_eq!(cancel(&service, "order-1").await, 502);
     let waits = "SELECT count(*) AS n FROM standing_booking, closed_order \
@@ -187,7 +187,10 @@ async fn orders_that_the_release_before_has_finished_are_found_without_a_call(ca
     let calls = upstream.request_count();
     clean_up(case, &upstream).await;
     assert_eq!(listed(&service).await, ["not_cancelled reason_not_stored"]);
-    assert_eq!(Desk::at(&service).await.show(&id).await["history"][1]["booking_stands"], true);
+    assert_eq!(
+        OperatorClient::at(&service).await.show(&id).await["history"][1]["booking_stands"],
+        true
+    );
     assert_eq!(case.database.number(unreviewed).await, 1);
     let checked = "SELECT count(next_check_at_ms) AS n FROM closed_order";
     assert_eq!((case.database.number(checked).await, upstream.request_count()), (1, calls));
@@ -255,7 +258,7 @@ async fn a_cancellation_that_gets_a_stored_500_is_listed_and_has_a_way_out(case:
     assert!(!format!("{:?}", last.head).contains(&key), "the next one has a new key");
 }
 
-async fn two_bookings_under_one_reference_are_listed_at_once(case: &Case) {
+async fn two_bookings_under_one_reference_are_listed_immediately(case: &Case) {
     let system = JsonServer::start(case).await;
     let service = system.program(case, "api", &[]).set("SCHEDULER", "off").start().await;
     let (key, body) = (case.key(), changed(&case.body(), json!({"item_code": "ROOM-101"})));

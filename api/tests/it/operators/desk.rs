@@ -3,7 +3,7 @@
 
 use crate::support::document::schema_fault;
 use crate::support::prelude::*;
-use crate::support::receiver::{Receiver, Then};
+use crate::support::receiver::{Receiver, ReceiverAction};
 use crate::support::service::Exit;
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ tests!(both [
     only_a_booking_that_is_gone_is_cancelled_here_only,
     the_desk_learns_that_an_order_is_closed,
     the_desk_learns_that_an_order_met_an_outage,
-    the_desk_learns_that_an_order_got_no_turn,
+    the_desk_learns_that_an_order_got_no_slot,
     the_commands_list_show_and_cancel,
 ] sqlite [
     a_cancellation_that_fails_says_why_and_an_unknown_one_is_finished,
@@ -22,12 +22,12 @@ tests!(both [
 ]);
 
 /// Calls the operator API, and compares every response with its document.
-pub struct Desk<'a> {
+pub struct OperatorClient<'a> {
     service: &'a Service,
     document: Value,
 }
 
-impl<'a> Desk<'a> {
+impl<'a> OperatorClient<'a> {
     pub async fn at(service: &'a Service) -> Self {
         Self { service, document: service.get("/operator/openapi.json").unchecked().await.json() }
     }
@@ -80,7 +80,7 @@ fn guest(case: &Case, name: &str) -> Value {
 }
 
 async fn listen(case: &Case) -> Receiver {
-    let receiver = Receiver::start(|_| Then::Say("204 Fine")).await;
+    let receiver = Receiver::start(|_| ReceiverAction::Say("204 Fine")).await;
     let create = ["webhook", "create", "--account", "local", &receiver.url()];
     case.program("api").arguments(create).run().await.expect_success();
     receiver
@@ -89,7 +89,7 @@ async fn listen(case: &Case) -> Receiver {
 async fn the_desk_sees_current_values_and_history_at_any_age(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("RUST_LOG", "debug").start().await;
-    let desk = Desk::at(&service).await;
+    let desk = OperatorClient::at(&service).await;
     let id = service.post(&case.key(), &guest(case, "Jörg Müller")).await.id();
     upstream.on_change([vec![Status(422)], vec![Answer]]);
     for (quantity, status) in [(9, 422), (3, 200)] {
@@ -128,7 +128,7 @@ async fn the_desk_sees_current_values_and_history_at_any_age(case: &Case) {
 
 async fn the_desk_finds_a_reading_in_the_metadata_and_an_order_without_its_hash(case: &Case) {
     let (_upstream, service) = case.start_service().await;
-    let desk = Desk::at(&service).await;
+    let desk = OperatorClient::at(&service).await;
     let book = async |more| service.post(&case.key(), &changed(&case.body(), more)).await.id();
     let named = book(json!({"reserved_by": "はまさき えみり 1042"})).await;
     let metadata = json!({"furigana": "ハマサキ エミ"});
@@ -153,7 +153,7 @@ async fn the_desk_finds_a_reading_in_the_metadata_and_an_order_without_its_hash(
 
 async fn the_history_outlives_the_keys_and_never_guesses(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    let desk = Desk::at(&service).await;
+    let desk = OperatorClient::at(&service).await;
     let (second, ninth) = ("2031-05-02T06:00:00Z", "2031-05-09T06:00:00Z");
     let book = async || service.post(&case.key(), &guest(case, "Anna")).await.id();
     let change = async |id: &str, body: Value| {
@@ -213,7 +213,7 @@ async fn the_history_outlives_the_keys_and_never_guesses(case: &Case) {
 
 async fn an_operator_cancels_once_with_an_audit_row_and_an_event(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    let desk = Desk::at(&service).await;
+    let desk = OperatorClient::at(&service).await;
     let id = service.post(&case.key(), &case.body()).await.id();
     assert_eq!(service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).await.status, 200);
     let receiver = listen(case).await;
@@ -237,7 +237,7 @@ async fn an_operator_cancels_once_with_an_audit_row_and_an_event(case: &Case) {
 async fn a_cancellation_that_fails_says_why_and_an_unknown_one_is_finished(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("ANSWER_WITHIN", "3s").start().await;
-    let desk = Desk::at(&service).await;
+    let desk = OperatorClient::at(&service).await;
     let id = service.post(&case.key(), &case.body()).await.id();
     for (status, cause) in [(422, "cancellation_refused"), (401, "call_not_accepted")] {
         upstream.on_change([vec![Status(status)]]);
@@ -263,7 +263,7 @@ async fn a_cancellation_that_fails_says_why_and_an_unknown_one_is_finished(case:
 
 async fn only_a_booking_that_is_gone_is_cancelled_here_only(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    let desk = Desk::at(&service).await;
+    let desk = OperatorClient::at(&service).await;
     let created = service.post(&case.key(), &case.body()).await;
     let (id, receiver) = (created.id(), listen(case).await);
     let ask = async || desk.call("reservations/{id}/refresh", &id, Some(json!({}))).await.json();
@@ -290,7 +290,7 @@ async fn only_a_booking_that_is_gone_is_cancelled_here_only(case: &Case) {
 
 async fn the_desk_learns_that_an_order_is_closed(case: &Case) {
     let (_upstream, service) = case.start_service().await;
-    let desk = Desk::at(&service).await;
+    let desk = OperatorClient::at(&service).await;
     let body = changed(&case.body(), json!({"client_reference": "Order-1"}));
     let id = service.post(&case.key(), &body).await.id();
     for (number, booked) in [("Order-1", 1), ("Order-2", 0)] {
@@ -310,7 +310,7 @@ async fn the_desk_learns_that_an_order_is_closed(case: &Case) {
 
 async fn the_desk_learns_that_an_order_met_an_outage(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    let desk = Desk::at(&service).await;
+    let desk = OperatorClient::at(&service).await;
     let body = changed(&case.body(), json!({"client_reference": "order-7"}));
     let search = async || desk.call("search", "", Some(json!({"text": "order-7"}))).await.json();
     assert!(search().await["unsent"].is_null());
@@ -350,7 +350,7 @@ async fn the_desk_learns_that_an_order_met_an_outage(case: &Case) {
 }
 
 /// The reservation of another account with the same number does not hide that.
-async fn the_desk_learns_that_an_order_got_no_turn(case: &Case) {
+async fn the_desk_learns_that_an_order_got_no_slot(case: &Case) {
     let upstream = case.upstream().await;
     let setup = case.api(&upstream).set("BOOKING_RATE", "1/h").set("ANSWER_WITHIN", "2s");
     let service = setup.start().await;
@@ -359,7 +359,7 @@ async fn the_desk_learns_that_an_order_got_no_turn(case: &Case) {
     case.database.execute("UPDATE reservation SET account = 'other'").await;
     service.post(&case.key(), &order()).await.expect_problem(503, "booking-system-busy");
 
-    let desk = Desk::at(&service).await;
+    let desk = OperatorClient::at(&service).await;
     let found = eventually("the journal has it", async || {
         let found = desk.call("search", "", Some(json!({"text": "ｗｅｂー７"}))).await.json();
         found.get("unsent").is_some().then_some(found)
@@ -391,7 +391,7 @@ async fn the_commands_list_show_and_cancel(case: &Case) {
     let first = service.post(&case.key(), &guest(case, "Jörg \u{1b}[2J")).await.id();
     let order = changed(&guest(case, "Anna \u{9b}"), json!({"client_reference": "order-1"}));
     let second = service.post(&case.key(), &order).await.id();
-    let desk = Desk::at(&service).await;
+    let desk = OperatorClient::at(&service).await;
     let as_json = async |words: &str| {
         let text = out(&format!("{words} --json")).await;
         assert!(!text.trim_end().contains(char::is_control), "{text:?}");
@@ -419,8 +419,8 @@ async fn the_commands_list_show_and_cancel(case: &Case) {
 
     let cancel = format!("cancel {first} --reason phoned");
     assert!(out(&format!("{cancel} --dry-run")).await.contains("would be cancelled"));
-    let stands = run(&format!("{cancel} --here-only")).await;
-    assert!(stands.expect_refusal().stderr.contains("still has this booking"), "{stands:?}");
+    let is_active = run(&format!("{cancel} --here-only")).await;
+    assert!(is_active.expect_refusal().stderr.contains("still has this booking"), "{is_active:?}");
     assert!(upstream.requests("DELETE").is_empty());
     let done = run(&cancel).await;
     assert!(done.expect_success().stdout.contains("is cancelled"));

@@ -23,7 +23,7 @@ async fn a_crash_during_a_call_is_in_the_history(case: &Case) {
         assert!(matches!(lines[..], [line] if is_first(line)), "{shown}");
     };
     expect_only("unfinished").await;
-    case.lapse_leases().await;
+    case.expire_leases().await;
     expect_only("interrupted").await;
     for words in ["--once --job release", "keys park", "keys park"] {
         ctl(case, &upstream, words).await;
@@ -41,7 +41,7 @@ async fn an_unsent_request_shows_no_call(case: &Case) {
     service.post(&case.key(), &case.body()).await.expect_created();
     let id = service.post(&case.key(), &case.body()).prefer("respond-async").await.id();
     service.kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
     let shown = ctl(case, &upstream, &format!("keys show {id}")).await;
     assert!(shown.contains("in_progress") && !shown.contains("may have called"), "{shown}");
 }

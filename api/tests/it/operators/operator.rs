@@ -91,7 +91,7 @@ async fn an_operator_can_report_that_it_was_booked(case: &Case) {
             .stdout
             .contains("asked them")
     );
-    // A refused command changes nothing and leaves no audit row.
+    // A refused command changes nothing and leaves no audit entry.
     let again = [
         "keys",
         "resolve",
@@ -136,7 +136,7 @@ async fn an_operator_can_report_that_it_was_not_booked(case: &Case) {
     assert_eq!((reply.status, reply.id(), upstream.posts(&body).len()), (201, reference, 2));
 }
 
-/// A request that is still under way would book besides the caller's retry.
+/// A request that is still in progress would book besides the caller's retry.
 async fn not_booked_is_refused_while_a_request_may_still_arrive(case: &Case) {
     let (upstream, service, key, _) = unknown_key(case).await;
     let reference = upstream.bookings().remove(0).reference;

@@ -67,7 +67,7 @@ async fn an_operator_settles_a_key_over_http_once(case: &Case) {
         let refused = resolve(body).await;
         assert!(refused.status == 400 && refused.text().contains(why), "{why}: {refused:?}");
     }
-    // The service may not ask, so it promises no lookup.
+    // The service may not ask, so it announces no lookup.
     let again = post(
         &service,
         &format!("/operator/keys/{reference}/look-again"),

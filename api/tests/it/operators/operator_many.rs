@@ -1,4 +1,4 @@
-//! Many keys at once: an operator finds them, and settles them by the booking system's list.
+//! Many keys in one step: an operator finds them, and settles them by the booking system's list.
 
 use crate::support::prelude::*;
 use crate::support::service::Exit;
@@ -6,7 +6,7 @@ use crate::support::service::Exit;
 tests!(both [
     a_lookup_of_a_cancellation_counts_the_other_way_round,
     a_change_is_settled_as_its_booking_shows_it,
-    a_recheck_that_died_counts_as_a_send,
+    a_recheck_that_died_counts_as_a_call,
     a_list_settles_many_keys: "slow",
     a_list_that_leaves_a_doubt_settles_nothing,
     the_export_of_another_day_is_not_complete,
@@ -108,12 +108,12 @@ async fn a_change_is_settled_as_its_booking_shows_it(case: &Case) {
 
 /// The release job sent the request again and died. Its lease is over, but the request may still
 /// book.
-async fn a_recheck_that_died_counts_as_a_send(case: &Case) {
+async fn a_recheck_that_died_counts_as_a_call(case: &Case) {
     let (upstream, service) = start(case).await;
     let (key, reference) = lose(case, &upstream, &service, vec![Status(500)]).await;
-    let lapsed = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, \
+    let stale = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, \
          lease_until_ms = created_at_ms WHERE state = 'outcome_unknown'";
-    case.database.execute(lapsed).await;
+    case.database.execute(stale).await;
     let release = case
         .jobs(&upstream)
         .set("ABSENT_AFTER", "1h")
@@ -415,7 +415,7 @@ async fn a_settlement_goes_on_without_its_operator(case: &Case) {
         "attempt": attempt,
         "booking_id": upstream.bookings()[0].booking_id
     });
-    upstream.on_lookup([vec![Gate(CLOSED), Answer]]);
+    upstream.on_lookup([vec![Barrier(CLOSED), Answer]]);
     let page = service
         .request("POST", "/operator/settle")
         .json(&json!({"keys": [decision], "reason": "their list"}))
@@ -428,7 +428,7 @@ async fn a_settlement_goes_on_without_its_operator(case: &Case) {
     .await;
     drop(page);
     sleep_ms(200).await;
-    upstream.open_gate(CLOSED);
+    upstream.open_barrier(CLOSED);
     service.wait_for_state(&key, "completed").await;
 }
 

@@ -194,7 +194,7 @@ async fn a_booking_is_adopted_under_its_later_reference(case: &Case) {
     assert!(first.path.ends_with(&booked_as), "{first:?}");
     service.kill_9();
     upstream.on_change([vec![Answer]]);
-    case.lapse_leases().await;
+    case.expire_leases().await;
     service.restart().await;
     eventually("the job cancels", async || {
         (service.reservation(&id).await.json()["status"] == "cancelled").then_some(())

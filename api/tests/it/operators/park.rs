@@ -32,7 +32,7 @@ async fn restore(case: &Case) -> String {
     }
     case.database.execute("DELETE FROM booking_reference").await;
     let parked = ctl(case.program("reservation-ctl"), "keys park").await;
-    case.lapse_leases().await;
+    case.expire_leases().await;
     parked
 }
 
@@ -45,7 +45,7 @@ async fn let_the_wait_pass(case: &Case) {
     case.database.execute(age).await;
 }
 
-/// The 202s of this server wait for a turn that does not come.
+/// The 202s of this server wait for a slot that does not come.
 async fn stalled(case: &Case, setup: Setup, first: &Value) -> (Service, Reply) {
     let service = setup.set("SCHEDULER", "off").set("BOOKING_RATE", "1/h").start().await;
     let made = service.post(&case.key(), first).await.expect_reserved();
@@ -107,7 +107,7 @@ async fn a_restored_change_does_not_undo_a_later_one(case: &Case) {
     assert_eq!(change.prefer("respond-async").await.status, 202);
     service.kill_9();
     back_up(case).await;
-    case.lapse_leases().await;
+    case.expire_leases().await;
     ctl(case.jobs(&upstream), "--once").await;
     service.restart().await;
     assert_eq!(service.patch(&id, &case.key(), "*", &json!({"quantity": 3})).await.status, 200);
@@ -129,7 +129,7 @@ async fn a_restored_order_that_was_booked_under_a_second_uuid_is_adopted(case: &
     let order = json!({
         "item_code": "ROOM-101", "quantity": 1, "reserved_by": "hanako", "client_reference": "17"
     });
-    // Another request takes the only turn.
+    // Another request takes the only slot.
     let setup = supplier.api(case).set("SCHEDULER", "off").set("BOOKING_RATE", "1/h");
     let service = setup.start().await;
     let first = changed(&order, json!({"client_reference": null, "reserved_by": "other"}));
@@ -145,7 +145,7 @@ async fn a_restored_order_that_was_booked_under_a_second_uuid_is_adopted(case: &
          VALUES ('{uuid}', '{id}', 9000000000000)"
     );
     case.database.execute(&replace).await;
-    case.lapse_leases().await;
+    case.expire_leases().await;
     let jobs = || supplier.program(case, "jobs").set("BOOKING_TIMEOUT", "20s");
     ctl(jobs(), "--once").await;
     let booking = case.database.texts("SELECT booking_id AS name FROM reservation").await.remove(0);
@@ -210,7 +210,7 @@ async fn a_list_does_not_end_a_restored_cancellation(case: &Case) {
     upstream.on_change([vec![Status(502)]]);
     assert_eq!(service.delete(&made.id()).await.status, 503);
     service.kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
     case.jobs(&upstream).arguments(["--once"]).run().await;
     back_up(case).await;
     restore(case).await;
@@ -249,7 +249,7 @@ async fn a_restored_202_may_have_been_booked_and_cancelled(case: &Case) {
     let id = service.post(&case.key(), &case.body()).prefer("respond-async").await.id();
     service.kill_9();
     back_up(case).await;
-    case.lapse_leases().await;
+    case.expire_leases().await;
     ctl(case.jobs(&upstream), "--once").await;
     ctl(case.jobs(&upstream), &format!("reservations cancel {id} --reason r")).await;
 

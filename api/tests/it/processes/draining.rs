@@ -1,6 +1,6 @@
 //! What callers and operators meet while a process starts or stops.
 
-use crate::common::wire::{Unframed, Wire};
+use crate::common::wire::{HttpConnection, UnframedBody};
 use crate::support::prelude::*;
 use tokio::net::TcpListener;
 
@@ -17,10 +17,10 @@ tests!(
 async fn a_draining_service_closes_kept_connections(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("DRAIN_DELAY", "1h").start().await;
-    let mut kept = Wire::connect(service.port()).await.unwrap();
+    let mut kept = HttpConnection::connect(service.port()).await.unwrap();
     let mut get = async || {
         kept.write(b"GET /health/live HTTP/1.1\r\nHost: localhost\r\n\r\n").await.unwrap();
-        kept.read(Unframed::UntilClose).await.unwrap().header("connection").map(str::to_owned)
+        kept.read(UnframedBody::UntilClose).await.unwrap().header("connection").map(str::to_owned)
     };
     assert_eq!(get().await, None);
     service.terminate();
@@ -51,7 +51,8 @@ async fn jobs_stop_while_they_wait_for_a_supplier(case: &Case) {
     assert!(jobs.log().contains("stopped while waiting for the booking system"), "{}", jobs.log());
 }
 
-/// Docker's default driver and the journal can stop reading. Both outputs then lead to a full pipe.
+/// Docker's default driver and the journal can stop reading. Both outputs then lead to a full
+/// pipe.
 async fn a_stuck_log_stops_nothing(case: &Case) {
     let upstream = case.upstream().await;
     let setup = case
@@ -71,13 +72,13 @@ async fn a_stuck_log_stops_nothing(case: &Case) {
         if drops_lines().await {
             break;
         }
-        // Many requests at once on one connection.
-        let mut wire = Wire::connect(service.port()).await.unwrap();
+        // Many requests at the same time on one connection.
+        let mut wire = HttpConnection::connect(service.port()).await.unwrap();
         wire.write("GET /nowhere HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(150).as_bytes())
             .await
             .unwrap();
         for _ in 0..150 {
-            wire.read(Unframed::Empty).await.unwrap();
+            wire.read(UnframedBody::Empty).await.unwrap();
         }
     }
     assert!(drops_lines().await, "the log was read");

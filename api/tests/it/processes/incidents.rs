@@ -17,7 +17,7 @@ tests!("needs promtool": both [
     the_booking_system_is_down,
     the_booking_system_rejects_us,
     a_202_is_at_risk_and_then_given_up,
-    a_rush_of_202s_risks_no_promise,
+    a_spike_of_202s_risks_no_accepted_request,
 ] postgres [
     the_database_is_away,
     the_clock_of_the_database_jumps,
@@ -190,7 +190,7 @@ async fn a_202_is_at_risk_and_then_given_up(case: &Case) {
     scrapes.expect_at_the_end(case, "ReservationPromiseAtRisk", 0);
 }
 
-async fn a_rush_of_202s_risks_no_promise(case: &Case) {
+async fn a_spike_of_202s_risks_no_accepted_request(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("BOOKING_RATE", "5/s").start().await;
     let step = async || {

@@ -64,7 +64,7 @@ async fn every_metric_is_explained_and_every_name_exists(case: &Case) {
     }
 }
 
-/// The labels in the lists that stand between `open` and `close`.
+/// The labels in the lists that appear between `open` and `close`.
 fn labels<'a>(text: &'a str, open: &str, close: char) -> BTreeSet<&'a str> {
     let lists = text.split(open).skip(1).map(|rest| rest.split(close).next().unwrap());
     let pairs = lists.flat_map(|list| list.split(','));
@@ -121,7 +121,7 @@ async fn prometheus_finds_what_the_rules_need(case: &Case) {
         .arg(format!("--web.listen-address=127.0.0.1:{port}"));
     let log =
         || std::fs::File::options().create(true).append(true).open(file("prometheus.log")).unwrap();
-    let _prometheus = Killed(
+    let _prometheus = KillOnDrop(
         command.stdout(log()).stderr(log()).spawn().expect("Prometheus (Debian: prometheus)"),
     );
 
@@ -143,8 +143,8 @@ async fn prometheus_finds_what_the_rules_need(case: &Case) {
     service.post(&case.key(), &changed(&case.body(), order.clone())).await.expect_created();
     upstream.on_change([vec![Status(409)]]);
     assert_eq!(service.request("POST", "/reservations/cancel").json(&order).await.status, 422);
-    let stands = "ALERTS{alertname=\"ReservationOrderNotCancelled\", alertstate=\"firing\"}";
-    eventually("the alert about the booking fires", async || finds(stands).await).await;
+    let is_active = "ALERTS{alertname=\"ReservationOrderNotCancelled\", alertstate=\"firing\"}";
+    eventually("the alert about the booking fires", async || finds(is_active).await).await;
     service.kill_9();
     let alert = format!(
         "ALERTS{{alertname=\"ReservationProcessDown\", alertstate=\"firing\", \
@@ -155,9 +155,9 @@ async fn prometheus_finds_what_the_rules_need(case: &Case) {
 }
 
 /// Ends the process with the test.
-struct Killed(std::process::Child);
+struct KillOnDrop(std::process::Child);
 
-impl Drop for Killed {
+impl Drop for KillOnDrop {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();

@@ -1,7 +1,7 @@
 //! After SIGTERM the service finishes running requests within `SHUTDOWN_GRACE`. It leaves the rest
-//! to recovery after their leases lapse.
+//! to recovery after their leases expire.
 
-use crate::common::wire::Wire;
+use crate::common::wire::HttpConnection;
 use crate::databases::statements::{statements, until_statement_after};
 use crate::recovery::jobs::{abandoned_keys, wait_until_completed};
 use crate::support::prelude::*;
@@ -10,13 +10,13 @@ tests!(both [
     running_requests_finish_within_the_grace_period,
     accepted_work_finishes_within_the_grace_period,
     a_request_that_outlasts_the_grace_period_is_recovered_later,
-    an_abandoned_request_keeps_its_lease_until_it_lapses,
+    an_abandoned_request_keeps_its_lease_until_it_expires,
     a_stopping_release_job_finishes_its_keys_and_takes_no_more,
-    the_journal_is_complete_after_a_stop,
-    a_caller_who_waits_for_another_process_is_answered_at_once,
+    the_call_log_is_complete_after_a_stop,
+    a_caller_who_waits_for_another_process_is_answered_immediately,
 ] sqlite [
     idle_connections_do_not_delay_the_shutdown,
-    a_second_signal_stops_the_service_at_once,
+    a_second_signal_stops_the_service_immediately,
     a_draining_service_still_accepts_requests,
 ]);
 
@@ -31,7 +31,7 @@ async fn running_requests_finish_within_the_grace_period(case: &Case) {
         .set("LEASE", "20s");
     let service = setup.start().await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     service.terminate();
@@ -43,11 +43,11 @@ async fn running_requests_finish_within_the_grace_period(case: &Case) {
     })
     .await;
     eventually("the service accepts no new connection", async || {
-        Wire::connect(service.port()).await.err()
+        HttpConnection::connect(service.port()).await.err()
     })
     .await;
     assert!(!first.is_finished() && !service.has_exited());
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     let first = first.await.unwrap();
     first.expect_created();
     assert_eq!(service.wait_for_exit().await, Some(0), "{}", service.log());
@@ -57,7 +57,7 @@ async fn running_requests_finish_within_the_grace_period(case: &Case) {
 }
 
 /// The other process goes on with the work, so this one need not wait for it.
-async fn a_caller_who_waits_for_another_process_is_answered_at_once(case: &Case) {
+async fn a_caller_who_waits_for_another_process_is_answered_immediately(case: &Case) {
     let upstream = case.upstream().await;
     let setup = || {
         case.api(&upstream)
@@ -68,7 +68,7 @@ async fn a_caller_who_waits_for_another_process_is_answered_at_once(case: &Case)
     let (working, stopping) =
         (setup().start().await, setup().set("SCHEDULER", "off").start().await);
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
     let first = working.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     let before = statements(&stopping).await;
@@ -77,7 +77,7 @@ async fn a_caller_who_waits_for_another_process_is_answered_at_once(case: &Case)
     stopping.terminate();
     waiting.await.expect("a response").expect_problem(409, "key-in-progress");
     assert_eq!(stopping.wait_for_exit().await, Some(0), "{}", stopping.log());
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     first.await.unwrap().expect_created();
 }
 
@@ -91,20 +91,20 @@ async fn accepted_work_finishes_within_the_grace_period(case: &Case) {
         .set("LEASE", "20s");
     let service = setup.start().await;
     let body = case.body();
-    upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
     assert_eq!(service.post(&case.key(), &body).prefer("respond-async").await.status, 202);
     service.terminate();
     eventually("the service accepts no new connection", async || {
-        Wire::connect(service.port()).await.err()
+        HttpConnection::connect(service.port()).await.err()
     })
     .await;
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     assert_eq!(service.wait_for_exit().await, Some(0), "{}", service.log());
     assert_eq!(case.database.number(IN_PROGRESS).await, 0);
 }
 
 /// Entries are collected for a moment before they are written.
-async fn the_journal_is_complete_after_a_stop(case: &Case) {
+async fn the_call_log_is_complete_after_a_stop(case: &Case) {
     let (_, service) = case.start_service().await;
     for _ in 0..3 {
         service.post(&case.key(), &case.body()).await.expect_created();
@@ -149,7 +149,7 @@ async fn idle_connections_do_not_delay_the_shutdown(case: &Case) {
     for head in
         ["", "GET /health/live HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n", "POST /reservations HTT"]
     {
-        let mut wire = Wire::connect(service.port()).await.unwrap();
+        let mut wire = HttpConnection::connect(service.port()).await.unwrap();
         wire.write(head.as_bytes()).await.unwrap();
         silent.push(wire);
     }
@@ -159,8 +159,8 @@ async fn idle_connections_do_not_delay_the_shutdown(case: &Case) {
 }
 
 /// The booking system may have booked. So the key is neither unclaimed nor taken over before its
-/// lease lapses.
-async fn an_abandoned_request_keeps_its_lease_until_it_lapses(case: &Case) {
+/// lease expires.
+async fn an_abandoned_request_keeps_its_lease_until_it_expires(case: &Case) {
     let upstream = case.upstream().await;
     let setup = case
         .api(&upstream)
@@ -191,7 +191,7 @@ async fn an_abandoned_request_keeps_its_lease_until_it_lapses(case: &Case) {
     );
 }
 
-async fn a_second_signal_stops_the_service_at_once(case: &Case) {
+async fn a_second_signal_stops_the_service_immediately(case: &Case) {
     let upstream = case.upstream().await;
     // The timeouts are so long that only the second signal can stop the service during the test.
     let setup = case
@@ -202,14 +202,14 @@ async fn a_second_signal_stops_the_service_at_once(case: &Case) {
         .set("LEASE", "2s");
     let service = setup.start().await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Book, Gate("never")], vec![Answer]]);
+    upstream.on_post(&body, [vec![Book, Barrier("never")], vec![Answer]]);
     let first = service.post(&key, &body).unchecked();
     let first =
         tokio::spawn(async move { first.attempt().await.is_ok_and(|reply| reply.is_final()) });
     upstream.wait_for_booking(&body).await;
     service.terminate();
     eventually("the service accepts no new connection", async || {
-        Wire::connect(service.port()).await.err()
+        HttpConnection::connect(service.port()).await.err()
     })
     .await;
     assert!(!service.has_exited());
@@ -225,7 +225,7 @@ async fn a_second_signal_stops_the_service_at_once(case: &Case) {
 async fn a_stopping_release_job_finishes_its_keys_and_takes_no_more(case: &Case) {
     let upstream = case.upstream().await;
     let keys = abandoned_keys(case, &upstream, 12).await;
-    upstream.on_lookup([vec![Gate("answer now"), Answer]]);
+    upstream.on_lookup([vec![Barrier("answer now"), Answer]]);
     let setup = || {
         case.jobs(&upstream)
             .set("RECOVERY_CALLS", "4")
@@ -240,7 +240,7 @@ async fn a_stopping_release_job_finishes_its_keys_and_takes_no_more(case: &Case)
     jobs.terminate();
     sleep_ms(500).await;
     assert!(!jobs.has_exited(), "it abandons the keys that it has taken over: {}", jobs.log());
-    upstream.open_gate("answer now");
+    upstream.open_barrier("answer now");
     assert_eq!(jobs.wait_for_exit().await, Some(0), "{}", jobs.log());
     assert_eq!(upstream.requests("GET").len(), 4, "it took over more keys");
     assert_eq!(

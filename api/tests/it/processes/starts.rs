@@ -95,7 +95,7 @@ async fn a_start_that_waits_for_a_lock_names_its_holder_and_continues(case: &Cas
     }
 }
 
-/// The minute is over at once, and no single try takes long.
+/// The minute is over immediately, and no single try takes long.
 fn impatient(setup: Setup) -> Setup {
     setup.set("GIVE_UP_AFTER_MS", 1000).set("DATABASE_ACQUIRE_TIMEOUT", "2s")
 }

@@ -58,7 +58,7 @@ async fn the_journal_learns_the_severity_of_each_line(case: &Case) {
     }
 }
 
-/// The service's user may not read the person's files, and the audit must name the person. The
+/// The service's user may not read the person's files, and the audit log must name the person. The
 /// journal must name no guest.
 async fn a_person_runs_commands_as_the_service(case: &Case) {
     let script = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))

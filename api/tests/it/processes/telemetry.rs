@@ -2,7 +2,7 @@
 //! if the collector is away.
 
 use crate::common::mock;
-use crate::common::wire::Unframed;
+use crate::common::wire::UnframedBody;
 use crate::support::prelude::*;
 use std::sync::{Arc, Mutex};
 
@@ -19,7 +19,7 @@ tests!(both [
 async fn collector(hangs: bool) -> (String, Arc<Mutex<Vec<u8>>>) {
     let seen = Arc::<Mutex<Vec<u8>>>::default();
     let port = mock::serve(&(Arc::clone(&seen), hangs), |(spans, hangs), mut wire| async move {
-        while let Ok(request) = wire.read(Unframed::Empty).await {
+        while let Ok(request) = wire.read(UnframedBody::Empty).await {
             spans.lock().unwrap().extend(request.body);
             if hangs {
                 std::future::pending::<()>().await;
@@ -80,7 +80,7 @@ async fn a_take_over_links_to_the_trace_of_the_first_attempt(case: &Case) {
     service.kill_9();
     let has_trace = || contains(&spans.lock().unwrap(), &hex::decode(trace).unwrap());
     assert!(!has_trace());
-    case.lapse_leases().await;
+    case.expire_leases().await;
     let service = setup().set("OTEL_BSP_SCHEDULE_DELAY", "100").start().await;
     service.settle(&key, &body).await.expect_created();
     eventually("the link arrives", async || has_trace().then_some(())).await;

@@ -15,7 +15,7 @@ tests!(both [
 ]);
 
 /// A killed server and the request that it was working on.
-struct Killed {
+struct KilledServer {
     service: Service,
     key: String,
     body: Value,
@@ -26,7 +26,7 @@ async fn server(case: &Case, upstream: &Upstream) -> Service {
 }
 
 /// Kills the server after its claim is committed and before the booking system receives anything.
-async fn killed_before_the_call(case: &Case, upstream: &Upstream) -> Killed {
+async fn killed_before_the_call(case: &Case, upstream: &Upstream) -> KilledServer {
     let service = server(case, upstream).await;
     let (key, body) = (case.key(), case.body());
     upstream.stop_reading();
@@ -36,44 +36,44 @@ async fn killed_before_the_call(case: &Case, upstream: &Upstream) -> Killed {
     })
     .await;
     service.kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
     upstream.resume_reading();
     assert!(upstream.posts(&body).is_empty());
-    Killed { service, key, body }
+    KilledServer { service, key, body }
 }
 
 /// Kills the server after the booking is made and before the response arrives.
-async fn killed_during_the_call(case: &Case, upstream: &Upstream) -> Killed {
+async fn killed_during_the_call(case: &Case, upstream: &Upstream) -> KilledServer {
     let service = server(case, upstream).await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Book, Silence], vec![Answer]]);
     let _connection = service.post(&key, &body).send().await.unwrap();
     upstream.wait_for_booking(&body).await;
     service.kill_9();
-    case.lapse_leases().await;
-    Killed { service, key, body }
+    case.expire_leases().await;
+    KilledServer { service, key, body }
 }
 
 /// Kills the server after it receives the response and before it stores anything.
-async fn killed_before_the_finalize(case: &Case, upstream: &Upstream) -> Killed {
+async fn killed_before_the_finalize(case: &Case, upstream: &Upstream) -> KilledServer {
     let service = server(case, upstream).await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("answer now"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("answer now"), Answer]]);
     let _connection = service.post(&key, &body).send().await.unwrap();
     upstream.wait_for_post(&body).await;
     let blocked = case.database.block_writes().await;
-    upstream.open_gate("answer now");
+    upstream.open_barrier("answer now");
     upstream.wait_for_booking(&body).await;
     sleep_ms(300).await;
     service.kill_9();
     blocked.release().await;
-    case.lapse_leases().await;
-    Killed { service, key, body }
+    case.expire_leases().await;
+    KilledServer { service, key, body }
 }
 
 /// Only a retry recovers the key. No job runs.
-async fn recover_by_retry(case: &Case, upstream: &Upstream, killed: Killed) {
-    let Killed { service, key, body } = killed;
+async fn recover_by_retry(case: &Case, upstream: &Upstream, killed: KilledServer) {
+    let KilledServer { service, key, body } = killed;
     service.restart().await;
     let reply = service.settle(&key, &body).await;
     assert_eq!((reply.status, &reply.json()["status"]), (201, &json!("confirmed")));
@@ -90,8 +90,8 @@ async fn run_release_job(case: &Case, upstream: &Upstream, on_absent: &str) {
 
 /// Expects that the job has confirmed the reservation before any retry, and stored the response
 /// that the first caller would have received.
-async fn expect_completed_by_job(case: &Case, upstream: &Upstream, killed: Killed) {
-    let Killed { service, key, body } = killed;
+async fn expect_completed_by_job(case: &Case, upstream: &Upstream, killed: KilledServer) {
+    let KilledServer { service, key, body } = killed;
     let booking = upstream.bookings_of(&body).remove(0);
     service.restart().await;
     let read = service.reservation(&booking.reference).await;
@@ -172,12 +172,13 @@ async fn a_worker_paused_beyond_its_lease_changes_nothing(case: &Case) {
     };
     let (one, two) = (setup().start().await, setup().start().await);
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Book, Gate("answer the paused process"), Answer], vec![Answer]]);
+    upstream
+        .on_post(&body, [vec![Book, Barrier("answer the paused process"), Answer], vec![Answer]]);
     let paused = one.post(&key, &body).in_flight();
     upstream.wait_for_booking(&body).await;
     case.pause(&one).await;
     let taken_over = two.settle(&key, &body).await;
-    upstream.open_gate("answer the paused process");
+    upstream.open_barrier("answer the paused process");
     one.resume();
     // It has lost its lease, so it reads what the other worker stored.
     paused.await.unwrap().expect_replay_of(&taken_over);

@@ -44,7 +44,7 @@ const IN_PROGRESS: &str = "SELECT count(*) AS n FROM idempotency_key WHERE state
 /// What the caller does. Together, the scenarios pass every transition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Scenario {
-    /// The booking system books at once.
+    /// The booking system books immediately.
     Plain,
     /// The booking system books but never responds.
     Unanswered,
@@ -69,7 +69,7 @@ const SCENARIOS: [Scenario; 6] = [
 ];
 
 /// One run of a scenario, through several processes.
-struct Run {
+struct ScenarioRun {
     case: Case,
     upstream: Upstream,
     scenario: Scenario,
@@ -78,7 +78,7 @@ struct Run {
     change: String,
 }
 
-impl Run {
+impl ScenarioRun {
     async fn new(engine: Engine, scenario: Scenario) -> Self {
         let case = Case::new(engine).await;
         let upstream = case.upstream_with(scenario != Scenario::Unknown, true).await;
@@ -181,8 +181,7 @@ impl Run {
             sleep_ms(50).await;
         }
         self.run_scenario(&service).await;
-        // This is long enough for a lapsed lease, a final check, an expiry and the runs of the
-        // jobs.
+        // This is long enough for a stale lease, a final check, an expiry and the runs of the jobs.
         for _ in 0..40 {
             if service.has_exited() {
                 return true;
@@ -199,7 +198,7 @@ impl Run {
 
 /// Returns every crash point that this scenario passes.
 async fn crash_points_of(engine: Engine, scenario: Scenario) -> Vec<(Scenario, String)> {
-    let run = Run::new(engine, scenario).await;
+    let run = ScenarioRun::new(engine, scenario).await;
     let seen = run.case.folder().join("crash-points");
     let path = seen.display().to_string();
     run.run_with("CRASH_POINTS_SEEN", &path).await;
@@ -212,7 +211,7 @@ async fn crash_points_of(engine: Engine, scenario: Scenario) -> Vec<(Scenario, S
 /// Runs the scenario with up to two crashes at `crash_point`, then finishes it. Returns the number
 /// of crashes.
 async fn crash_twice_and_finish(engine: Engine, scenario: Scenario, crash_point: &str) -> u32 {
-    let run = Run::new(engine, scenario).await;
+    let run = ScenarioRun::new(engine, scenario).await;
     let mut crashes = 0;
     for _ in 0..2 {
         crashes += u32::from(run.run_with("CRASH_AT", crash_point).await);

@@ -1,8 +1,8 @@
-//! The two scheduled jobs: single runs, a separate process, several schedulers at once, and
-//! recovery from outages.
+//! The two scheduled jobs: single runs, a separate process, several schedulers at the same time,
+//! and recovery from outages.
 
 use crate::common::clock::Clock;
-use crate::common::wire::{Unframed, Wire};
+use crate::common::wire::{HttpConnection, UnframedBody};
 use crate::operators::operator::key_without_an_answer;
 use crate::support::prelude::*;
 
@@ -42,7 +42,7 @@ pub(crate) async fn abandoned_keys(
         upstream.wait_for_booking(body).await;
     }
     service.kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
     keys
 }
 
@@ -80,10 +80,10 @@ async fn cleanup_deletes_only_expired_keys(case: &Case) {
             expired.id()
         ))
         .await;
-    // The journal is written beside the work.
-    let journal = "SELECT count(*) AS n FROM attempt_journal WHERE what = 'attempt'";
+    // The call log is written beside the work.
+    let call_log = "SELECT count(*) AS n FROM attempt_journal WHERE what = 'attempt'";
     eventually("the journal is written", async || {
-        (case.database.number(journal).await == 3).then_some(())
+        (case.database.number(call_log).await == 3).then_some(())
     })
     .await;
     let rows = |id: String| async move { case.database.rows_with(&id).await };
@@ -251,9 +251,9 @@ async fn a_separate_scheduler_serves_its_health_and_metrics(case: &Case) {
             && metrics.ends_with("# EOF\n"),
         "{metrics}"
     );
-    let mut silent = Wire::connect(port).await.unwrap();
+    let mut silent = HttpConnection::connect(port).await.unwrap();
     assert!(
-        silent.read(Unframed::Empty).await.is_err(),
+        silent.read(UnframedBody::Empty).await.is_err(),
         "a connection that sends nothing is closed"
     );
     eventually("a run is logged", async || jobs.log().contains("run ended").then_some(())).await;

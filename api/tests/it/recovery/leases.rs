@@ -1,5 +1,5 @@
 //! Leases: how long a dead worker blocks its key, how long a live one tries to store its response,
-//! and what many duplicates at once get.
+//! and what many duplicates at the same time get.
 
 use crate::support::Engine;
 use crate::support::prelude::*;
@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 tests!(both [
-    a_dead_worker_keeps_its_key_only_until_its_lease_lapses,
+    a_dead_worker_keeps_its_key_only_until_its_lease_expires,
     a_slow_claim_is_renewed_before_the_call,
     a_claim_that_commits_after_its_caller_was_refused_is_undone: "slow",
     a_response_is_stored_once_the_database_accepts_writes,
@@ -23,7 +23,7 @@ tests!(both [
 const IN_PROGRESS: &str = "SELECT count(*) AS n FROM idempotency_key WHERE state = 'in_progress'";
 
 /// The service is killed between claim and call, and between booking and finalize.
-async fn a_dead_worker_keeps_its_key_only_until_its_lease_lapses(case: &Case) {
+async fn a_dead_worker_keeps_its_key_only_until_its_lease_expires(case: &Case) {
     for booked in [false, true] {
         // The restart may take longer than a lease. Then a longer one shows more.
         for lease_ms in [4000, 16_000, 64_000] {
@@ -59,9 +59,9 @@ async fn retries_refused_during_a_lease(case: &Case, booked: bool, lease_ms: i64
     service.kill_9();
     upstream.resume_reading();
     service.restart().await;
-    // A retry gets 409 until the lease lapses. Its `Retry-After` never reaches beyond that.
+    // A retry gets 409 until the lease expires. Its `Retry-After` never reaches beyond that.
     let mut refused = 0;
-    let lapsed = loop {
+    let stale = loop {
         let left_ms =
             service.key_record(&key).await.unwrap()["lease_remaining_ms"].as_i64().unwrap();
         assert!(
@@ -83,13 +83,13 @@ async fn retries_refused_during_a_lease(case: &Case, booked: bool, lease_ms: i64
         }
         sleep_ms(200).await;
     };
-    let reply = if lapsed.is_final() { lapsed } else { service.settle(&key, &body).await };
+    let reply = if stale.is_final() { stale } else { service.settle(&key, &body).await };
     assert_eq!((reply.status, upstream.bookings_of(&body).len()), (201, 1), "{reply:?}");
     case.expect_no_orphans(&upstream, &service).await;
     refused
 }
 
-/// The database delays the claim until too little of the lease is left for a send. The service then
+/// The database delays the claim until too little of the lease is left for a call. The service then
 /// renews the lease instead of refusing the caller.
 async fn a_slow_claim_is_renewed_before_the_call(case: &Case) {
     let upstream = case.upstream().await;
@@ -140,7 +140,7 @@ async fn a_claim_that_commits_after_its_caller_was_refused_is_undone(case: &Case
             request.clone().await.expect_problem(503, "storage-unavailable");
             ahead.await.unwrap().expect_problem(503, "storage-unavailable");
             blocked.release().await;
-            // SQLite asks for a lock only every 100 ms. If the next lock came at once, the late
+            // SQLite asks for a lock only every 100 ms. If the next lock came immediately, the late
             // claim would never commit.
             sleep_ms(300).await;
         }
@@ -221,11 +221,11 @@ async fn a_response_is_stored_once_the_database_accepts_writes(case: &Case) {
         .set("BOOKING_TIMEOUT", "20s");
     let service = setup.set("ANSWER_WITHIN", "50s").start().await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("answer now"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("answer now"), Answer]]);
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     let blocked = case.database.block_writes().await;
-    upstream.open_gate("answer now");
+    upstream.open_barrier("answer now");
     upstream.wait_for_booking(&body).await;
     // This is much longer than `DATABASE_ACQUIRE_TIMEOUT`.
     sleep_ms(3000).await;
@@ -291,7 +291,7 @@ async fn many_duplicates_retry_at_different_times_and_delay_no_other_caller(case
     let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "10m").set("ANSWER_WITHIN", "10m");
     let service = setup.start().await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     let refused = Arc::new(AtomicUsize::new(0));
@@ -322,7 +322,7 @@ async fn many_duplicates_retry_at_different_times_and_delay_no_other_caller(case
         (refused.load(Ordering::Relaxed) == DUPLICATES - 1).then_some(())
     })
     .await;
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     let first = first.await.unwrap();
     first.expect_created();
     let mut first_waits = BTreeMap::<u64, usize>::new();

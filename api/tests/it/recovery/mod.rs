@@ -5,7 +5,7 @@ mod crash_points;
 pub(crate) mod jobs;
 mod leases;
 mod other_origin;
-mod restore_storm;
+mod restore_chaos;
 mod server_settings;
 mod sweeps;
 mod unknown_outcome;

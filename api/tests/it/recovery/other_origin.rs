@@ -3,9 +3,9 @@
 use crate::booking_systems::adapters::{SYSTEMS, Supplier};
 use crate::common::mock;
 use crate::common::proxy::Proxy;
-use crate::common::wire::{Unframed, response};
+use crate::common::wire::{UnframedBody, response};
 use crate::support::prelude::*;
-use crate::support::rooms::{Rooms, Then};
+use crate::support::rooms::{Rooms, ScriptedAction};
 use crate::support::service::{Exit, Setup};
 
 tests!(both [cron_settles_no_key_at_another_system] sqlite [
@@ -203,7 +203,8 @@ async fn without_a_stored_origin_nothing_is_checked(case: &Case) {
     assert_eq!(other.request_count(), 0);
 }
 
-/// Expects that `jobs` is refused at its own URL, and works at a second name of the server's system.
+/// Expects that `jobs` is refused at its own URL, and works at a second name of the server's
+/// system.
 async fn expect_only_our_system_works(case: &Case, id: &str, jobs: impl Fn() -> Setup) {
     let (url, _proxy) = second_name(case).await;
     for words in [RELEASE, &format!("reservations cancel {id} --reason r")] {
@@ -226,7 +227,7 @@ async fn a_mapped_system_is_recognised_by_its_bookings(case: &Case) {
     let ours = Rooms::start().await;
     let other = Rooms::start().await;
     let service = start(ours.program(case, "api")).await;
-    ours.on("POST", Then::Set(json!({"state": "booked"})));
+    ours.on("POST", ScriptedAction::Set(json!({"state": "booked"})));
     let room = json!({
         "item_code": "ROOM", "starts_at": "2099-01-05T10:00:00Z", "ends_at": "2099-01-05T11:00:00Z"
     });
@@ -247,7 +248,7 @@ async fn a_url_that_stops_the_start_of_the_release_job_stops_no_other_job(case: 
     let ours = Supplier::start(case, SYSTEMS[1]).await;
     start(ours.api(case)).await;
     let without_products = mock::serve(&(), |(), mut wire| async move {
-        while wire.read(Unframed::Empty).await.is_ok() {
+        while wire.read(UnframedBody::Empty).await.is_ok() {
             let _ = wire.write(&response(200, "application/json", &[], b"[]")).await;
         }
     });

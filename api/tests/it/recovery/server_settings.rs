@@ -1,4 +1,4 @@
-//! `jobs` and `reservation-ctl` follow the settings that the server has noted.
+//! `jobs` and `reservation-ctl` follow the settings that the server has recorded.
 
 use crate::support::prelude::*;
 use crate::support::service::Setup;
@@ -32,7 +32,7 @@ async fn crash_during_a_send(case: &Case, upstream: &Upstream, server: Setup, fi
     assert_eq!(service.post(&case.key(), &body).prefer("respond-async").await.status, 202);
     upstream.wait_for_post(&body).await;
     service.kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
 }
 
 async fn state(case: &Case) -> String {
@@ -98,7 +98,7 @@ async fn a_scheduler_reads_the_note_before_each_run(case: &Case) {
     let scheduler = bare(case, &upstream, "jobs").spawn();
     eventually("it runs", async || scheduler.output().contains("scheduler runs").then_some(()))
         .await;
-    // The run that may be under way has found no key.
+    // The run that may be in progress has found no key.
     crash_during_a_send(case, &upstream, case.api(&upstream), Book).await;
     eventually("the job takes the key", async || {
         (state(case).await != "in_progress").then_some(())
@@ -152,7 +152,7 @@ async fn cron_retries_a_202_as_long_as_the_server_unless_it_has_its_own_value(ca
     case.database.execute(an_hour_ago).await;
     let own = cron(case, &upstream).set("RETRY_ACCEPTED_FOR", "5m");
     for (run, expected) in [(cron(case, &upstream), (1, 0)), (own, (2, 1))] {
-        case.lapse_leases().await;
+        case.expire_leases().await;
         run.run().await;
         let given_up = case.database.number("SELECT count(*) AS n FROM broken_promise").await;
         assert_eq!((upstream.posts(&body).len(), given_up), expected);

@@ -113,7 +113,7 @@ async fn runs_of_a_job_never_overlap_and_missed_ones_are_skipped(case: &Case) {
 async fn a_release_job_survives_the_end_of_its_sessions(case: &Case) {
     let upstream = case.upstream().await;
     let keys = abandoned_keys(case, &upstream, 4).await;
-    upstream.on_lookup([vec![Gate("answer now"), Answer]]);
+    upstream.on_lookup([vec![Barrier("answer now"), Answer]]);
     let url = case.database.url();
     let url =
         format!("{url}{}application_name=release_job", if url.contains('?') { '&' } else { '?' });
@@ -128,7 +128,7 @@ async fn a_release_job_survives_the_end_of_its_sessions(case: &Case) {
     })
     .await;
     case.database.end_sessions(Some("release_job")).await;
-    upstream.open_gate("answer now");
+    upstream.open_barrier("answer now");
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     wait_until_completed(&service, &keys).await;
     let sessions = "SELECT count(*) AS n FROM pg_stat_activity \

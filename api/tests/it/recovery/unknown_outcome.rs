@@ -138,12 +138,12 @@ async fn the_final_check_finds_a_late_booking(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("ABSENT_AFTER", "6s").start().await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("take effect late"), Book, Silence]]);
+    upstream.on_post(&body, [vec![Barrier("take effect late"), Book, Silence]]);
     let _connection = service.post(&key, &body).send().await.unwrap();
     let reference =
         upstream.wait_for_post(&body).await.body["reference"].as_str().unwrap().to_owned();
     service.kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
     service.restart().await;
     service.wait_for_state(&key, "released").await;
     let final_check = async |when: &str| {
@@ -152,7 +152,7 @@ async fn the_final_check_finds_a_late_booking(case: &Case) {
     final_check("next_look_at_ms + 3600000").await;
     // The release is not final yet, so the reservation counts as busy.
     service.delete(&reference).await.expect_problem(409, "reservation-busy");
-    upstream.open_gate("take effect late");
+    upstream.open_barrier("take effect late");
     upstream.wait_for_booking(&body).await;
     final_check("1").await;
     case.expect_no_orphans(&upstream, &service).await;
@@ -171,7 +171,7 @@ async fn without_deduplication_a_404_is_trusted_only_after_absent_after(case: &C
         .start()
         .await;
     let (late, never) = ((case.key(), case.body()), (case.key(), case.body()));
-    // The first send takes effect long after its timeout, the second one never.
+    // The first call takes effect long after its timeout, the second one never.
     upstream.on_post(&late.1, [vec![Delay(3000), Book, Silence], vec![Answer]]);
     upstream.on_post(&never.1, [vec![Silence], vec![Answer]]);
     for reply in together([service.post(&late.0, &late.1), service.post(&never.0, &never.1)]).await

@@ -1,4 +1,4 @@
-//! The outcome stays unknown while the caller keeps retrying, through a lapsed lease and a restart,
+//! The outcome stays unknown while the caller keeps retrying, through a stale lease and a restart,
 //! until the booking system responds.
 
 use crate::support::prelude::*;

@@ -1,6 +1,6 @@
 //! Errors that occur before a handler runs have the same form as all others.
 
-use crate::common::wire::{Unframed, Wire};
+use crate::common::wire::{HttpConnection, UnframedBody};
 use crate::support::ledger::problem_fault;
 use crate::support::prelude::*;
 
@@ -150,7 +150,7 @@ async fn a_refusal_is_readable_while_the_body_is_still_being_sent(case: &Case) {
             sleep_ms(20).await;
             wire.write(piece).await.unwrap_or_else(|error| panic!("{code}: {error}"));
         }
-        Reply::new(wire.read(Unframed::UntilClose).await.expect("a response"))
+        Reply::new(wire.read(UnframedBody::UntilClose).await.expect("a response"))
             .expect_problem(status, code);
     }
 }
@@ -162,8 +162,8 @@ async fn titles_use_the_language_of_the_caller(case: &Case) {
     for language in ["ja", "ja-JP", "en;q=0.5, ja", "ja;q=0.9, fr;q=0.1"] {
         let japanese = ask(language).await.json();
         assert!(!japanese["title"].as_str().unwrap().is_ascii(), "{language}: {japanese}");
-        for member in ["type", "status", "code", "retry"] {
-            assert_eq!(japanese[member], english[member]);
+        for field in ["type", "status", "code", "retry"] {
+            assert_eq!(japanese[field], english[field]);
         }
     }
     for language in ["en", "fr", "ja;q=0", "*", "ja;q=0.1, en", "\u{e4}"] {
@@ -202,7 +202,7 @@ async fn a_body_that_is_too_large_or_too_slow_is_refused(case: &Case) {
         sleep_ms(100).await;
     }
     let reply = Reply::new(
-        wire.read(Unframed::UntilClose).await.expect("a response to a body that is too slow"),
+        wire.read(UnframedBody::UntilClose).await.expect("a response to a body that is too slow"),
     );
     reply.expect_problem(408, "request-timeout");
     assert_eq!(problem_fault(&reply), None);
@@ -234,7 +234,7 @@ async fn an_endless_body_is_refused_at_the_first_byte_over_the_limit(case: &Case
     wire.write(format!("800\r\n{piece}\r\n").as_bytes()).await.unwrap();
     sleep_ms(300).await;
     wire.write(b"1\r\n \r\n").await.unwrap();
-    Reply::new(wire.read(Unframed::UntilClose).await.expect("a response"))
+    Reply::new(wire.read(UnframedBody::UntilClose).await.expect("a response"))
         .expect_problem(413, "body-too-large");
     // If `Content-Length` exceeds the limit, the head alone is refused.
     let announced = service
@@ -243,7 +243,7 @@ async fn an_endless_body_is_refused_at_the_first_byte_over_the_limit(case: &Case
         .header("Content-Length", "2049")
         .body("");
     let mut wire = announced.send().await.unwrap();
-    Reply::new(wire.read(Unframed::UntilClose).await.expect("a response"))
+    Reply::new(wire.read(UnframedBody::UntilClose).await.expect("a response"))
         .expect_problem(413, "body-too-large");
     assert_eq!((service.key_state(&key).await, upstream.request_count()), (None, 0));
     // A body of exactly the limit is accepted.
@@ -257,9 +257,9 @@ async fn invalid_http_ends_the_connection(case: &Case) {
     let many =
         format!("GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n{}\r\n", "X-Filler: y\r\n".repeat(20_000));
     for garbage in ["\x16\x03\x01\x02\x00 no http\r\n\r\n", "GET\r\n\r\n", &long, &many] {
-        let mut wire = Wire::connect(service.port()).await.unwrap();
+        let mut wire = HttpConnection::connect(service.port()).await.unwrap();
         let _ = wire.write(garbage.as_bytes()).await;
-        if let Ok(message) = wire.read(Unframed::UntilClose).await {
+        if let Ok(message) = wire.read(UnframedBody::UntilClose).await {
             assert!(matches!(Reply::new(message.clone()).status, 400 | 414 | 431), "{message:?}");
         }
     }

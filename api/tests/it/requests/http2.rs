@@ -1,6 +1,6 @@
 //! HTTP/2 without TLS, and HTTP/1.1 connections that stay open, follow the same contract.
 
-use crate::common::wire::{Unframed, Wire};
+use crate::common::wire::{HttpConnection, UnframedBody};
 use crate::support::h2::{H2, keyed};
 use crate::support::ledger::problem_fault;
 use crate::support::prelude::*;
@@ -38,10 +38,10 @@ async fn a_reset_stream_or_a_cut_connection_does_not_stop_the_work(case: &Case) 
     // The lease outlasts the test, so only the first attempt can complete the key.
     let service =
         case.api(&upstream).set("LEASE", "60s").set("BOOKING_TIMEOUT", "20s").start().await;
-    for (reset, gate) in [(true, "after the reset"), (false, "after the cut")] {
+    for (reset, barrier) in [(true, "after the reset"), (false, "after the cut")] {
         let h2 = H2::connect(&service).await;
         let (key, body) = (case.key(), case.body());
-        upstream.on_post(&body, [vec![Gate(gate), Answer]]);
+        upstream.on_post(&body, [vec![Barrier(barrier), Answer]]);
         service.ledger().record_request(
             "",
             "POST /reservations",
@@ -59,7 +59,7 @@ async fn a_reset_stream_or_a_cut_connection_does_not_stop_the_work(case: &Case) 
             h2.cut();
         }
         sleep_ms(200).await;
-        upstream.open_gate(gate);
+        upstream.open_barrier(barrier);
         let reply = service.settle(&key, &body).await;
         assert_eq!((reply.status, reply.is_replay()), (201, true), "{reply:?}");
         assert_eq!(service.key_record(&key).await.unwrap()["attempt"], 1);
@@ -118,7 +118,7 @@ async fn an_error_ends_only_its_own_stream(case: &Case) {
 /// The server reads a refused body to its end, so the connection stays usable.
 async fn an_error_leaves_a_keep_alive_connection_usable(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    let mut wire = Wire::connect(service.port()).await.unwrap();
+    let mut wire = HttpConnection::connect(service.port()).await.unwrap();
     let keep = |method: &str, target: &str| {
         service.request(method, target).header("Connection", "keep-alive")
     };
@@ -140,7 +140,9 @@ async fn an_error_leaves_a_keep_alive_connection_usable(case: &Case) {
     ] {
         wire.write(&request.encoded()).await.unwrap_or_else(|error| panic!("{code}: {error}"));
         let reply = Reply::new(
-            wire.read(Unframed::UntilClose).await.unwrap_or_else(|error| panic!("{code}: {error}")),
+            wire.read(UnframedBody::UntilClose)
+                .await
+                .unwrap_or_else(|error| panic!("{code}: {error}")),
         );
         reply.expect_problem(status, code);
         assert_eq!(problem_fault(&reply), None);
@@ -153,10 +155,10 @@ async fn an_error_leaves_a_keep_alive_connection_usable(case: &Case) {
     let request = keep("POST", "/reservations").key(&key).json(&body);
     service.ledger().record_request("", "POST /reservations", &key, body.to_string().as_bytes());
     wire.write(&request.encoded()).await.unwrap();
-    let first = Reply::new(wire.read(Unframed::UntilClose).await.unwrap());
+    let first = Reply::new(wire.read(UnframedBody::UntilClose).await.unwrap());
     first.expect_created();
     wire.write(&request.encoded()).await.unwrap();
-    Reply::new(wire.read(Unframed::UntilClose).await.unwrap()).expect_replay_of(&first);
+    Reply::new(wire.read(UnframedBody::UntilClose).await.unwrap()).expect_replay_of(&first);
 }
 
 async fn expect_continue_gets_100_or_the_refusal(case: &Case) {
@@ -170,13 +172,13 @@ async fn expect_continue_gets_100_or_the_refusal(case: &Case) {
     };
     // The server refuses the head and never asks for the body.
     let mut refused = head_only(&case.key(), 1_000_000).send().await.unwrap();
-    Reply::new(refused.read(Unframed::UntilClose).await.unwrap())
+    Reply::new(refused.read(UnframedBody::UntilClose).await.unwrap())
         .expect_problem(413, "body-too-large");
     let mut malformed =
         service.request("POST", "/reservations").raw_key("\"open").header("Expect", "100-continue");
     malformed = malformed.header("Content-Length", "10").body("");
     let mut refused = malformed.send().await.unwrap();
-    Reply::new(refused.read(Unframed::UntilClose).await.unwrap())
+    Reply::new(refused.read(UnframedBody::UntilClose).await.unwrap())
         .expect_problem(400, "key-malformed");
     assert_eq!(upstream.request_count(), 0);
     // The server sends 100 before the caller sends the body.
@@ -187,7 +189,7 @@ async fn expect_continue_gets_100_or_the_refusal(case: &Case) {
     assert_eq!(&seen, b"HTTP/1.1 100");
     tokio::io::AsyncReadExt::read_exact(&mut wire.stream, &mut [0; 13]).await.unwrap();
     wire.write(text.as_bytes()).await.unwrap();
-    let first = Reply::new(wire.read(Unframed::UntilClose).await.unwrap());
+    let first = Reply::new(wire.read(UnframedBody::UntilClose).await.unwrap());
     first.expect_created();
     // HTTP/2 sends no interim 100, because its flow control already regulates the body.
     let h2 = H2::connect(&service).await;

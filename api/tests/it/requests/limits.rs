@@ -1,6 +1,6 @@
 //! Limits that protect callers from each other.
 
-use crate::common::wire::Unframed;
+use crate::common::wire::UnframedBody;
 use crate::support::prelude::*;
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ tests!(both [
     a_long_request_gets_a_short_problem,
     requests_that_fill_the_memory_lock_no_operator_out,
     slow_and_endless_senders_do_not_affect_other_callers: "slow",
-    a_rush_can_connect_while_the_process_gets_no_processor: "needs Linux",
+    a_spike_can_connect_while_the_process_gets_no_processor: "needs Linux",
 ]);
 
-async fn a_rush_can_connect_while_the_process_gets_no_processor(case: &Case) {
+async fn a_spike_can_connect_while_the_process_gets_no_processor(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     case.pause(&service).await;
     let mut wires = Vec::new();
@@ -22,7 +22,7 @@ async fn a_rush_can_connect_while_the_process_gets_no_processor(case: &Case) {
     }
     service.resume();
     for mut wire in wires {
-        assert_eq!(Reply::new(wire.read(Unframed::UntilClose).await.unwrap()).status, 200);
+        assert_eq!(Reply::new(wire.read(UnframedBody::UntilClose).await.unwrap()).status, 200);
     }
 }
 
@@ -35,13 +35,13 @@ async fn requests_that_fill_the_memory_lock_no_operator_out(case: &Case) {
     let mut waiting = Vec::new();
     for _ in 0..10 {
         let body = case.body();
-        upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
+        upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
         waiting.push(service.post(&case.key(), &body).in_flight());
         upstream.wait_for_post(&body).await;
     }
     service.post(&case.key(), &case.body()).await.expect_problem(429, "too-many-requests");
     assert_eq!(service.get("/operator/summary").unchecked().await.status, 200);
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     for reply in waiting {
         reply.await.unwrap().expect_created();
     }
@@ -83,7 +83,7 @@ async fn slow_and_endless_senders_do_not_affect_other_callers(case: &Case) {
                 while wire.write(b" ").await.is_ok() {
                     if let Ok(message) = tokio::time::timeout(
                         Duration::from_secs(1),
-                        wire.read(Unframed::UntilClose),
+                        wire.read(UnframedBody::UntilClose),
                     )
                     .await
                     {
@@ -103,7 +103,7 @@ async fn slow_and_endless_senders_do_not_affect_other_callers(case: &Case) {
                 while wire.write(&chunk).await.is_ok() {
                     tokio::time::sleep(Duration::from_millis(20)).await;
                 }
-                wire.read(Unframed::UntilClose).await.ok().map(Reply::new)
+                wire.read(UnframedBody::UntilClose).await.ok().map(Reply::new)
             })
         })
         .collect();
@@ -164,8 +164,8 @@ async fn the_rate_limit_counts_neither_replays_nor_refusals(case: &Case) {
             .await
             .expect_problem(404, "not-found");
     }
-    // Ten requests at once under one key count as one new key. After an unclaim the key counts
-    // again.
+    // Ten requests at the same time under one key count as one new key. After an unclaim the key
+    // counts again.
     let (at_once, item) = (case.key(), case.body());
     upstream.on_post(&item, [vec![Busy(429, "1")], vec![Delay(300), Answer]]);
     service.post(&at_once, &item).await.expect_problem(503, "booking-system-busy");

@@ -4,7 +4,7 @@ use crate::support::prelude::*;
 
 tests!(both [
     a_panic_before_the_work_returns_500,
-    after_a_panic_during_the_work_the_lease_lapses,
+    after_a_panic_during_the_work_the_lease_expires,
     a_panic_in_a_job_costs_one_run,
 ]);
 
@@ -18,7 +18,7 @@ async fn a_panic_before_the_work_returns_500(case: &Case) {
 }
 
 /// The caller gets `outcome-pending`, and the next retry finds the booking.
-async fn after_a_panic_during_the_work_the_lease_lapses(case: &Case) {
+async fn after_a_panic_during_the_work_the_lease_expires(case: &Case) {
     let upstream = case.upstream().await;
     let service =
         case.api(&upstream).set("LEASE", "2s").set("PANIC_AT", "book:after").start().await;

@@ -19,16 +19,16 @@ fn text(case: &Case, quantity: &str) -> String {
     format!("{{\"item_code\": {item}, \"quantity\": {quantity}, \"reserved_by\": \"hanako\"}}")
 }
 
-/// The same body with its members in reverse order.
+/// The same body with its fields in reverse order.
 fn reversed(body: &Value) -> String {
-    let members: Vec<_> = body
+    let fields: Vec<_> = body
         .as_object()
         .unwrap()
         .iter()
         .rev()
         .map(|(name, value)| format!("\"{name}\":{value}"))
         .collect();
-    format!("{{{}}}", members.join(","))
+    format!("{{{}}}", fields.join(","))
 }
 
 async fn an_invalid_body_lists_its_errors_and_claims_nothing(case: &Case) {
@@ -186,7 +186,7 @@ async fn a_body_with_another_meaning_is_another_request(case: &Case) {
     assert_eq!(upstream.posts(&body).len(), 1);
 }
 
-/// The retry spells a number differently, or has an unknown or duplicate member. It is refused
+/// The retry spells a number differently, or has an unknown or duplicate field. It is refused
 /// before the key lookup and does not affect the key.
 async fn an_invalid_retry_does_not_change_the_record(case: &Case) {
     let (upstream, service) = case.start_service().await;

@@ -15,7 +15,7 @@ tests!(both [
     a_token_rotation_under_load_refuses_no_request: "slow",
     the_operator_role_adds_no_rights_over_http,
 ] sqlite [
-    a_refusal_names_a_mistake_in_the_header_and_nothing_about_the_token,
+    a_refusal_names_an_error_in_the_header_and_nothing_about_the_token,
     an_open_server_accepts_only_loopback_host_names,
     an_open_server_refuses_requests_from_a_proxy,
     an_open_server_does_nothing_for_a_page_of_another_origin,
@@ -88,7 +88,7 @@ async fn without_a_valid_token_nothing_else_is_checked(case: &Case) {
     }
 }
 
-async fn a_refusal_names_a_mistake_in_the_header_and_nothing_about_the_token(case: &Case) {
+async fn a_refusal_names_an_error_in_the_header_and_nothing_about_the_token(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("API_TOKENS", "acme:acme-token-1").start().await;
     let detail = async |lines: &[&str]| {

@@ -25,11 +25,11 @@ tests!("needs json-server": both [
 
 const LAGS: (&str, &str) = ("absent_after = \"5s\"", "absent_after = \"1h\"");
 const STATES: (&str, &str) = ("state = \"booked\"", "state = \"= row.state | default('booked')\"");
-const ALL_MEMBERS: &str = r#"["quantity", "starts_at", "ends_at", "note"]"#;
-const ONLY_NOTE: (&str, &str) = (ALL_MEMBERS, r#"["note"]"#);
+const ALL_FIELDS: &str = r#"["quantity", "starts_at", "ends_at", "note"]"#;
+const ONLY_NOTE: (&str, &str) = (ALL_FIELDS, r#"["note"]"#);
 
 /// A reservation of three places, from 10:00 to 11:00.
-struct Booked<'a> {
+struct BookedReservation<'a> {
     case: &'a Case,
     server: JsonServer,
     service: Service,
@@ -40,31 +40,31 @@ fn at(hour: u8) -> String {
     format!("2031-07-01T{hour:02}:00:00Z")
 }
 
-fn request(members: Value) -> Value {
+fn request(fields: Value) -> Value {
     let usual = json!({"item_code": "ROOM-101", "quantity": 3, "reserved_by": "taro",
         "starts_at": at(10), "ends_at": at(11)});
-    changed(&usual, members)
+    changed(&usual, fields)
 }
 
-impl<'a> Booked<'a> {
-    async fn with(case: &'a Case, edits: Edits<'_>, members: Value) -> Self {
+impl<'a> BookedReservation<'a> {
+    async fn with(case: &'a Case, edits: Edits<'_>, fields: Value) -> Self {
         let server = JsonServer::start(case).await;
         let service = server.program(case, "api", edits).set("BOOKING_TIMEOUT", "3s").start().await;
-        let id = service.settle(&case.key(), &request(members)).await.expect_reserved().id();
+        let id = service.settle(&case.key(), &request(fields)).await.expect_reserved().id();
         Self { case, server, service, id }
     }
 
-    async fn staff_set(&self, members: Value) {
-        self.server.call("PATCH", "/bookings/1", &members).await;
+    async fn staff_set(&self, fields: Value) {
+        self.server.call("PATCH", "/bookings/1", &fields).await;
     }
 
-    async fn row(&self, members: &[&str]) -> Value {
+    async fn row(&self, fields: &[&str]) -> Value {
         let row = self.server.rows().await.remove(0);
-        members.iter().map(|member| row[member].clone()).collect()
+        fields.iter().map(|field| row[field].clone()).collect()
     }
 
-    async fn patch(&self, members: Value) -> Reply {
-        self.service.patch(&self.id, &self.case.key(), "*", &members).until_final().await
+    async fn patch(&self, fields: Value) -> Reply {
+        self.service.patch(&self.id, &self.case.key(), "*", &fields).until_final().await
     }
 
     async fn booking(&self) -> Reply {
@@ -82,7 +82,7 @@ fn expect_detail(reply: &Reply, status: u16, text: &str) {
 }
 
 async fn a_change_of_nothing_restores_only_what_it_names(case: &Case) {
-    let booked = Booked::with(case, &[], json!({})).await;
+    let booked = BookedReservation::with(case, &[], json!({})).await;
     booked.staff_set(json!({"people": 2, "from": at(14), "until": at(15), "note": "staff"})).await;
     assert_eq!(booked.patch(json!({"starts_at": at(10)})).await.status, 200);
     assert_eq!(
@@ -92,7 +92,7 @@ async fn a_change_of_nothing_restores_only_what_it_names(case: &Case) {
 }
 
 async fn what_cannot_be_restored_is_refused_before_anything_is_sent(case: &Case) {
-    let booked = Booked::with(case, &[ONLY_NOTE, LAGS], json!({})).await;
+    let booked = BookedReservation::with(case, &[ONLY_NOTE, LAGS], json!({})).await;
     booked.staff_set(json!({"people": 2, "note": "staff"})).await;
     expect_detail(&booked.patch(json!({"quantity": 3})).await, 422, "shows another `quantity`");
     assert_eq!(booked.row(&["people", "note"]).await, json!([2, "staff"]));
@@ -107,14 +107,14 @@ async fn a_restoration_that_the_system_ignores_ends_as_a_refusal(case: &Case) {
         ("{booking_id}\"\njson.people", "{booking_id}\"\njson.persons"),
         ("absent_after = \"5s\"", "absent_after = \"0s\""),
     ];
-    let booked = Booked::with(case, &edits, json!({})).await;
+    let booked = BookedReservation::with(case, &edits, json!({})).await;
     booked.staff_set(json!({"people": 2})).await;
     expect_detail(&booked.patch(json!({"quantity": 3})).await, 422, "did not make it");
 }
 
 async fn an_end_that_is_not_read_moves_with_the_start(case: &Case) {
     let edits = [ONLY_NOTE, ("ends_at = \"= row.until\"\n", "")];
-    let booked = Booked::with(case, &edits, json!({})).await;
+    let booked = BookedReservation::with(case, &edits, json!({})).await;
     booked.staff_set(json!({"from": at(14), "until": at(15)})).await;
     assert_eq!(booked.patch(json!({"note": "hi"})).await.status, 200);
     assert_eq!(booked.row(&["from", "until", "note"]).await, json!([at(14), at(15), "hi"]));
@@ -122,7 +122,7 @@ async fn an_end_that_is_not_read_moves_with_the_start(case: &Case) {
 
 async fn no_change_guesses_a_start_that_is_not_read(case: &Case) {
     let edits = [ONLY_NOTE, ("starts_at = \"= row.from\"\n", "")];
-    let booked = Booked::with(case, &edits, json!({})).await;
+    let booked = BookedReservation::with(case, &edits, json!({})).await;
     for (from, until, why) in [(7, 8, "an end before"), (14, 15, "another `ends_at`")] {
         booked.staff_set(json!({"from": at(from), "until": at(until)})).await;
         expect_detail(&booked.patch(json!({"note": "hi"})).await, 422, why);
@@ -139,7 +139,7 @@ async fn a_change_keeps_the_time_of_day_on_a_moved_day(case: &Case) {
     let edits = [ONLY_NOTE, ("= row.from", &*from), ("= row.until", &*until)];
     let stay =
         json!({"starts_at": "2031-10-20T15:00:00+02:00", "ends_at": "2031-10-22T10:00:00+02:00"});
-    let booked = Booked::with(case, &edits, stay).await;
+    let booked = BookedReservation::with(case, &edits, stay).await;
     let moved = ["2031-10-25T13:00:00Z", "2031-10-27T09:00:00Z"];
     booked.staff_set(json!({"from": moved[0], "until": moved[1]})).await;
     assert_eq!(booked.patch(json!({"note": "hi"})).await.status, 200);
@@ -151,7 +151,7 @@ async fn a_change_keeps_the_time_of_day_on_a_moved_day(case: &Case) {
 }
 
 async fn no_ticket_comes_from_a_search_that_may_lag(case: &Case) {
-    let booked = Booked::with(case, &[LAGS, STATES], json!({})).await;
+    let booked = BookedReservation::with(case, &[LAGS, STATES], json!({})).await;
     assert_eq!(booked.patch(json!({"quantity": 2})).await.status, 200);
     assert_eq!(booked.booking().await.json()["quantity"], 2);
     // A search that lags shows the predecessor, at first as booked and then as cancelled.
@@ -169,7 +169,7 @@ async fn no_ticket_comes_from_a_search_that_may_lag(case: &Case) {
 }
 
 async fn a_refresh_causes_no_wait(case: &Case) {
-    let booked = Booked::with(case, &[LAGS], json!({})).await;
+    let booked = BookedReservation::with(case, &[LAGS], json!({})).await;
     assert_eq!(booked.patch(json!({"note": "aisle"})).await.status, 200);
     case.age_reservations().await;
     case.database.execute("UPDATE reservation SET changed_at_ms = 1").await;
@@ -182,7 +182,7 @@ async fn a_refresh_causes_no_wait(case: &Case) {
 }
 
 async fn a_change_that_sends_nothing_causes_no_wait(case: &Case) {
-    let booked = Booked::with(case, &[LAGS], json!({})).await;
+    let booked = BookedReservation::with(case, &[LAGS], json!({})).await;
     booked.staff_set(json!({"note": "staff"})).await;
     assert_eq!(booked.patch(json!({"quantity": 3})).await.status, 200);
     assert_eq!(booked.booking().await.status, 200);
@@ -198,7 +198,8 @@ async fn a_change_that_sends_nothing_causes_no_wait(case: &Case) {
 
 /// The repetition finds nothing left to send, but the first request has changed the booking.
 async fn a_restoration_whose_response_was_lost_causes_a_wait(case: &Case) {
-    let booked = Booked::with(case, &[LAGS, ("\"done\"", "\"unknown\"")], json!({})).await;
+    let booked =
+        BookedReservation::with(case, &[LAGS, ("\"done\"", "\"unknown\"")], json!({})).await;
     booked.staff_set(json!({"people": 2})).await;
     assert_eq!(booked.patch(json!({"quantity": 3})).await.status, 200);
     booked.staff_set(json!({"people": 2})).await;
@@ -206,7 +207,7 @@ async fn a_restoration_whose_response_was_lost_causes_a_wait(case: &Case) {
 }
 
 async fn a_wait_for_the_search_names_both_causes(case: &Case) {
-    let booked = Booked::with(case, &[LAGS], json!({})).await;
+    let booked = BookedReservation::with(case, &[LAGS], json!({})).await;
     assert_eq!(booked.patch(json!({"quantity": 2})).await.status, 200);
     booked.staff_set(json!({"people": 3})).await;
     let reply = booked.service.delete(&booked.id).await;
@@ -223,7 +224,7 @@ async fn a_move_by_days_keeps_the_local_time_of_day(case: &Case) {
     ];
     let stay =
         json!({"starts_at": "2031-10-20T15:00:00+02:00", "ends_at": "2031-10-22T10:00:00+02:00"});
-    let booked = Booked::with(case, &edits, stay).await;
+    let booked = BookedReservation::with(case, &edits, stay).await;
     for (day, period) in [
         ("2031-10-25", ["2031-10-25T13:00:00Z", "2031-10-27T09:00:00Z"]),
         ("2031-10-28", ["2031-10-28T14:00:00Z", "2031-10-30T09:00:00Z"]),
@@ -239,7 +240,8 @@ async fn no_end_is_booked_and_read_in_a_zone(case: &Case) {
         ("= ends_at\"", "= ends_at | time('%F', 'Europe/Berlin')\""),
         ("= row.until", "= row.until | read_time('%F', 'Europe/Berlin')"),
     ];
-    let booked = Booked::with(case, &edits, json!({"ends_at": "9999-12-31T00:00:00Z"})).await;
+    let booked =
+        BookedReservation::with(case, &edits, json!({"ends_at": "9999-12-31T00:00:00Z"})).await;
     assert_eq!(booked.row(&["until"]).await, json!(["9999-12-31"]));
     // In Berlin, this is in the year 10000.
     let beyond = request(json!({"ends_at": "9999-12-31T23:59:59Z"}));
@@ -249,7 +251,7 @@ async fn no_end_is_booked_and_read_in_a_zone(case: &Case) {
 }
 
 async fn a_cancellation_needs_no_readable_time(case: &Case) {
-    let booked = Booked::with(case, &[], json!({})).await;
+    let booked = BookedReservation::with(case, &[], json!({})).await;
     booked.staff_set(json!({"until": "open end"})).await;
     booked.service.delete(&booked.id).await.expect_no_content();
     assert!(booked.server.rows().await.is_empty());
@@ -257,7 +259,7 @@ async fn a_cancellation_needs_no_readable_time(case: &Case) {
 
 async fn a_refusal_counts_although_the_booking_is_pending(case: &Case) {
     let refuses = ("/bookings/{booking_id}", "/nowhere/{booking_id}");
-    let booked = Booked::with(case, &[STATES, refuses, refuses], json!({})).await;
+    let booked = BookedReservation::with(case, &[STATES, refuses, refuses], json!({})).await;
     booked.staff_set(json!({"state": "pending"})).await;
     let change = booked.service.patch(&booked.id, &case.key(), "*", &json!({"quantity": 2}));
     change.await.expect_problem(422, "booking-rejected");
@@ -266,7 +268,7 @@ async fn a_refusal_counts_although_the_booking_is_pending(case: &Case) {
 }
 
 async fn a_pending_booking_is_not_adopted(case: &Case) {
-    let booked = Booked::with(case, &[STATES], json!({})).await;
+    let booked = BookedReservation::with(case, &[STATES], json!({})).await;
     let reference = uuid::Uuid::now_v7().to_string();
     booked.staff_set(json!({"reference": reference, "state": "pending"})).await;
     let adopt = format!(

@@ -2,10 +2,10 @@
 
 use crate::support::client::Request;
 use crate::support::prelude::*;
-use crate::support::receiver::{Receiver, Then};
+use crate::support::receiver::{Receiver, ReceiverAction};
 
 tests!(both [
-    an_order_without_a_booking_is_closed_for_good,
+    an_order_without_a_booking_is_closed_permanently,
     every_reservation_of_the_order_is_cancelled,
     a_request_that_waits_is_never_sent,
     a_booking_that_shows_later_is_cancelled_without_the_caller,
@@ -21,7 +21,7 @@ tests!(both [
     a_corrected_order_follows_one_that_was_deleted_while_it_waited,
     a_cancellation_counts_once_for_the_rate_limit,
     a_throttled_cancellation_holds_no_other_item_back_and_leaves_no_key: "slow",
-    the_release_job_cancels_while_bookings_of_a_paused_item_wait,
+    the_release_job_cancels_while_bookings_of_a_blocked_item_wait,
     an_order_belongs_to_its_account,
     the_release_job_cancels_a_large_order_unless_a_whole_batch_is_refused: "slow",
 ]);
@@ -50,7 +50,7 @@ async fn until_checked(case: &Case) {
         .await;
 }
 
-async fn an_order_without_a_booking_is_closed_for_good(case: &Case) {
+async fn an_order_without_a_booking_is_closed_permanently(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let (unknown, refused) = (order(case), order(case));
     upstream.on_post(&refused, [vec![Status(409)], vec![Answer]]);
@@ -88,13 +88,13 @@ async fn a_request_that_waits_is_never_sent(case: &Case) {
     let setup = case.api(&upstream).set("BOOKING_CONCURRENCY", 1).set("SCHEDULER", "off");
     let service = setup.set("BOOKING_TIMEOUT", "60s").set("ANSWER_WITHIN", "60s").start().await;
     let [first, accepted, waiting] = [(); 3].map(|()| order(case));
-    upstream.on_post(&first, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&first, [vec![Barrier("go on"), Answer]]);
     assert_eq!(ensure(&service, &first).prefer("respond-async").await.status, 202);
     let id = ensure(&service, &accepted).prefer("respond-async").await.id();
     let without_202 = ensure(&service, &waiting).in_flight();
     cancel(&service, &accepted).await.expect_no_content();
     cancel(&service, &waiting).await.expect_no_content();
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     without_202.await.unwrap().expect_problem(422, "booking-rejected");
     assert_eq!(service.reservation(&id).await.json()["status"], "rejected");
     ensure(&service, &order(case)).await.expect_created();
@@ -112,7 +112,7 @@ async fn a_booking_that_shows_later_is_cancelled_without_the_caller(case: &Case)
     cancel(&service, &body).await.expect_problem(503, "outcome-pending");
     ensure(&service, &body).await.expect_problem(409, "key-in-progress");
     service.kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
     service.restart().await;
     until_checked(case).await;
     assert_eq!(standing(&upstream, &body), 0);
@@ -131,7 +131,7 @@ async fn a_released_key_is_not_claimed_again(case: &Case) {
     let id = ensure(&service, &body).prefer("respond-async").await.id();
     upstream.wait_for_post(&body).await;
     service.kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
     let service = setup().start().await;
     eventually("the key is released", async || {
         (service.reservation(&id).await.json()["status"] == "released").then_some(())
@@ -150,7 +150,7 @@ async fn the_release_job_repeats_a_cancellation_until_it_is_refused(case: &Case)
     let (upstream, service) = case.start_service().await;
     let body = order(case);
     ensure(&service, &body).await.expect_created();
-    let receiver = Receiver::start(|_| Then::Say("204 Fine")).await;
+    let receiver = Receiver::start(|_| ReceiverAction::Say("204 Fine")).await;
     let create = ["webhook", "create", "--account", "local", &receiver.url()];
     case.program("api").arguments(create).run().await.expect_success();
     upstream.on_change([vec![Status(401)], vec![Status(401)], vec![Status(409)]]);
@@ -238,8 +238,8 @@ async fn a_throttled_cancellation_holds_no_other_item_back_and_leaves_no_key(cas
     assert_eq!((case.database.number(unsettled).await, upstream.requests("DELETE").len()), (0, 1));
 }
 
-/// Each probe of the pause would go to a waiting booking, unless the job lines up too.
-async fn the_release_job_cancels_while_bookings_of_a_paused_item_wait(case: &Case) {
+/// Each probe of the pause would go to a waiting booking, unless the job queues too.
+async fn the_release_job_cancels_while_bookings_of_a_blocked_item_wait(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("BOOKING_TIMEOUT", "4s").start().await;
     let body = order(case);
@@ -275,7 +275,7 @@ async fn a_keyed_request_with_the_number_is_withdrawn_or_cancelled(case: &Case) 
     let others =
         [json!({"client_reference": "\"1\\7"}), json!({"metadata": {"client_reference": "\"1\\"}})]
             .map(|more| changed(&case.body(), more));
-    upstream.on_post(&sent, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&sent, [vec![Barrier("go on"), Answer]]);
     accept(case, &service, &sent).await;
     upstream.wait_for_post(&sent).await;
     let id = accept(case, &service, &waits).await;
@@ -285,7 +285,7 @@ async fn a_keyed_request_with_the_number_is_withdrawn_or_cancelled(case: &Case) 
     cancel(&service, &waits).await.expect_no_content();
     assert_eq!(service.reservation(&id).await.json()["status"], "rejected");
     cancel(&service, &sent).await.expect_problem(503, "outcome-pending");
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     until_checked(case).await;
     for body in &others {
         upstream.wait_for_booking(body).await;
@@ -312,7 +312,7 @@ async fn a_keyed_request_holds_the_204_back_until_it_is_settled(case: &Case) {
     }
 }
 
-/// A refusal expires at once, but the database's clock may step back.
+/// A refusal expires immediately, but the database's clock may step back.
 async fn a_replayed_refusal_is_a_refusal(case: &Case) {
     let upstream = case.upstream().await;
     let (service, body) = (case.api(&upstream).set("SCHEDULER", "off").start().await, order(case));
@@ -342,7 +342,7 @@ async fn every_delete_of_a_request_that_waits_succeeds(case: &Case) {
 async fn a_corrected_order_follows_one_that_was_deleted_while_it_waited(case: &Case) {
     let upstream = case.upstream().await;
     let (service, first, body) = (narrow(case, &upstream).await, case.body(), order(case));
-    upstream.on_post(&first, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&first, [vec![Barrier("go on"), Answer]]);
     accept(case, &service, &first).await;
     let id = ensure(&service, &body).prefer("respond-async").await.id();
     service.delete(&id).await.expect_no_content();
@@ -352,7 +352,7 @@ async fn a_corrected_order_follows_one_that_was_deleted_while_it_waited(case: &C
         (waits || corrected.is_finished()).then_some(())
     })
     .await;
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     assert_eq!(corrected.await.unwrap().expect_created()["quantity"], 2);
     assert_eq!(upstream.posts(&body).len(), 1);
 }

@@ -9,7 +9,7 @@ tests!(both [
     a_tag_that_a_proxy_altered_is_explained,
     a_refusal_names_its_reservation_in_the_language_of_the_caller,
     a_message_about_no_effect_names_the_operation,
-    null_clears_a_member_and_absence_keeps_it,
+    null_clears_a_field_and_absence_keeps_it,
     a_changed_start_or_end_is_checked_against_the_stored_one,
     one_of_several_concurrent_changes_wins,
     a_duplicate_is_not_refused_because_of_the_first_one: "slow",
@@ -212,7 +212,7 @@ async fn a_message_about_no_effect_names_the_operation(case: &Case) {
     .await;
 }
 
-async fn null_clears_a_member_and_absence_keeps_it(case: &Case) {
+async fn null_clears_a_field_and_absence_keeps_it(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let first = reserve(case, &service).await;
     let key = case.key();
@@ -235,7 +235,7 @@ async fn null_clears_a_member_and_absence_keeps_it(case: &Case) {
     assert!(upstream.requests("PATCH")[1].body["note"].is_null());
 }
 
-/// The error points to a member that the caller sent.
+/// The error points to a field that the caller sent.
 async fn a_changed_start_or_end_is_checked_against_the_stored_one(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     let body = changed(
@@ -317,7 +317,7 @@ async fn a_duplicate_that_was_overtaken_learns_that_its_key_is_in_progress(case:
     let change = |service: &Service| {
         service.patch(&reserved.id(), &key, &reserved.etag(), &json!({"quantity": 2})).in_flight()
     };
-    upstream.on_change([vec![Gate("answer"), Answer]]);
+    upstream.on_change([vec![Barrier("answer"), Answer]]);
     let first = change(&services[0]);
     eventually("the change is sent", async || {
         (!upstream.requests("PATCH").is_empty()).then_some(())
@@ -335,7 +335,7 @@ async fn a_duplicate_that_was_overtaken_learns_that_its_key_is_in_progress(case:
     case.database.execute(hide_or_show).await;
     held.release().await;
     duplicate.await.unwrap().expect_problem(409, "key-in-progress");
-    upstream.open_gate("answer");
+    upstream.open_barrier("answer");
     assert_eq!(first.await.unwrap().status, 200);
 }
 
@@ -371,7 +371,7 @@ async fn an_accepted_change_that_cannot_be_read_is_pending(case: &Case) {
         .start()
         .await;
     let first = reserve(case, &service).await;
-    upstream.on_change([vec![Gate("answer"), Answer]]);
+    upstream.on_change([vec![Barrier("answer"), Answer]]);
     let change = service
         .patch(&first.id(), &case.key(), &first.etag(), &json!({"quantity": 2}))
         .header("Prefer", "wait=5")
@@ -383,7 +383,7 @@ async fn an_accepted_change_that_cannot_be_read_is_pending(case: &Case) {
     let held = case.database.hold_lock("LOCK TABLE reservation IN ACCESS EXCLUSIVE MODE").await;
     change.await.unwrap().expect_problem(503, "outcome-pending");
     held.release().await;
-    upstream.open_gate("answer");
+    upstream.open_barrier("answer");
 }
 
 async fn a_repeated_cancellation_has_the_same_result(case: &Case) {
@@ -520,7 +520,7 @@ async fn the_release_job_finishes_a_change_after_a_crash(case: &Case) {
         service.patch(&first.id(), &key, &first.etag(), &change).send().await.unwrap();
     eventually("the change is sent", async || upstream.requests("PATCH").first().cloned()).await;
     service.kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
     service.restart().await;
     eventually("the job finishes the change", async || {
         (service.reservation(&first.id()).await.json()["quantity"] == 5).then_some(())
@@ -550,7 +550,7 @@ async fn the_release_job_finishes_a_cancellation_after_a_crash(case: &Case) {
     eventually("the cancellation is sent", async || upstream.requests("DELETE").first().cloned())
         .await;
     service.kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
     service.restart().await;
     let busy =
         service.patch(&first.id(), &case.key(), &first.etag(), &json!({"quantity": 2})).await;

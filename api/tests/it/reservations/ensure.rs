@@ -6,13 +6,13 @@ use crate::support::prelude::*;
 tests!(both [
     an_order_is_booked_once_and_then_shown,
     an_order_belongs_to_its_account_and_to_no_key,
-    a_request_under_way_answers_as_for_a_key,
+    a_request_in_flight_answers_as_for_a_key,
     an_unknown_outcome_blocks_every_body,
     a_reservation_of_the_other_route_counts,
-    only_members_that_cannot_have_been_altered_are_compared: "slow",
-    a_refusal_is_replayed_and_gives_way_to_a_corrected_body,
-    a_released_key_gives_way_only_after_its_final_check,
-    a_reservation_outranks_a_released_or_lapsed_key,
+    only_fields_that_cannot_have_been_altered_are_compared: "slow",
+    a_refusal_is_replayed_and_is_replaced_by_a_corrected_body,
+    a_released_key_is_replaceable_only_after_its_final_check,
+    a_reservation_outranks_a_released_or_stale_key,
     a_crash_is_recovered_as_a_creation,
     processes_and_the_cleanup_race_for_the_same_orders: "slow",
     no_process_replays_a_refusal_that_another_has_replaced,
@@ -22,7 +22,7 @@ tests!(both [
     an_erased_refusal_stays_a_refusal,
     an_operator_finds_the_key_by_the_order,
     a_known_order_is_answered_beyond_the_rate_limit,
-    a_booked_order_needs_no_turn_and_a_corrected_one_waits_for_it,
+    a_booked_order_needs_no_slot_and_a_corrected_one_waits_for_it,
 ] postgres [
     a_worker_that_lost_its_lease_does_not_show_the_booking_of_another_body,
 ]);
@@ -140,11 +140,11 @@ async fn an_order_belongs_to_its_account_and_to_no_key(case: &Case) {
         .expect_created();
 }
 
-async fn a_request_under_way_answers_as_for_a_key(case: &Case) {
+async fn a_request_in_flight_answers_as_for_a_key(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("BOOKING_TIMEOUT", "25s").start().await;
     let body = order(case);
-    upstream.on_post(&body, [vec![Gate("book")]]);
+    upstream.on_post(&body, [vec![Barrier("book")]]);
     let first = ensure(&service, &body).in_flight();
     upstream.wait_for_post(&body).await;
     let conflict = ensure(&service, &body).await;
@@ -169,7 +169,7 @@ async fn a_request_under_way_answers_as_for_a_key(case: &Case) {
     );
     let waiting = ensure(&service, &body).prefer("wait=25").in_flight();
     sleep_ms(200).await;
-    upstream.open_gate("book");
+    upstream.open_barrier("book");
     let first = first.await.unwrap();
     assert_eq!(first.expect_created()["id"], accepted.json()["id"]);
     waiting.await.unwrap().expect_same_reservation(&first);
@@ -207,7 +207,7 @@ async fn a_reservation_of_the_other_route_counts(case: &Case) {
     assert_eq!(upstream.posts(&body).len(), 3);
 }
 
-async fn only_members_that_cannot_have_been_altered_are_compared(case: &Case) {
+async fn only_fields_that_cannot_have_been_altered_are_compared(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let other = json!({
         "item_code": "OTHER", "quantity": 9, "reserved_by": "jiro", "note": "other",
@@ -264,7 +264,7 @@ async fn only_members_that_cannot_have_been_altered_are_compared(case: &Case) {
     assert_eq!(upstream.requests("POST").len(), 8);
 }
 
-async fn a_refusal_is_replayed_and_gives_way_to_a_corrected_body(case: &Case) {
+async fn a_refusal_is_replayed_and_is_replaced_by_a_corrected_body(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let body = changed(&order(case), json!({"quantity": 9}));
     upstream.on_post(&body, [vec![Status(409)], vec![Answer]]);
@@ -310,7 +310,7 @@ async fn released(case: &Case, upstream: &Upstream) -> (Service, Value) {
     (service, body)
 }
 
-async fn a_released_key_gives_way_only_after_its_final_check(case: &Case) {
+async fn a_released_key_is_replaceable_only_after_its_final_check(case: &Case) {
     let upstream = case.upstream().await;
     let (service, body) = released(case, &upstream).await;
     assert_eq!(
@@ -329,7 +329,7 @@ async fn a_released_key_gives_way_only_after_its_final_check(case: &Case) {
     assert_ne!(booked.id(), upstream.posts(&body)[0].body["reference"]);
 }
 
-async fn a_reservation_outranks_a_released_or_lapsed_key(case: &Case) {
+async fn a_reservation_outranks_a_released_or_stale_key(case: &Case) {
     let upstream = case.upstream().await;
     let (service, body) = released(case, &upstream).await;
     service.kill_9();
@@ -337,9 +337,9 @@ async fn a_reservation_outranks_a_released_or_lapsed_key(case: &Case) {
     let keyed = service.post(&case.key(), &body).await;
     let sent = upstream.request_count();
     ensure(&service, &body).await.expect_same_reservation(&keyed);
-    let lapse = "UPDATE idempotency_key SET state = 'in_progress', lease_until_ms = 1, \
+    let expire_lease = "UPDATE idempotency_key SET state = 'in_progress', lease_until_ms = 1, \
          next_look_at_ms = NULL WHERE state = 'released'";
-    case.database.execute(lapse).await;
+    case.database.execute(expire_lease).await;
     ensure(&service, &body).await.expect_same_reservation(&keyed);
     assert_eq!(upstream.request_count(), sent);
 }
@@ -353,7 +353,7 @@ async fn a_crash_is_recovered_as_a_creation(case: &Case) {
     let booking = upstream.wait_for_booking(&body).await;
     service.kill_9();
     assert_eq!(keys_in(case, "operation = 'createReservation'").await, 1);
-    case.lapse_leases().await;
+    case.expire_leases().await;
     service.restart().await;
     case.expect_no_orphans(&upstream, &service).await;
     delete_settled_keys(case).await;
@@ -440,7 +440,7 @@ async fn no_process_replays_a_refusal_that_another_has_replaced(case: &Case) {
     expect_reused(&ensure(&one, &body).await, &["/quantity"]);
 }
 
-async fn a_booked_order_needs_no_turn_and_a_corrected_one_waits_for_it(case: &Case) {
+async fn a_booked_order_needs_no_slot_and_a_corrected_one_waits_for_it(case: &Case) {
     let upstream = case.upstream().await;
     let service = case
         .api(&upstream)
@@ -452,7 +452,7 @@ async fn a_booked_order_needs_no_turn_and_a_corrected_one_waits_for_it(case: &Ca
     let first = service.post(&case.key(), &booked).await;
     upstream.on_post(&refused, [vec![Status(409)], vec![Answer]]);
     let refusal = ensure(&service, &refused).await;
-    upstream.on_post(&slow, [vec![Gate("turn"), Answer]]);
+    upstream.on_post(&slow, [vec![Barrier("turn"), Answer]]);
     assert_eq!(service.post(&case.key(), &slow).prefer("respond-async").await.status, 202);
     upstream.wait_for_post(&slow).await;
     let calls = upstream.request_count();
@@ -462,7 +462,7 @@ async fn a_booked_order_needs_no_turn_and_a_corrected_one_waits_for_it(case: &Ca
     sleep_ms(300).await;
     ensure(&service, &refused).await.expect_replay_of(&refusal);
     assert_eq!(upstream.request_count(), calls);
-    upstream.open_gate("turn");
+    upstream.open_barrier("turn");
     assert_eq!(corrected.await.unwrap().expect_created()["quantity"], 2);
 }
 
@@ -472,16 +472,16 @@ async fn a_worker_that_lost_its_lease_does_not_show_the_booking_of_another_body(
         case.api(&upstream).set("SCHEDULER", "off").set("BOOKING_TIMEOUT", "25s").start().await
     };
     let (paused, other, body) = (start().await, start().await, order(case));
-    upstream.on_post(&body, [vec![Gate("refuse"), Status(409)], vec![Answer]]);
+    upstream.on_post(&body, [vec![Barrier("refuse"), Status(409)], vec![Answer]]);
     let first = ensure(&paused, &body).prefer("wait=25").in_flight();
     upstream.wait_for_post(&body).await;
     paused.pause();
-    // As if another worker had taken the key over and released it for good.
+    // As if another worker had taken the key over and released it permanently.
     let release = "UPDATE idempotency_key SET state = 'released', attempt = 2, \
          lease_token = 'other', lease_until_ms = NULL, expires_at_ms = 99999999999999";
     case.database.execute(release).await;
     ensure(&other, &changed(&body, json!({"quantity": 2}))).await.expect_created();
-    upstream.open_gate("refuse");
+    upstream.open_barrier("refuse");
     paused.resume();
     first.await.unwrap().expect_problem(503, "outcome-pending");
 }

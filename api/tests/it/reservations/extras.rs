@@ -2,7 +2,7 @@
 
 use crate::booking_systems::adapters::{SYSTEMS, Supplier};
 use crate::support::prelude::*;
-use crate::support::receiver::{Receiver, Then};
+use crate::support::receiver::{Receiver, ReceiverAction};
 
 tests!(both [
     they_stay_with_the_reservation_and_reach_the_booking_system,
@@ -12,7 +12,7 @@ tests!(both [
     erasing_a_name_leaves_a_request_that_has_it_in_its_metadata,
 ] sqlite [
     they_are_part_of_the_request_unless_they_are_empty,
-    a_mistake_names_its_member_and_claims_nothing,
+    an_error_names_its_field_and_claims_nothing,
     the_sandboxes_keep_them,
 ]);
 
@@ -69,7 +69,7 @@ async fn a_recovery_sends_and_stores_them(case: &Case) {
     assert_eq!((accepted.status, extras_of(&accepted.json())), (202, extras()));
     upstream.wait_for_booking(&body).await;
     service.kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
     service.restart().await;
     let recovered = service.post(&key, &body).until_final().await;
     assert_eq!((recovered.status, extras_of(&recovered.json())), (201, extras()));
@@ -105,7 +105,7 @@ async fn they_are_erased_and_no_log_or_event_has_them(case: &Case) {
     let upstream = case.upstream().await;
     let service =
         case.api(&upstream).set("ANSWER_CACHE", "off").set("RUST_LOG", "debug").start().await;
-    let receiver = Receiver::start(|_| Then::Say("204 No Content")).await;
+    let receiver = Receiver::start(|_| ReceiverAction::Say("204 No Content")).await;
     let webhook = case
         .program("api")
         .arguments(["webhook", "create", "--account", "local", &receiver.url()])
@@ -186,7 +186,7 @@ async fn they_are_part_of_the_request_unless_they_are_empty(case: &Case) {
     );
 }
 
-async fn a_mistake_names_its_member_and_claims_nothing(case: &Case) {
+async fn an_error_names_its_field_and_claims_nothing(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let (key, body) = (case.key(), case.body());
     let wrong = json!({"contact": {"email": "hanako", "mail": "x"}, "metadata": {"a/b": 7}});

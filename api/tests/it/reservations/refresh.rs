@@ -2,7 +2,7 @@
 
 use crate::booking_systems::adapters::{SYSTEMS, Supplier};
 use crate::support::prelude::*;
-use crate::support::receiver::{Receiver, Then};
+use crate::support::receiver::{Receiver, ReceiverAction};
 use std::sync::Arc;
 
 tests!(both [
@@ -26,10 +26,10 @@ async fn refresh(service: &Service, id: &str) -> Reply {
     service.request("POST", &format!("/reservations/{id}/refresh")).await
 }
 
-/// A response to a lookup: the booking of this reservation, with some other members.
-fn showing(created: &Reply, members: Value) -> Step {
+/// A response to a lookup: the booking of this reservation, with some other fields.
+fn showing(created: &Reply, fields: Value) -> Step {
     let booking = json!({"booking_id": created.json()["booking_id"], "reference": created.id()});
-    Packed("identity", Arc::new(changed(&booking, members).to_string().into_bytes()))
+    Packed("identity", Arc::new(changed(&booking, fields).to_string().into_bytes()))
 }
 
 async fn a_cancellation_by_staff_is_followed_with_one_event(case: &Case) {
@@ -43,7 +43,8 @@ async fn a_cancellation_by_staff_is_followed_with_one_event(case: &Case) {
             "client_reference": "order-17"
         });
         let created = service.post(&case.key(), &body).await;
-        let (id, receiver) = (created.id(), Receiver::start(|_| Then::Say("204 Fine")).await);
+        let (id, receiver) =
+            (created.id(), Receiver::start(|_| ReceiverAction::Say("204 Fine")).await);
         case.program("api")
             .arguments(["webhook", "create", "--account", "local", &receiver.url()])
             .run()
@@ -146,11 +147,11 @@ async fn a_change_by_staff_is_taken_over_only_on_request(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let times = json!({"starts_at": "2031-05-02T15:00:00Z", "ends_at": "2031-05-02T16:00:00Z"});
     let created = service.post(&case.key(), &changed(&case.body(), times)).await;
-    let (id, receiver) = (created.id(), Receiver::start(|_| Then::Say("204 Fine")).await);
+    let (id, receiver) = (created.id(), Receiver::start(|_| ReceiverAction::Say("204 Fine")).await);
     let create = ["webhook", "create", "--account", "local", &receiver.url()];
     case.program("api").arguments(create).run().await.expect_success();
-    let ask = async |query: &str, members: &Value| {
-        upstream.on_lookup([vec![showing(&created, members.clone())]]);
+    let ask = async |query: &str, fields: &Value| {
+        upstream.on_lookup([vec![showing(&created, fields.clone())]]);
         service.request("POST", &format!("/reservations/{id}/refresh{query}")).await
     };
     let moved = json!({"booking_id": "BK-new", "quantity": 3, "note": "theirs",
@@ -169,10 +170,10 @@ async fn a_change_by_staff_is_taken_over_only_on_request(case: &Case) {
 
     let followed = ask("?follow=changes", &moved).await.json();
     let now = service.reservation(&id).await.json();
-    let members = ["quantity", "starts_at", "ends_at", "booking_id"];
-    assert_eq!(followed, json!({"result": "changed", "differences": members, "reservation": now}));
+    let fields = ["quantity", "starts_at", "ends_at", "booking_id"];
+    assert_eq!(followed, json!({"result": "changed", "differences": fields, "reservation": now}));
     assert_eq!(
-        json!([members.map(|member| &now[member]), now["note"]]),
+        json!([fields.map(|field| &now[field]), now["note"]]),
         json!([[3, "2031-05-02T17:00:00Z", "2031-05-02T18:30:00Z", "BK-new"], null])
     );
     let (_, event) = eventually("the event arrives", async || receiver.accepted().pop()).await;
@@ -203,9 +204,9 @@ async fn a_reservation_that_is_not_settled_or_not_ours_is_not_asked_about(case: 
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("BOOKING_TIMEOUT", "20s").start().await;
     let (slow, refused) = (case.body(), case.body());
-    upstream.on_post(&slow, [vec![Gate("booking")]]);
+    upstream.on_post(&slow, [vec![Barrier("booking")]]);
     upstream.on_post(&refused, [vec![Status(422)]]);
-    upstream.on_change([vec![Gate("change")]]);
+    upstream.on_change([vec![Barrier("change")]]);
     let pending = service.post(&case.key(), &slow).header("Prefer", "respond-async").await;
     service.post(&case.key(), &refused).await.expect_problem(422, "booking-rejected");
     let changing = service.post(&case.key(), &case.body()).await;
@@ -232,24 +233,24 @@ async fn a_reservation_that_is_not_settled_or_not_ours_is_not_asked_about(case: 
 }
 
 /// Does something after the lookup of a refresh has arrived, and before the booking system shows
-/// these `members`.
+/// these `fields`.
 async fn refresh_around(
     upstream: &Upstream,
     service: &Service,
     created: &Reply,
-    members: Value,
+    fields: Value,
     meanwhile: impl Future<Output = ()>,
 ) -> Reply {
     let id = created.id();
-    let (gate, before): (&str, _) = (id.clone().leak(), upstream.requests("GET").len());
-    upstream.on_lookup([vec![Gate(gate), showing(created, members)]]);
+    let (barrier, before): (&str, _) = (id.clone().leak(), upstream.requests("GET").len());
+    upstream.on_lookup([vec![Barrier(barrier), showing(created, fields)]]);
     let meanwhile = async {
         eventually("the lookup arrives", async || {
             (upstream.requests("GET").len() > before).then_some(())
         })
         .await;
         meanwhile.await;
-        upstream.open_gate(gate);
+        upstream.open_barrier(barrier);
     };
     tokio::join!(refresh(service, &id), meanwhile).0
 }
@@ -290,7 +291,7 @@ async fn a_change_or_cancellation_that_is_not_settled_wins(case: &Case) {
     for method in ["PATCH", "DELETE"] {
         let created = service.post(&case.key(), &case.body()).await;
         let id = created.id();
-        upstream.on_change([vec![Gate(method), Answer]]);
+        upstream.on_change([vec![Barrier(method), Answer]]);
         let change = async {
             eventually("the lookup arrives", async || {
                 upstream.requests("GET").into_iter().find(|get| get.path.ends_with(&id))
@@ -314,7 +315,7 @@ async fn a_change_or_cancellation_that_is_not_settled_wins(case: &Case) {
             refreshed.expect_problem(409, "reservation-busy");
             refresh(&service, &id).await.expect_problem(409, "reservation-busy");
             assert_eq!(service.reservation(&id).await.etag(), created.etag());
-            upstream.open_gate(method);
+            upstream.open_barrier(method);
         };
         let (changed, ()) = tokio::join!(change, refreshes);
         assert_eq!(
@@ -362,8 +363,8 @@ async fn a_refresh_waits_behind_a_later_booking(case: &Case) {
         .await;
     let id = service.post(&case.key(), &case.body()).await.id();
     let (first, later) = (case.body(), case.body());
-    upstream.on_post(&first, [vec![Gate("first"), Answer]]);
-    upstream.on_post(&later, [vec![Gate("later"), Answer]]);
+    upstream.on_post(&first, [vec![Barrier("first"), Answer]]);
+    upstream.on_post(&later, [vec![Barrier("later"), Answer]]);
     service.post(&case.key(), &first).prefer("respond-async").await;
     let book = async {
         let waits = async || {
@@ -371,10 +372,10 @@ async fn a_refresh_waits_behind_a_later_booking(case: &Case) {
         };
         eventually("the refresh waits", waits).await;
         service.post(&case.key(), &later).prefer("respond-async").await;
-        upstream.open_gate("first");
+        upstream.open_barrier("first");
         eventually("the later booking arrives", async || upstream.posts(&later).pop()).await;
         assert!(upstream.requests("GET").is_empty());
-        upstream.open_gate("later");
+        upstream.open_barrier("later");
     };
     assert_eq!(tokio::join!(refresh(&service, &id), book).0.json()["result"], "same");
 }

@@ -40,7 +40,7 @@ async fn a_refusal_of_a_duplicated_change_is_not_believed(case: &Case) {
     assert_eq!(service.reservation(&first.id()).await.json()["status"], "cancelled");
 }
 
-/// Nothing else was sent, so no earlier send can have taken effect.
+/// Nothing else was sent, so no earlier call can have taken effect.
 async fn a_refusal_of_a_single_send_is_final_whatever_the_lookup_shows(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let first = reserve(case, &service).await;
@@ -65,7 +65,7 @@ async fn an_applied_change_is_never_stored_as_refused(case: &Case) {
     let service = start_with_short_timeouts(case, &upstream).await;
     let change = json!({"starts_at": "2031-05-06T11:00:00.75Z"});
     // The lookup shows the new time as it is, in another offset, cut to the second, or rounded. It
-    // also omits unchanged members, or shows one that the booking system stores differently.
+    // also omits unchanged fields, or shows one that the booking system stores differently.
     for shown in [
         Answer,
         Showing(json!({"starts_at": "2031-05-06T20:00:00.750+09:00"})),
@@ -187,7 +187,7 @@ async fn a_200_that_shows_other_values_is_not_stored_as_the_change(case: &Case) 
         .await
         .expect_problem(422, "booking-rejected");
     assert_eq!(service.reservation(&first.id()).await.json(), first.json());
-    // The booking system may keep a member that does not change in a form of its own.
+    // The booking system may keep a field that does not change in a form of its own.
     upstream
         .on_change([vec![Showing(json!({"quantity": 5, "starts_at": "2031-05-06T15:00:00Z"}))]]);
     assert_eq!(service.patch(&first.id(), &case.key(), "*", &change).await.status, 200);

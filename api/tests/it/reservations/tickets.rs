@@ -17,10 +17,10 @@ async fn booking(service: &Service, id: &str) -> Reply {
     service.get(&format!("/reservations/{id}/booking")).await
 }
 
-/// A response to a lookup: the booking of this reservation, with some other members.
-fn showing(created: &Reply, members: Value) -> Vec<Step> {
+/// A response to a lookup: the booking of this reservation, with some other fields.
+fn showing(created: &Reply, fields: Value) -> Vec<Step> {
     let booking = json!({"booking_id": created.json()["booking_id"], "reference": created.id()});
-    vec![Packed("identity", Arc::new(changed(&booking, members).to_string().into_bytes()))]
+    vec![Packed("identity", Arc::new(changed(&booking, fields).to_string().into_bytes()))]
 }
 
 async fn each_sandbox_shows_tickets_until_the_cancellation(case: &Case) {
@@ -49,9 +49,9 @@ async fn a_ticket_is_neither_stored_nor_logged(case: &Case) {
     let service = case.api(&upstream).start().await;
     let created = service.post(&case.key(), &case.body()).await;
     let details = json!({"url": "https://tickets.example/s3cr3t-c0de"});
-    let members =
+    let fields =
         json!({"quantity": "3", "starts_at": "2031-07-01T19:00:00+09:00", "details": details});
-    upstream.on_lookup([showing(&created, members), showing(&created, json!({})), vec![Answer]]);
+    upstream.on_lookup([showing(&created, fields), showing(&created, json!({})), vec![Answer]]);
     let reply = booking(&service, &created.id()).await;
     let booking_id = &created.json()["booking_id"];
     let expected = json!({
@@ -92,10 +92,10 @@ async fn only_a_confirmed_reservation_is_asked_about(case: &Case) {
     let service = case.api(&upstream).start().await;
     booking(&service, &uuid::Uuid::now_v7().to_string()).await.expect_problem(404, "not-found");
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("refuse"), Status(422)]]);
+    upstream.on_post(&body, [vec![Barrier("refuse"), Status(422)]]);
     let id = service.post(&key, &body).prefer("respond-async").await.id();
     booking(&service, &id).await.expect_problem(409, "reservation-busy");
-    upstream.open_gate("refuse");
+    upstream.open_barrier("refuse");
     service.wait_for_state(&key, "completed").await;
     booking(&service, &id).await.expect_problem(422, "booking-rejected");
 }

@@ -1,10 +1,10 @@
 //! Webhooks: a receiver of our own fails, hangs and restarts, and the processes that send are
 //! killed.
 
-use crate::common::dice::Dice;
+use crate::common::seeded_rng::SeededRng;
 use crate::support::document::schema_fault;
 use crate::support::prelude::*;
-use crate::support::receiver::{Receiver, Then};
+use crate::support::receiver::{Receiver, ReceiverAction};
 use crate::support::service::{Exit, Setup};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,8 +32,8 @@ async fn create(case: &Case, receiver: &Receiver) -> String {
     secret
 }
 
-/// Makes a failed event due at once. The pauses last for hours. PostgreSQL may refuse this, because
-/// answers are noted at the same time.
+/// Makes a failed event due immediately. The pauses last for hours. PostgreSQL may refuse this,
+/// because answers are recorded at the same time.
 async fn skip_pauses(case: &Case) {
     let skip = "UPDATE webhook_event SET next_attempt_at_ms = 1 WHERE attempts > 0 AND next_attempt_at_ms > 1";
     eventually("the pauses are skipped", async || {
@@ -42,8 +42,8 @@ async fn skip_pauses(case: &Case) {
     .await;
 }
 
-/// Makes events due at once that wait for longer than a call takes. Those under way stay as they
-/// are.
+/// Makes events due immediately that wait for longer than a call takes. Those in progress stay as
+/// they are.
 async fn skip_long_pauses(case: &Case) {
     #[expect(clippy::disallowed_methods, reason = "the database runs on this machine")]
     let now_ms = chrono::Utc::now().timestamp_millis();
@@ -99,18 +99,18 @@ async fn every_event_arrives_in_order_although_everything_fails(case: &Case) {
     };
     let service = patient(case.api(&upstream)).set("SCHEDULER", "off").start().await;
     let receiver =
-        Receiver::start(|number| match Dice::of(number as u64, "receiver").between(0, 999) {
-            0..100 => Then::Say("500 Oops"),
-            100..150 => Then::Drop,
-            150..155 => Then::Hang,
-            155..157 => Then::Say("503 Busy\r\nRetry-After: 1"),
-            _ => Then::Say("204 Fine"),
+        Receiver::start(|number| match SeededRng::of(number as u64, "receiver").between(0, 999) {
+            0..100 => ReceiverAction::Say("500 Oops"),
+            100..150 => ReceiverAction::Drop,
+            150..155 => ReceiverAction::Hang,
+            155..157 => ReceiverAction::Say("503 Busy\r\nRetry-After: 1"),
+            _ => ReceiverAction::Say("204 Fine"),
         })
         .await;
     create(case, &receiver).await;
     let sender = || patient(case.jobs(&upstream)).spawn();
     let mut senders = [sender(), sender()];
-    let (mut expected, mut dice) = (BTreeMap::<_, usize>::new(), Dice::of(1, "kills"));
+    let (mut expected, mut rng) = (BTreeMap::<_, usize>::new(), SeededRng::of(1, "kills"));
     let mut settled = 0;
     for batch in 0.. {
         for types in
@@ -122,10 +122,10 @@ async fn every_event_arrives_in_order_although_everything_fails(case: &Case) {
         }
         match batch % 10 {
             3 | 7 => {
-                let killed = &mut senders[dice.between(0, 1) as usize];
+                let killed = &mut senders[rng.between(0, 1) as usize];
                 killed.kill_9();
                 *killed = sender();
-                // What it had under way would only come up again after half a minute.
+                // What it had in progress would only come up again after half a minute.
                 skip_pauses(case).await;
             }
             4 => receiver.close().await,
@@ -180,11 +180,11 @@ async fn every_event_arrives_in_order_although_everything_fails(case: &Case) {
 
 async fn an_answer_decides_what_follows(case: &Case) {
     let (_upstream, service) = case.start_service().await;
-    let elsewhere = Receiver::start(|_| Then::Say("204 Fine")).await;
+    let elsewhere = Receiver::start(|_| ReceiverAction::Say("204 Fine")).await;
     let location: &'static str = format!("302 Found\r\nLocation: {}", elsewhere.url()).leak();
-    let gone = Receiver::start(|_| Then::Say("410 Gone")).await;
-    let busy = Receiver::start(|_| Then::Say("429 Slow Down\r\nRetry-After: 3600")).await;
-    let moved = Receiver::start(move |_| Then::Say(location)).await;
+    let gone = Receiver::start(|_| ReceiverAction::Say("410 Gone")).await;
+    let busy = Receiver::start(|_| ReceiverAction::Say("429 Slow Down\r\nRetry-After: 3600")).await;
+    let moved = Receiver::start(move |_| ReceiverAction::Say(location)).await;
     for receiver in [&gone, &busy, &moved] {
         create(case, receiver).await;
     }
@@ -228,7 +228,7 @@ async fn a_202_is_followed_by_an_event_if_nothing_was_sent(case: &Case) {
         .set("SCHEDULER", "off")
         .start()
         .await;
-    let receiver = Receiver::start(|_| Then::Say("204 Fine")).await;
+    let receiver = Receiver::start(|_| ReceiverAction::Say("204 Fine")).await;
     create(case, &receiver).await;
     for service in [&busy, &away] {
         let body = case.body();
@@ -246,9 +246,10 @@ async fn a_202_is_followed_by_an_event_if_nothing_was_sent(case: &Case) {
 
 async fn a_webhook_that_answered_410_loses_no_event(case: &Case) {
     let (_upstream, service) = case.start_service().await;
-    let receiver =
-        Receiver::start(|number| Then::Say(if number == 0 { "410 Gone" } else { "204 Fine" }))
-            .await;
+    let receiver = Receiver::start(|number| {
+        ReceiverAction::Say(if number == 0 { "410 Gone" } else { "204 Fine" })
+    })
+    .await;
     create(case, &receiver).await;
     service.post(&case.key(), &case.body()).await.expect_created();
     let is_off = async || {
@@ -271,7 +272,7 @@ async fn a_webhook_that_answered_410_loses_no_event(case: &Case) {
 async fn send_again_does_not_wait_for_retry_after(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     let receiver = Receiver::start(|number| {
-        Then::Say(if number == 0 { "503 Away\r\nRetry-After: 86400" } else { "204 Fine" })
+        ReceiverAction::Say(if number == 0 { "503 Away\r\nRetry-After: 86400" } else { "204 Fine" })
     })
     .await;
     create(case, &receiver).await;
@@ -286,8 +287,8 @@ async fn send_again_does_not_wait_for_retry_after(case: &Case) {
 
 async fn a_receiver_that_hangs_delays_no_other(case: &Case) {
     let (_upstream, service) = case.start_service().await;
-    let hangs = Receiver::start(|_| Then::Hang).await;
-    let works = Receiver::start(|_| Then::Say("200 OK")).await;
+    let hangs = Receiver::start(|_| ReceiverAction::Hang).await;
+    let works = Receiver::start(|_| ReceiverAction::Say("200 OK")).await;
     create(case, &hangs).await;
     create(case, &works).await;
     for round in 1..=2 {
@@ -329,7 +330,7 @@ async fn operators_manage_webhooks_on_the_command_line(case: &Case) {
     for address in ["http://shop.example/hook", "shop", "https://user:secret@shop.example/"] {
         webhook(case, &["create", "--account", "local", address]).await.expect_refusal();
     }
-    let receiver = Receiver::start(|_| Then::Say("204 Fine")).await;
+    let receiver = Receiver::start(|_| ReceiverAction::Say("204 Fine")).await;
     let secret = create(case, &receiver).await;
     assert!(secret.starts_with("whsec_"), "{secret}");
     assert!(webhook(case, &["test", "1"]).await.expect_success().stdout.contains("204"));
@@ -391,7 +392,7 @@ async fn a_role_that_owns_nothing_makes_webhooks(case: &Case) {
             "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO {role}"
         ))
         .await;
-    let receiver = Receiver::start(|_| Then::Say("204 Fine")).await;
+    let receiver = Receiver::start(|_| ReceiverAction::Say("204 Fine")).await;
     let create = ["webhook", "create", "--account", "local", &receiver.url()];
     case.program("api").set("DATABASE_URL", url).arguments(create).run().await.expect_success();
     service.post(&case.key(), &case.body()).await.expect_created();
@@ -404,7 +405,8 @@ async fn the_events_of_an_order_arrive_in_order(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     let receiver =
-        Receiver::start(|n| Then::Say(if n == 0 { "500 Oops" } else { "204 Fine" })).await;
+        Receiver::start(|n| ReceiverAction::Say(if n == 0 { "500 Oops" } else { "204 Fine" }))
+            .await;
     create(case, &receiver).await;
     let order = changed(&case.body(), json!({"client_reference": "order-17"}));
     let ensure = || service.request("POST", "/reservations/ensure").json(&order);

@@ -3,7 +3,7 @@
 use super::{HOUR, Office, room};
 use crate::booking_systems::adapters::{SYSTEMS, Supplier};
 use crate::support::prelude::*;
-use crate::support::rooms::Then;
+use crate::support::rooms::ScriptedAction;
 
 tests!(
     both [
@@ -13,9 +13,9 @@ tests!(
         a_pending_booking_reopens_its_released_key,
     ]
     sqlite [
-        a_refusal_is_final_at_once_if_every_send_was_answered: "slow",
-        a_refusal_waits_if_a_send_may_still_arrive: "slow",
-        a_standing_booking_outranks_the_stored_id,
+        a_refusal_is_final_immediately_if_every_call_was_answered: "slow",
+        a_refusal_waits_if_a_call_may_still_arrive: "slow",
+        an_active_booking_outranks_the_stored_id,
         a_booking_that_is_approved_for_another_hour_is_listed,
         a_refresh_cancels_a_booking_that_a_manager_has_rejected,
         an_octo_booking_waits_and_can_be_withdrawn,
@@ -64,7 +64,7 @@ async fn a_waiting_booking_is_no_fault_and_is_confirmed_when_it_is_approved(case
     assert_eq!(case.database.number("SELECT count(*) AS n FROM waiting_key").await, 0);
 }
 
-async fn a_refusal_is_final_at_once_if_every_send_was_answered(case: &Case) {
+async fn a_refusal_is_final_immediately_if_every_call_was_answered(case: &Case) {
     let mut office = Office::open(case).await;
     for (row, end) in ["refused", "cancelled", "expired"].into_iter().enumerate() {
         office.key = case.key();
@@ -76,11 +76,13 @@ async fn a_refusal_is_final_at_once_if_every_send_was_answered(case: &Case) {
     }
 }
 
-async fn a_refusal_waits_if_a_send_may_still_arrive(case: &Case) {
+async fn a_refusal_waits_if_a_call_may_still_arrive(case: &Case) {
     let mut office = Office::open(case).await;
     for (row, status) in [Some(504), Some(202), None].into_iter().enumerate() {
         office.key = case.key();
-        status.into_iter().for_each(|status| office.rooms.on("POST", Then::Empty(status)));
+        status
+            .into_iter()
+            .for_each(|status| office.rooms.on("POST", ScriptedAction::Empty(status)));
         let id = office.waiting().await;
         if status.is_none() {
             // A worker of 0.6.0 has sent it once more.
@@ -96,7 +98,7 @@ async fn a_refusal_waits_if_a_send_may_still_arrive(case: &Case) {
     }
 }
 
-async fn a_standing_booking_outranks_the_stored_id(case: &Case) {
+async fn an_active_booking_outranks_the_stored_id(case: &Case) {
     let office = Office::open(case).await;
     let id = office.waiting().await;
     let copy = changed(&office.rooms.state().rows[0], json!({"id": 1}));
@@ -227,7 +229,7 @@ async fn a_cached_search_counts_only_if_it_is_young_enough(case: &Case) {
     assert_eq!(office.rooms.calls("DELETE"), 0);
 
     office.rooms.state().age = 1;
-    office.rooms.on("POST", Then::Fail(409));
+    office.rooms.on("POST", ScriptedAction::Fail(409));
     let setup = office.rooms.program(case, "api").set("SCHEDULER", "off");
     let patient = setup.set("ANSWER_WITHIN", "60s").start().await;
     patient.post(&case.key(), &super::room()).await.expect_problem(422, "booking-rejected");
@@ -245,7 +247,7 @@ async fn a_cached_search_gives_no_204_after_a_refused_cancellation(case: &Case) 
     let id = office.confirmed().await;
     let copy = changed(&office.rooms.state().rows[0], json!({"state": "cancelled"}));
     office.rooms.state().cache_after_failure = Some((300, vec![copy]));
-    office.rooms.on("DELETE", Then::Fail(409));
+    office.rooms.on("DELETE", ScriptedAction::Fail(409));
     assert_ne!(office.service.delete(&id).await.status, 204);
     eventually("it is refused", async || (office.rooms.calls("DELETE") > 0).then_some(())).await;
     office.until_idle().await;
@@ -256,7 +258,7 @@ async fn a_cached_search_gives_no_204_after_a_refused_cancellation(case: &Case) 
 async fn a_cached_absence_books_nothing_and_ends_no_final_check(case: &Case) {
     let office = Office::open(case).await;
     office.rooms.lag();
-    office.rooms.on("POST", Then::Empty(504));
+    office.rooms.on("POST", ScriptedAction::Empty(504));
     let id = office.book().prefer("respond-async").await.id();
     office.until_idle().await;
     // The cache made its copy 200 s after the call. A restored database does not know of the call.

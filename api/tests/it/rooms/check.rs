@@ -1,7 +1,7 @@
 //! `booking check --book` with a room that decides later.
 
 use crate::support::prelude::*;
-use crate::support::rooms::{Rooms, Then};
+use crate::support::rooms::{Rooms, ScriptedAction};
 use crate::support::service::Setup;
 
 tests!(sqlite [
@@ -25,11 +25,11 @@ fn check(case: &Case, rooms: &Rooms, lag: &str, options: &[&str]) -> Setup {
     setup.set("BOOKING_MAPPING", file.display()).arguments(arguments)
 }
 
-/// A room that answers the first requests at once, with these states.
+/// A room that answers the first requests immediately, with these states.
 async fn answering(states: &[&str]) -> Rooms {
     let rooms = Rooms::start().await;
     for state in states {
-        rooms.on("POST", Then::Set(json!({"state": state})));
+        rooms.on("POST", ScriptedAction::Set(json!({"state": state})));
     }
     rooms
 }
@@ -56,7 +56,7 @@ async fn the_check_withdraws_what_nobody_decides_and_says_so(case: &Case) {
 async fn the_check_fails_unless_the_search_shows_the_pending_row_and_its_end(case: &Case) {
     let (hidden, kept) = (answering(&[]).await, answering(&[]).await);
     hidden.lag();
-    kept.on("DELETE", Then::Set(json!({"state": "pending"})));
+    kept.on("DELETE", ScriptedAction::Set(json!({"state": "pending"})));
     for (rooms, why) in
         [(hidden, "does not find the booking"), (kept, "that the booking is cancel")]
     {

@@ -1,21 +1,21 @@
 //! Booking systems that take a request first and decide afterwards.
 //!
-//! In an [`Office`], the wait after a send lasts ten minutes, and the tests run the release job. So
-//! whatever ends without [`Office::let_the_wait_pass`] has ended at once.
+//! In an [`Office`], the wait after a call lasts ten minutes, and the tests run the release job. So
+//! whatever ends without [`Office::let_the_wait_pass`] has ended immediately.
 
 mod bookings;
+mod chaos;
 mod check;
 mod lookups;
 mod moves;
 mod ordinary_day;
 mod simulation;
-mod storm;
 mod unheard_refusals;
 mod withdrawals;
 
 use crate::support::client::Request;
 use crate::support::prelude::*;
-use crate::support::rooms::{Rooms, Then};
+use crate::support::rooms::{Rooms, ScriptedAction};
 
 const HOUR: [&str; 3] = ["2099-01-05T10:00:00Z", "2099-01-05T11:00:00Z", "2099-01-05T12:00:00Z"];
 
@@ -59,7 +59,7 @@ impl<'a> Office<'a> {
         self.until_told("waits for approval", request).await
     }
 
-    /// As [`Office::until_it_waits`], for a change that no call shows as pending.
+    /// Like [`Office::until_it_waits`], for a change that no call shows as pending.
     async fn until_unconfirmed(&self, request: impl Fn() -> Request) -> String {
         self.until_told("no lookup has confirmed it yet", request).await
     }
@@ -80,9 +80,9 @@ impl<'a> Office<'a> {
         self.until_it_waits(|| self.book()).await
     }
 
-    /// A reservation that the room has accepted at once.
+    /// A reservation that the room has accepted immediately.
     async fn confirmed(&self) -> String {
-        self.rooms.on("POST", Then::Set(json!({"state": "booked"})));
+        self.rooms.on("POST", ScriptedAction::Set(json!({"state": "booked"})));
         let made = self.service.post(&self.case.key(), &room()).until_final().await;
         made.expect_reserved().id()
     }

@@ -2,7 +2,7 @@
 
 use super::{HOUR, Office, later, room};
 use crate::support::prelude::*;
-use crate::support::rooms::{MAPPING, Then};
+use crate::support::rooms::{MAPPING, ScriptedAction};
 
 tests!(
     both [
@@ -17,7 +17,7 @@ tests!(
         a_move_whose_response_is_lost_is_not_sent_again,
         a_search_that_lags_behind_a_move_decides_nothing,
         no_other_end_of_a_move_ends_its_reservation,
-        a_change_that_is_approved_with_another_member_altered_is_listed,
+        a_change_that_is_approved_with_another_field_altered_is_listed,
         a_new_time_that_is_approved_with_the_other_one_altered_is_listed,
         a_search_that_lags_does_not_replace_the_id_of_a_move,
         a_cached_search_confirms_a_move_only_if_it_followed_the_send,
@@ -53,20 +53,20 @@ impl Office<'_> {
 
     /// Moves the booking an hour later. The room accepts that immediately.
     async fn move_later(&self, id: &str) {
-        self.rooms.on("PATCH", Then::Set(json!({"state": "booked"})));
+        self.rooms.on("PATCH", ScriptedAction::Set(json!({"state": "booked"})));
         let moved = self.service.patch(id, &self.case.key(), "*", &later()).until_final().await;
         assert_eq!(moved.status, 200);
     }
 
     /// Lets the booking start at this hour. The room accepts that immediately.
     async fn start_at(&self, id: &str, hour: u8) {
-        self.rooms.on("PATCH", Then::Set(json!({"state": "booked"})));
+        self.rooms.on("PATCH", ScriptedAction::Set(json!({"state": "booked"})));
         let moved = self.service.patch(id, &self.case.key(), "*", &from(hour)).until_final().await;
         assert_eq!(moved.status, 200);
     }
 
-    /// Staff let the booking start at this hour, and a move to the next hour overwrites that. Returns
-    /// the rows with the edit.
+    /// Staff let the booking start at this hour, and a move to the next hour overwrites that.
+    /// Returns the rows with the edit.
     async fn overwrite_edit(&self, id: &str, hour: u8) -> Vec<Value> {
         self.rooms.set(0, json!({"from": from(hour)["starts_at"]}));
         let edited = self.rooms.state().rows.clone();
@@ -141,10 +141,14 @@ async fn a_declined_move_ends_the_reservation(case: &Case) {
         office.key = case.key();
         let id = office.confirmed().await;
         match when {
-            "in the response" => office.rooms.on("PATCH", Then::Set(json!({"state": "refused"}))),
+            "in the response" => {
+                office.rooms.on("PATCH", ScriptedAction::Set(json!({"state": "refused"})))
+            }
             "later" => _ = office.until_it_waits(|| office.change(&id, &later())).await,
             _ => {
-                office.rooms.on("PATCH", Then::Set(json!({"state": "refused", "reference": 0})));
+                office
+                    .rooms
+                    .on("PATCH", ScriptedAction::Set(json!({"state": "refused", "reference": 0})));
                 office.rooms.lag();
                 assert_eq!(office.change(&id, &later()).prefer("respond-async").await.status, 202);
                 office.until_idle().await;
@@ -178,7 +182,7 @@ async fn a_reservation_is_cancelled_while_its_move_waits(case: &Case) {
         .header("If-Match", "\"v9\"")
         .await
         .expect_problem(412, "version-stale");
-    (0..20).for_each(|_| office.rooms.on("DELETE", Then::Fail(409)));
+    (0..20).for_each(|_| office.rooms.on("DELETE", ScriptedAction::Fail(409)));
     let refused = async || Some(office.service.delete(&id).await).filter(|it| it.status != 503);
     eventually("it is refused", refused).await.expect_problem(409, "reservation-busy");
     assert!(!office.change(&id, &later()).await.is_final());
@@ -201,7 +205,7 @@ async fn a_reservation_is_cancelled_while_its_move_waits(case: &Case) {
 async fn a_quantity_waits_while_the_pending_booking_shows_the_old_one(case: &Case) {
     let office = Office::open(case).await;
     let (id, two) = (office.confirmed().await, json!({"quantity": 2}));
-    office.rooms.on("PATCH", Then::Set(json!({"people": 1})));
+    office.rooms.on("PATCH", ScriptedAction::Set(json!({"people": 1})));
     office.until_it_waits(|| office.change(&id, &two)).await;
     office.let_the_wait_pass().await;
     office.look().await;
@@ -220,19 +224,19 @@ async fn a_change_that_nobody_decides_about_does_not_wait(case: &Case) {
         let reply = office.service.patch(&id, &case.key(), "*", &body).until_final().await;
         assert_eq!((reply.status, office.rooms.states().remove(0)), (200, "pending".into()));
     };
-    office.rooms.on("PATCH", Then::Set(json!({"state": "pending"})));
+    office.rooms.on("PATCH", ScriptedAction::Set(json!({"state": "pending"})));
     change(json!({"note": "n"})).await;
     office.rooms.decide(0, "booked");
     change(json!({"quantity": 2})).await;
     case.age_reservations().await;
     // The second try cannot see that the booking was pending before.
-    office.rooms.on("PATCH", Then::Empty(504));
+    office.rooms.on("PATCH", ScriptedAction::Empty(504));
     change(later()).await;
 }
 
 async fn a_move_whose_response_is_lost_is_not_sent_again(case: &Case) {
     let office = Office::open(case).await;
-    office.rooms.on("PATCH", Then::Empty(504));
+    office.rooms.on("PATCH", ScriptedAction::Empty(504));
     let id = office.moving().await;
     office.rooms.decide(0, "booked");
     office.look().await;
@@ -245,7 +249,7 @@ async fn a_search_that_lags_behind_a_move_decides_nothing(case: &Case) {
     let office = Office::open(case).await;
     let id = office.confirmed().await;
     office.rooms.lag();
-    office.rooms.on("PATCH", Then::Empty(204));
+    office.rooms.on("PATCH", ScriptedAction::Empty(204));
     office.until_unconfirmed(|| office.change(&id, &later())).await;
     office.look().await;
     office.change(&id, &later()).await.expect_problem(409, "outcome-unknown");
@@ -275,7 +279,7 @@ async fn no_other_end_of_a_move_ends_its_reservation(case: &Case) {
     assert_eq!(office.status(&id).await, "confirmed");
 }
 
-async fn a_change_that_is_approved_with_another_member_altered_is_listed(case: &Case) {
+async fn a_change_that_is_approved_with_another_field_altered_is_listed(case: &Case) {
     let office = Office::open(case).await;
     office.moving().await;
     office.rooms.set(0, json!({"state": "booked", "people": 5}));
@@ -309,7 +313,7 @@ async fn a_search_that_lags_does_not_replace_the_id_of_a_move(case: &Case) {
         let id = office.confirmed().await;
         office.rooms.set(row, edit.clone());
         office.rooms.lag();
-        office.rooms.on("PATCH", Then::Set(json!({"id": row + 10, "state": "pending"})));
+        office.rooms.on("PATCH", ScriptedAction::Set(json!({"id": row + 10, "state": "pending"})));
         office.until_it_waits(|| office.change(&id, &later())).await;
         office.look().await;
         office.rooms.decide(row, "refused");
@@ -334,7 +338,7 @@ async fn a_cached_search_confirms_a_move_only_if_it_followed_the_send(case: &Cas
 async fn a_move_whose_response_shows_an_ended_booking_is_not_done(case: &Case) {
     let office = Office::open(case).await;
     let id = office.confirmed().await;
-    office.rooms.on("PATCH", Then::Set(json!({"state": "expired"})));
+    office.rooms.on("PATCH", ScriptedAction::Set(json!({"state": "expired"})));
     office.until_unconfirmed(|| office.change(&id, &later())).await;
     office.let_the_wait_pass().await;
     office.look().await;
@@ -349,7 +353,7 @@ async fn a_cancelled_predecessor_gives_no_204(case: &Case) {
         let id = office.confirmed().await;
         office.rooms.set(row, json!({"until": until}));
         office.rooms.lag();
-        office.rooms.on("PATCH", Then::Empty(204));
+        office.rooms.on("PATCH", ScriptedAction::Empty(204));
         office.until_unconfirmed(|| office.change(&id, &later())).await;
         let successor = changed(&office.rooms.state().rows[row], json!({"id": row + 1}));
         office.rooms.state().rows.push(successor);
@@ -378,7 +382,7 @@ async fn a_move_without_a_body_does_not_delay_the_next_change(case: &Case) {
     let office = Office::open(case).await;
     let id = office.confirmed().await;
     office.rooms.lag();
-    office.rooms.on("PATCH", Then::Empty(204));
+    office.rooms.on("PATCH", ScriptedAction::Empty(204));
     office.until_unconfirmed(|| office.change(&id, &later())).await;
     office.rooms.decide(0, "booked");
     office.rooms.state().search = None;
@@ -406,7 +410,8 @@ async fn a_cached_search_from_within_the_wait_refuses_no_move(case: &Case) {
     office.rooms.lag();
     office.until_it_waits(|| office.change(&id, &later())).await;
     office.rooms.decide(0, "booked");
-    // The send was answered 700 s ago. The cache made its copy 200 s later, while the search lagged.
+    // The call was answered 700 s ago. The cache made its copy 200 s later, while the search
+    // lagged.
     let send = "UPDATE idempotency_key SET maybe_sent_until_ms = maybe_sent_until_ms - 700000 \
          WHERE state <> 'completed'";
     case.database.execute(send).await;
@@ -426,7 +431,7 @@ async fn a_move_back_whose_response_is_lost_is_not_sent_again(case: &Case) {
     let office = Office::open(case).await;
     let (id, back) = (office.confirmed().await, json!({"starts_at": HOUR[0], "ends_at": HOUR[1]}));
     office.move_later(&id).await;
-    office.rooms.on("PATCH", Then::Empty(504));
+    office.rooms.on("PATCH", ScriptedAction::Empty(504));
     office.until_it_waits(|| office.change(&id, &back)).await;
     office.rooms.decide(0, "booked");
     office.let_the_wait_pass().await;
@@ -448,7 +453,7 @@ async fn a_move_that_is_rounded_to_earlier_times_waits_for_the_search(case: &Cas
     let id = office.confirmed().await;
     let first = office.rooms.state().rows.clone();
     office.move_later(&id).await;
-    office.rooms.on("PATCH", Then::Set(json!({"from": HOUR[0]})));
+    office.rooms.on("PATCH", ScriptedAction::Set(json!({"from": HOUR[0]})));
     let nearly_back = json!({"starts_at": "2099-01-05T10:05:00Z", "ends_at": HOUR[1]});
     office.waits_behind(&id, &nearly_back, first).await;
 }
@@ -459,8 +464,8 @@ async fn a_replica_without_the_edit_of_staff_does_not_make_us_forget_it(case: &C
     office.rooms.lag();
     office.rooms.set(0, json!({"from": HOUR[1], "until": HOUR[2]}));
     let edited = office.rooms.state().rows.clone();
-    office.rooms.on("GET", Then::Show(edited.clone()));
-    office.rooms.on("PATCH", Then::Set(json!({"state": "pending"})));
+    office.rooms.on("GET", ScriptedAction::Show(edited.clone()));
+    office.rooms.on("PATCH", ScriptedAction::Set(json!({"state": "pending"})));
     office.waits_behind(&id, &later(), edited).await;
 }
 
@@ -480,11 +485,11 @@ async fn a_booking_that_expires_before_a_move_is_repeated_cancels_the_reservatio
     let office = Office::open(case).await;
     let id = office.confirmed().await;
     let booked = office.rooms.state().rows.clone();
-    (0..20).for_each(|_| office.rooms.on("PATCH", Then::Fail(504)));
+    (0..20).for_each(|_| office.rooms.on("PATCH", ScriptedAction::Fail(504)));
     assert_eq!(office.change(&id, &later()).prefer("respond-async").await.status, 202);
     office.let_the_wait_pass().await;
     office.rooms.decide(0, "expired");
-    office.rooms.on("GET", Then::Show(booked));
+    office.rooms.on("GET", ScriptedAction::Show(booked));
     office.look_despite_warnings().await;
     office.look_despite_warnings().await;
     assert_eq!(office.status(&id).await, "cancelled");
@@ -493,7 +498,7 @@ async fn a_booking_that_expires_before_a_move_is_repeated_cancels_the_reservatio
 async fn a_change_that_is_pending_for_fewer_people_is_listed_once_approved(case: &Case) {
     let office = Office::open(case).await;
     let id = office.confirmed().await;
-    office.rooms.on("PATCH", Then::Set(json!({"people": 4})));
+    office.rooms.on("PATCH", ScriptedAction::Set(json!({"people": 4})));
     office.until_it_waits(|| office.change(&id, &json!({"quantity": 6}))).await;
     office.approve_and_expect_listing().await;
     assert_eq!(office.service.reservation(&id).await.json()["quantity"], 1);
@@ -502,7 +507,7 @@ async fn a_change_that_is_pending_for_fewer_people_is_listed_once_approved(case:
 async fn a_booking_that_is_pending_for_fewer_people_is_listed_once_approved(case: &Case) {
     let office = Office::open(case).await;
     let six = changed(&room(), json!({"quantity": 6}));
-    office.rooms.on("POST", Then::Set(json!({"people": 4})));
+    office.rooms.on("POST", ScriptedAction::Set(json!({"people": 4})));
     office.until_it_waits(|| office.service.post(&office.key, &six)).await;
     office.approve_and_expect_listing().await;
 }
@@ -542,9 +547,9 @@ async fn a_move_back_that_nothing_shows_as_pending_is_not_said_to_wait_for_appro
     let first = office.rooms.state().rows.clone();
     office.start_at(&id, 9).await;
     let moved = office.rooms.state().rows.clone();
-    office.rooms.on("GET", Then::Show(moved));
+    office.rooms.on("GET", ScriptedAction::Show(moved));
     office.rooms.state().search = Some(first);
-    office.rooms.on("PATCH", Then::Empty(204));
+    office.rooms.on("PATCH", ScriptedAction::Empty(204));
     office.until_unconfirmed(|| office.change(&id, &from(10))).await;
     office.look().await;
     let retry = office.change(&id, &from(10)).await;

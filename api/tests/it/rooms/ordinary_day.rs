@@ -1,7 +1,7 @@
 //! On an ordinary day nothing fails, so each request must get its final status at the first try.
 //!
-//! Other tests shorten the in-flight window and retry, which hides a needless wait. This one has the
-//! default settings, and never repeats a request.
+//! Other tests shorten the in-flight window and retry, which hides a needless wait. This one has
+//! the default settings, and never repeats a request.
 
 use std::time::Duration;
 
@@ -9,7 +9,8 @@ use futures_util::{StreamExt, stream};
 
 use super::simulation::Protocol::{Mapping, Octo, Own};
 use super::simulation::{
-    Caller, Cancel, Change, Fault, Keyed, Kind, Profile, Search, Simulation, Staff,
+    CallKind, Caller, CancelRoute, Change, Fault, KeyedRequest, Profile, SearchBehaviour,
+    Simulation, StaffAction,
 };
 use crate::support::Engine;
 use crate::support::prelude::*;
@@ -73,7 +74,7 @@ async fn each_request_gets_its_final_status_at_the_first_try(_: &Case) {
     let room = Profile::with_approval(Mapping);
     let mut days = Vec::new();
     for profile in [Profile::of(Own), Profile::of(Octo), Profile::of(Mapping), room] {
-        for search in [Search::Current, Search::ConstantAge(0)] {
+        for search in [SearchBehaviour::Current, SearchBehaviour::ConstantAge(0)] {
             days.push(run_day(Profile { search, ..profile.with_default_settings() }));
         }
     }
@@ -86,11 +87,11 @@ async fn run_day(profile: Profile) -> Vec<String> {
     let case = Case::new(Engine::Sqlite).await;
     let simulation = Simulation::start(&case, profile).await;
     // The room responds with "pending", and has approved by the next lookup.
-    simulation.system().on_each(Kind::Lookup, |system, order| {
-        system.staff(order, Staff::Approve);
+    simulation.system().on_each(CallKind::Lookup, |system, order| {
+        system.staff(order, StaffAction::Approve);
         None
     });
-    for kind in [Kind::Change, Kind::Cancel] {
+    for kind in [CallKind::Change, CallKind::Cancel] {
         simulation.system().on_each(kind, |system, order| {
             system.order(order).is_locked.then_some(Fault::Refused(Duration::ZERO))
         });
@@ -112,7 +113,7 @@ fn name_of(profile: &Profile) -> String {
 async fn run_sequence(simulation: &Simulation<'_>, actions: Vec<Action>) -> Result<(), String> {
     let profile = simulation.system().profile;
     let caller = simulation.caller(&format!("{actions:?}"));
-    if caller.try_once(&Keyed::creation()).await != Some(201) {
+    if caller.try_once(&KeyedRequest::creation()).await != Some(201) {
         return Err(format!("the booking before {actions:?} got no 201"));
     }
     for (position, &action) in actions.iter().enumerate() {
@@ -148,13 +149,13 @@ fn expected_status(action: Action, earlier: &[Action]) -> u16 {
 async fn send(caller: &Caller<'_>, action: Action, position: usize) -> Option<u16> {
     let is_refused = matches!(action, Action::RefusedChange | Action::RefusedCancellation);
     caller.simulation.system().order(&caller.order).is_locked = is_refused;
-    let change = async |change| caller.try_once(&Keyed::change(change)).await;
+    let change = async |change| caller.try_once(&KeyedRequest::change(change)).await;
     match action {
         Action::Change => change(Change::Move(10 + position as u64)).await,
         Action::ChangeBack => change(Change::Move(8)).await,
         Action::RefusedChange => change(Change::Resize(3)).await,
         Action::Refresh => caller.refresh().await.map(|_| 200),
         Action::ReadBooking => caller.read_booking().await.map(|_| 200),
-        Action::RefusedCancellation | Action::Cancel => caller.try_cancel(Cancel::ById).await,
+        Action::RefusedCancellation | Action::Cancel => caller.try_cancel(CancelRoute::ById).await,
     }
 }

@@ -3,7 +3,7 @@
 
 use super::{Office, later};
 use crate::support::prelude::*;
-use crate::support::rooms::Then;
+use crate::support::rooms::ScriptedAction;
 
 tests!(
     both [a_late_retry_hears_the_refusal_and_the_next_one_is_sent]
@@ -24,7 +24,7 @@ impl Office<'_> {
         let id = self.confirmed().await;
         let rows = self.rooms.state().rows.clone();
         self.rooms.state().cache_after_failure = Some((100, rows));
-        self.rooms.on("DELETE", Then::Fail(409));
+        self.rooms.on("DELETE", ScriptedAction::Fail(409));
         eventually("the cancellation is sent", async || {
             assert_eq!(self.service.delete(&id).await.status, 503);
             self.until_idle().await;
@@ -45,7 +45,7 @@ impl Office<'_> {
     /// Returns a reservation that was moved while the refusal of its cancellation was kept.
     async fn moved_after_unheard_refusal(&self) -> String {
         let id = self.with_unheard_refusal(50).await;
-        self.rooms.on("PATCH", Then::Set(json!({"state": "booked"})));
+        self.rooms.on("PATCH", ScriptedAction::Set(json!({"state": "booked"})));
         assert_eq!(self.change(&id, &later()).until_final().await.status, 200);
         id
     }
@@ -111,7 +111,7 @@ async fn an_order_that_gets_503_keeps_the_refusal(case: &Case) {
     let refused = office.with_unheard_refusal(0).await;
     // The order has a second booking, whose cancellation stays unknown.
     office.confirmed().await;
-    (0..20).for_each(|_| office.rooms.on("DELETE", Then::Fail(504)));
+    (0..20).for_each(|_| office.rooms.on("DELETE", ScriptedAction::Fail(504)));
     assert_eq!(office.cancel_order().await.status, 503);
     office.service.delete(&refused).await.expect_problem(422, "booking-rejected");
 }

@@ -3,17 +3,17 @@
 use super::{Office, room};
 use crate::support::client::Request;
 use crate::support::prelude::*;
-use crate::support::rooms::{MAPPING, Then};
+use crate::support::rooms::{MAPPING, ScriptedAction};
 
 tests!(
     both [
-        a_waiting_booking_is_withdrawn_at_once,
+        a_waiting_booking_is_withdrawn_immediately,
         a_booking_that_is_confirmed_first_is_cancelled_or_listed: "slow",
         a_refused_withdrawal_ends_a_delete_but_not_a_closing: "slow",
     ]
     sqlite [
         a_closed_order_withdraws_a_booking_that_begins_to_wait_later,
-        a_withdrawal_gives_no_204_while_a_send_may_arrive,
+        a_withdrawal_gives_no_204_while_a_call_may_arrive,
         a_booking_that_vanished_before_its_withdrawal_gives_no_204,
         a_withdrawal_that_does_not_get_through_is_listed,
         a_withdrawal_is_listed_while_lookups_fail,
@@ -52,7 +52,7 @@ impl Office<'_> {
         self.service.restart().await;
     }
 
-    /// As [`Office::look`], but the job may warn.
+    /// Like [`Office::look`], but the job may warn.
     async fn check_wishes(&self) {
         let database = &self.case.database;
         database.execute("UPDATE withdrawal SET next_check_at_ms = 1").await;
@@ -63,7 +63,7 @@ impl Office<'_> {
     }
 }
 
-async fn a_waiting_booking_is_withdrawn_at_once(case: &Case) {
+async fn a_waiting_booking_is_withdrawn_immediately(case: &Case) {
     let mut office = Office::open(case).await;
     for way in ["DELETE", "operator", "order"] {
         office.key = case.key();
@@ -85,7 +85,7 @@ async fn a_waiting_booking_is_withdrawn_at_once(case: &Case) {
 
 async fn a_closed_order_withdraws_a_booking_that_begins_to_wait_later(case: &Case) {
     let office = Office::open(case).await;
-    office.rooms.on("POST", Then::Empty(504));
+    office.rooms.on("POST", ScriptedAction::Empty(504));
     office.rooms.state().search = Some(Vec::new());
     let ensure = office.service.request("POST", "/reservations/ensure").json(&room());
     assert_eq!(ensure.prefer("respond-async").await.status, 202);
@@ -96,10 +96,10 @@ async fn a_closed_order_withdraws_a_booking_that_begins_to_wait_later(case: &Cas
     assert_eq!(office.rooms.states(), ["cancelled"]);
 }
 
-async fn a_withdrawal_gives_no_204_while_a_send_may_arrive(case: &Case) {
+async fn a_withdrawal_gives_no_204_while_a_call_may_arrive(case: &Case) {
     let office = Office::open(case).await;
-    office.rooms.on("POST", Then::Empty(504));
-    office.rooms.on("DELETE", Then::Set(json!({"state": "deleted"})));
+    office.rooms.on("POST", ScriptedAction::Empty(504));
+    office.rooms.on("DELETE", ScriptedAction::Set(json!({"state": "deleted"})));
     let id = office.waiting().await;
     office.rooms.lag();
     let copy = changed(&office.rooms.state().rows[0], json!({"id": 1}));
@@ -111,7 +111,7 @@ async fn a_withdrawal_gives_no_204_while_a_send_may_arrive(case: &Case) {
     office.rooms.state().search = None;
     office.look().await;
     office.service.delete(&id).await.expect_problem(503, "outcome-pending");
-    office.rooms.on("DELETE", Then::Set(json!({"state": "deleted"})));
+    office.rooms.on("DELETE", ScriptedAction::Set(json!({"state": "deleted"})));
     office.rooms.state().rows.push(copy);
     office.look().await;
     office.let_the_wait_pass().await;
@@ -140,7 +140,7 @@ async fn a_booking_that_is_confirmed_first_is_cancelled_or_listed(case: &Case) {
         office.rooms.state().search = None;
         office.rooms.decide(row, "booked");
         if is_refused {
-            office.rooms.on("DELETE", Then::Fail(409));
+            office.rooms.on("DELETE", ScriptedAction::Fail(409));
         }
         office.check_wishes().await;
         office.check_wishes().await;
@@ -155,7 +155,7 @@ async fn a_refused_withdrawal_ends_a_delete_but_not_a_closing(case: &Case) {
     let mut office = Office::open(case).await;
     let id = office.waiting().await;
     // A `DELETE` that was answered too late makes a new wish.
-    (0..20).for_each(|_| office.rooms.on("DELETE", Then::Fail(409)));
+    (0..20).for_each(|_| office.rooms.on("DELETE", ScriptedAction::Fail(409)));
     office.delete(&id).await.expect_problem(409, "reservation-busy");
     office.rooms.decide(0, "booked");
     office.check_wishes().await;
@@ -183,7 +183,7 @@ async fn a_withdrawal_that_does_not_get_through_is_listed(case: &Case) {
     office.wish_in_vain(&id).await;
     office.rooms.state().search = None;
     case.database.execute("UPDATE withdrawal SET wished_at_ms = wished_at_ms - 60000").await;
-    office.rooms.on("DELETE", Then::Fail(403));
+    office.rooms.on("DELETE", ScriptedAction::Fail(403));
     office.check_wishes().await;
     assert_eq!(office.listed().await, ["not_withdrawn"]);
     office.look().await;
@@ -202,7 +202,7 @@ async fn a_withdrawal_is_listed_while_lookups_fail(case: &Case) {
     let office = Office::open(case).await;
     office.wish_in_vain(&office.waiting().await).await;
     case.database.execute("UPDATE withdrawal SET wished_at_ms = wished_at_ms - 60000").await;
-    (0..3).for_each(|_| office.rooms.on("GET", Then::Fail(500)));
+    (0..3).for_each(|_| office.rooms.on("GET", ScriptedAction::Fail(500)));
     office.check_wishes().await;
     assert_eq!(office.listed().await, ["not_withdrawn"]);
 }
@@ -212,7 +212,7 @@ async fn an_operator_who_is_refused_takes_no_wish_of_the_caller_back(case: &Case
     let id = office.waiting().await;
     office.wish_in_vain(&id).await;
     office.rooms.state().search = None;
-    office.rooms.on("DELETE", Then::Fail(409));
+    office.rooms.on("DELETE", ScriptedAction::Fail(409));
     let cancel = ["reservations", "cancel", &id, "--reason", "r"];
     office.rooms.program(case, "jobs").arguments(cancel).run().await.expect_refusal();
     office.rooms.decide(0, "booked");
@@ -252,7 +252,7 @@ async fn no_withdrawal_relies_on_a_cached_search(case: &Case) {
 async fn a_lost_withdrawal_is_repeated_within_the_window(case: &Case) {
     let office = Office::open(case).await;
     let id = office.waiting().await;
-    office.rooms.on("DELETE", Then::Fail(504));
+    office.rooms.on("DELETE", ScriptedAction::Fail(504));
     eventually("it is cancelled", async || {
         office.service.delete(&id).await.expect_problem(503, "outcome-pending");
         (office.rooms.states() == ["cancelled"]).then_some(())
@@ -266,7 +266,7 @@ impl Office<'_> {
         let id = self.waiting().await;
         self.wish_in_vain(&id).await;
         self.rooms.state().search = None;
-        self.rooms.on("DELETE", Then::Set(json!({"state": "deleted"})));
+        self.rooms.on("DELETE", ScriptedAction::Set(json!({"state": "deleted"})));
         self.make_due().await;
         let job = self.rooms.program(self.case, "jobs").arguments(["--once"]);
         assert_ne!(job.set("CRASH_AT", format!("cancel:{moment}")).run().await.status, Some(0));

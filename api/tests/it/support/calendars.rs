@@ -15,7 +15,7 @@ use super::openssl::openssl;
 use super::prelude::*;
 use super::service::Setup;
 use crate::common::mock;
-use crate::common::wire::{Message, Unframed, Wire, response};
+use crate::common::wire::{HttpConnection, Message, UnframedBody, response};
 use Vendor::{Garoon, Google, Microsoft};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,7 +37,7 @@ impl Vendor {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Answer {
+pub enum RoomResponse {
     NotYet,
     Accepted,
     Declined,
@@ -47,7 +47,7 @@ pub enum Answer {
 
 /// How the next creation or deletion fails.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Trouble {
+pub enum InjectedFault {
     RequestLost,
     ResponseLost,
     Throttled,
@@ -61,7 +61,7 @@ pub enum Trouble {
 pub struct Event {
     /// The body of its creation.
     pub sent: Value,
-    pub answer: Answer,
+    pub answer: RoomResponse,
     pub is_deleted: bool,
 }
 
@@ -69,10 +69,10 @@ pub struct Event {
 pub struct State {
     vendor: Vendor,
     /// Takes the other side of whatever the vendor leaves open: our room comes last and in
-    /// capitals, a repeated id books again, deleted events vanish, and members are left out.
+    /// capitals, a repeated id books again, deleted events vanish, and fields are left out.
     is_awkward: bool,
     pub events: Vec<Event>,
-    pub troubles: VecDeque<Trouble>,
+    pub troubles: VecDeque<InjectedFault>,
     /// The room waits for a person. Otherwise it answers before the next lookup.
     pub has_manager: bool,
     /// Lookups show nothing.
@@ -105,7 +105,7 @@ async fn with_tls(folder: &Path, plain: u16) -> u16 {
     let tls = TlsAcceptor::from(Arc::new(config.with_single_cert(vec![certificate], key).unwrap()));
     mock::serve(&(tls, plain), |(tls, plain), wire| async move {
         let Ok(mut outer) = tls.accept(wire.stream).await else { return };
-        let mut inner = Wire::connect(plain).await.unwrap().stream;
+        let mut inner = HttpConnection::connect(plain).await.unwrap().stream;
         let _ = tokio::io::copy_bidirectional(&mut outer, &mut inner).await;
     })
     .await
@@ -174,8 +174,8 @@ impl Calendar {
     }
 }
 
-async fn serve(state: Arc<Mutex<State>>, mut wire: Wire) {
-    while let Ok(request) = wire.read(Unframed::Empty).await {
+async fn serve(state: Arc<Mutex<State>>, mut wire: HttpConnection) {
+    while let Ok(request) = wire.read(UnframedBody::Empty).await {
         let answer = state.lock().unwrap().answer(&request);
         let _ = wire.write(&answer).await;
     }
@@ -185,7 +185,7 @@ fn reply(status: u16, body: &Value) -> Vec<u8> {
     response(status, "application/json", &[], body.to_string().as_bytes())
 }
 
-fn members(encoded: &[u8]) -> BTreeMap<String, String> {
+fn fields(encoded: &[u8]) -> BTreeMap<String, String> {
     form_urlencoded::parse(encoded).into_owned().collect()
 }
 
@@ -201,7 +201,10 @@ fn period(sent: &Value) -> [DateTime<Utc>; 2] {
 impl State {
     /// The events that hold the room, or may still get it.
     pub fn standing(&self) -> usize {
-        self.events.iter().filter(|it| !it.is_deleted && it.answer != Answer::Declined).count()
+        self.events
+            .iter()
+            .filter(|it| !it.is_deleted && it.answer != RoomResponse::Declined)
+            .count()
     }
 
     pub fn newest(&mut self) -> &mut Event {
@@ -224,7 +227,7 @@ impl State {
         let words = Vec::from_iter(request.start_line.split(' '));
         let (path, query) = words[1].split_once('?').unwrap_or((words[1], ""));
         if path.ends_with("/token") {
-            return self.log_in(&members(&request.body));
+            return self.log_in(&fields(&request.body));
         }
         let (header, credential) = match self.vendor {
             Garoon => ("x-cybozu-authorization", "ZGVzazpzM2NyZXQ=".to_owned()),
@@ -238,7 +241,7 @@ impl State {
         };
         let id = id.trim_start_matches('/');
         if words[0] == "GET" {
-            return self.find(id, &members(query.as_bytes()));
+            return self.find(id, &fields(query.as_bytes()));
         }
         let trouble = self.troubles.pop_front();
         let body = serde_json::from_slice(&request.body).unwrap_or_default();
@@ -248,18 +251,18 @@ impl State {
             _ => response(429, "application/json", &[("Retry-After", "1")], b"{}"),
         };
         let answer = match (trouble, words[0]) {
-            (Some(Trouble::RequestLost), _) => return lost,
-            (Some(Trouble::Error(status, code)), _) => return self.error(status, code),
-            (Some(Trouble::Throttled), _) if !(self.vendor == Google && self.is_awkward) => {
+            (Some(InjectedFault::RequestLost), _) => return lost,
+            (Some(InjectedFault::Error(status, code)), _) => return self.error(status, code),
+            (Some(InjectedFault::Throttled), _) if !(self.vendor == Google && self.is_awkward) => {
                 return throttled;
             }
             (_, "POST") => self.create(body),
             (_, "PATCH") => self.change(id, body),
-            _ => self.delete(id, trouble == Some(Trouble::StaffWereFaster)),
+            _ => self.delete(id, trouble == Some(InjectedFault::StaffWereFaster)),
         };
         match trouble {
-            Some(Trouble::ResponseLost) => lost,
-            Some(Trouble::Throttled) => throttled,
+            Some(InjectedFault::ResponseLost) => lost,
+            Some(InjectedFault::Throttled) => throttled,
             _ => answer,
         }
     }
@@ -282,22 +285,22 @@ impl State {
     fn is_taken(&self, at: usize, sent: &Value) -> bool {
         let [start, end] = period(sent);
         self.events.iter().enumerate().any(|(other, it)| {
-            let holds = other != at && !it.is_deleted && it.answer == Answer::Accepted;
+            let holds = other != at && !it.is_deleted && it.answer == RoomResponse::Accepted;
             holds && period(&it.sent)[0] < end && start < period(&it.sent)[1]
         })
     }
 
-    /// Garoon decides at once, unless a person must approve.
-    fn garoon_decides(&self, at: usize, sent: &Value) -> Result<Answer, Vec<u8>> {
+    /// Garoon decides immediately, unless a person must approve.
+    fn garoon_decides(&self, at: usize, sent: &Value) -> Result<RoomResponse, Vec<u8>> {
         if period(sent)[1] > time("2038-01-01T00:00:00Z") {
             Err(self.error(400, "GRN_REST_API_00220"))
         } else if self.is_taken(at, sent) {
             Err(self.error(400, "GRN_SCHD_13208"))
         } else if self.has_manager {
             assert!(sent["facilityUsingPurpose"].is_string(), "{sent}");
-            Ok(Answer::NotYet)
+            Ok(RoomResponse::NotYet)
         } else {
-            Ok(Answer::Accepted)
+            Ok(RoomResponse::Accepted)
         }
     }
 
@@ -310,7 +313,7 @@ impl State {
             }
             Google if !self.is_awkward && repeats("id") => Err(self.error(409, "duplicate")),
             Garoon => self.garoon_decides(at, &sent),
-            _ => Ok(Answer::NotYet),
+            _ => Ok(RoomResponse::NotYet),
         };
         answer.map_or_else(std::convert::identity, |answer| {
             self.events.push(Event { sent, answer, is_deleted: false });
@@ -347,9 +350,10 @@ impl State {
     fn find(&mut self, id: &str, query: &BTreeMap<String, String>) -> Vec<u8> {
         self.lookups += 1;
         for at in 0..self.events.len() {
-            if self.events[at].answer == Answer::NotYet && !self.has_manager {
+            if self.events[at].answer == RoomResponse::NotYet && !self.has_manager {
                 let is_taken = self.is_taken(at, &self.events[at].sent);
-                self.events[at].answer = if is_taken { Answer::Declined } else { Answer::Accepted };
+                self.events[at].answer =
+                    if is_taken { RoomResponse::Declined } else { RoomResponse::Accepted };
             }
         }
         let rows = |matches: &dyn Fn(&Value) -> bool| {
@@ -400,9 +404,9 @@ impl State {
         let rooms = |asked: &Value, word, accepted, entry: fn(String, &str) -> Value| {
             let asked = asked.as_str().unwrap();
             let name = if self.is_awkward { asked.to_uppercase() } else { asked.to_owned() };
-            let other = self.is_awkward || *answer == Answer::Replaced;
+            let other = self.is_awkward || *answer == RoomResponse::Replaced;
             let other = other.then(|| entry("other@example.com".into(), accepted));
-            let ours = (*answer != Answer::Replaced).then(|| entry(name, word));
+            let ours = (*answer != RoomResponse::Replaced).then(|| entry(name, word));
             Vec::from_iter(other.into_iter().chain(ours))
         };
         let tokyo = FixedOffset::east_opt(9 * 3600).unwrap();
@@ -453,7 +457,8 @@ impl State {
                 let held =
                     requests.iter().filter(|it| !self.is_awkward || it["status"] != "REJECTED");
                 let facilities = Vec::from_iter(held.map(|it| it["facility"].clone()));
-                let shows = self.has_manager && !(self.is_awkward && *answer == Answer::NotYet);
+                let shows =
+                    self.has_manager && !(self.is_awkward && *answer == RoomResponse::NotYet);
                 json!({
                     "id": (at + 1).to_string(), "facilities": facilities,
                     "facilityUsageRequests": shows.then_some(requests)

@@ -179,7 +179,7 @@ impl Case {
     }
 
     /// Ends the leases of all workers, as time would.
-    pub async fn lapse_leases(&self) {
+    pub async fn expire_leases(&self) {
         self.database
             .execute(
                 "UPDATE idempotency_key SET lease_until_ms = created_at_ms \
@@ -249,7 +249,7 @@ impl Case {
     }
 }
 
-/// A copy of the body with some members changed. Null removes a member.
+/// A copy of the body with some fields changed. Null removes a field.
 pub fn changed(body: &Value, change: Value) -> Value {
     let mut changed = body.clone();
     for (name, value) in change.as_object().expect("an object") {

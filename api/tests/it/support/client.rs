@@ -5,7 +5,7 @@ use super::ledger::Ledger;
 use super::service::Service;
 use super::wait::{TIMEOUT, eventually};
 use crate::common::reply::Reply;
-use crate::common::wire::{Unframed, Wire};
+use crate::common::wire::{HttpConnection, UnframedBody};
 use serde_json::Value;
 use std::future::IntoFuture;
 use std::io::{Error, ErrorKind, Result};
@@ -207,7 +207,7 @@ impl Request {
     }
 
     /// Sends the request on a new connection and hands the connection to the test.
-    pub async fn send(&self) -> Result<Wire> {
+    pub async fn send(&self) -> Result<HttpConnection> {
         if let Some(key) = &self.key {
             self.ledger.record_request(
                 &self.account(),
@@ -216,7 +216,7 @@ impl Request {
                 self.body.as_deref().unwrap_or_default(),
             );
         }
-        let mut wire = Wire::connect(self.port).await?;
+        let mut wire = HttpConnection::connect(self.port).await?;
         // The server may refuse the request and close before all of it is written. The response
         // decides, so ignore write errors.
         let _ = wire.write(&self.encoded()).await;
@@ -226,7 +226,7 @@ impl Request {
     /// The response, or the error that broke the connection.
     pub async fn attempt(self) -> Result<Reply> {
         let unframed =
-            if self.method == "HEAD" { Unframed::NeverAny } else { Unframed::UntilClose };
+            if self.method == "HEAD" { UnframedBody::NeverAny } else { UnframedBody::UntilClose };
         let exchange = async { self.send().await?.read(unframed).await };
         let message = tokio::time::timeout(2 * TIMEOUT, exchange)
             .await

@@ -96,7 +96,7 @@ impl Cluster {
         Self { primary, database, standby, link, replication: replication_link, _folder: folder }
     }
 
-    /// The address that the service uses, whichever server is the primary.
+    /// The URL that the service uses, whichever server is the primary.
     pub fn url(&self) -> String {
         self.database.url(Some(self.link.port()))
     }

@@ -65,7 +65,7 @@ impl Database {
         }
     }
 
-    /// The address for the service.
+    /// The URL for the service.
     pub fn url(&self) -> String {
         self.database.url(self.link.get().map(|link| link.port()))
     }

@@ -1,4 +1,4 @@
-//! Checks a response against the OpenAPI document: status, media type, headers, and every member of
+//! Checks a response against the OpenAPI document: status, media type, headers, and every field of
 //! the body.
 
 use crate::common::reply::Reply;
@@ -55,7 +55,7 @@ pub fn undeclared_fault(method: &str, target: &str, reply: &Reply) -> Option<Str
 }
 
 /// Describes the first place where a value does not match the schema. It knows the part of OpenAPI
-/// 3.0 that our document uses, and allows no undeclared members.
+/// 3.0 that our document uses, and allows no undeclared fields.
 pub fn schema_fault(document: &Value, schema: &Value, value: &Value, at: &str) -> Option<String> {
     if let Some(reference) = schema["$ref"].as_str() {
         let schema = document.pointer(reference.strip_prefix('#').unwrap_or_default());
@@ -70,18 +70,18 @@ pub fn schema_fault(document: &Value, schema: &Value, value: &Value, at: &str) -
     let here = |expected: &str| Some(format!("{at:?} is {value}, expected {expected}"));
     match (schema["type"].as_str(), value) {
         (_, Value::Null) if schema["nullable"] == true => None,
-        (Some("object"), Value::Object(members)) => {
+        (Some("object"), Value::Object(fields)) => {
             let required =
                 schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str);
-            if let Some(missing) = required.into_iter().find(|name| !members.contains_key(*name)) {
+            if let Some(missing) = required.into_iter().find(|name| !fields.contains_key(*name)) {
                 return Some(format!("{at}/{missing} is missing"));
             }
             let of_any_name =
                 schema.get("additionalProperties").filter(|schema| schema.is_object());
-            members.iter().find_map(|(name, member)| {
+            fields.iter().find_map(|(name, field)| {
                 match schema["properties"].get(name).or(of_any_name) {
                     None => Some(format!("{at}/{name} is not in the document")),
-                    Some(schema) => schema_fault(document, schema, member, &format!("{at}/{name}")),
+                    Some(schema) => schema_fault(document, schema, field, &format!("{at}/{name}")),
                 }
             })
         }

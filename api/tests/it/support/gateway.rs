@@ -2,7 +2,7 @@
 //! booking by the name of its guest. It breaks such calls in the way that the test asked for.
 
 use crate::common::mock;
-use crate::common::wire::{Message, Unframed, Wire, response};
+use crate::common::wire::{HttpConnection, Message, UnframedBody, response};
 use std::io::Result;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -96,8 +96,8 @@ impl Gateway {
     }
 
     /// One request per connection.
-    async fn carry(&self, mut caller: Wire) -> Result<()> {
-        let request = caller.read(Unframed::Empty).await?;
+    async fn carry(&self, mut caller: HttpConnection) -> Result<()> {
+        let request = caller.read(UnframedBody::Empty).await?;
         let holder = self.holder.lock().unwrap().take();
         if let Some(holder) = holder {
             let (go_on, may_go_on) = oneshot::channel();
@@ -147,9 +147,9 @@ impl Gateway {
     }
 
     async fn forward(&self, request: &Message) -> Result<Message> {
-        let mut sandbox = Wire::connect(self.to).await?;
+        let mut sandbox = HttpConnection::connect(self.to).await?;
         sandbox.write(&encode(request, None)).await?;
-        sandbox.read(Unframed::UntilClose).await
+        sandbox.read(UnframedBody::UntilClose).await
     }
 }
 

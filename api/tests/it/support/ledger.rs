@@ -10,7 +10,7 @@ use std::sync::Mutex;
 /// A key in its scope. An expired or unclaimed key starts a new life, whose responses may differ
 /// from those of the previous one.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Life {
+struct KeyLifetime {
     account: String,
     operation: String,
     key: String,
@@ -18,17 +18,17 @@ struct Life {
 }
 
 #[derive(Default)]
-struct Seen {
-    finals: BTreeMap<Life, Vec<Reply>>,
+struct Observations {
+    finals: BTreeMap<KeyLifetime, Vec<Reply>>,
     /// The lives that requested an item. The item may have no more bookings than that.
-    items: BTreeMap<String, BTreeSet<Life>>,
+    items: BTreeMap<String, BTreeSet<KeyLifetime>>,
     lives: BTreeMap<String, u32>,
     faults: BTreeSet<String>,
 }
 
 /// The record of one test.
 #[derive(Default)]
-pub struct Ledger(Mutex<Seen>);
+pub struct Ledger(Mutex<Observations>);
 
 impl Ledger {
     /// Starts a new life of the key: later responses are not compared with earlier ones.
@@ -98,15 +98,20 @@ impl Ledger {
     }
 }
 
-impl Seen {
-    fn life(&self, account: &str, operation: &str, key: &str) -> Life {
+impl Observations {
+    fn life(&self, account: &str, operation: &str, key: &str) -> KeyLifetime {
         let number = self.lives.get(key).copied().unwrap_or_default();
-        Life { account: account.into(), operation: operation.into(), key: key.into(), number }
+        KeyLifetime {
+            account: account.into(),
+            operation: operation.into(),
+            key: key.into(),
+            number,
+        }
     }
 }
 
-/// The members of a problem document. Fresh and stored ones have them in this order.
-const MEMBERS: [&str; 10] = [
+/// The fields of a problem document. Fresh and stored ones have them in this order.
+const FIELDS: [&str; 10] = [
     "type",
     "title",
     "status",
@@ -183,7 +188,7 @@ pub fn problem_fault(reply: &Reply) -> Option<String> {
     }
     let text = reply.text();
     let positions: Vec<_> =
-        MEMBERS.iter().filter_map(|name| text.find(&format!("\"{name}\":"))).collect();
+        FIELDS.iter().filter_map(|name| text.find(&format!("\"{name}\":"))).collect();
     if !positions.is_sorted() {
         return Some(format!("members in the wrong order: {reply:?}"));
     }

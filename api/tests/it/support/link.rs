@@ -4,7 +4,7 @@
 //! prepares a statement once per connection and then executes it by name.
 
 use super::wait::eventually;
-use crate::common::proxy::{Disturbance, Proxy, Verdict};
+use crate::common::proxy::{Disturbance, Proxy, ProxyAction};
 use std::collections::HashMap;
 use std::ops::Deref;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -97,24 +97,24 @@ impl Session {
         }
     }
 
-    fn inspect(&mut self, is_request: bool, piece: &[u8]) -> Verdict {
+    fn inspect(&mut self, is_request: bool, piece: &[u8]) -> ProxyAction {
         if is_request {
             self.requests.extend(piece);
             while let Some(message) = next_message(&mut self.requests, self.typed) {
                 self.typed = 1;
                 self.loses |= self.writes(&message) && self.losses.take();
             }
-            return Verdict::Pass;
+            return ProxyAction::Pass;
         }
         self.responses.extend(piece);
         while let Some(message) = next_message(&mut self.responses, 1) {
             // ReadyForQuery: the statement is committed.
             if self.loses && message[0] == b'Z' {
                 self.losses.count.fetch_add(1, Ordering::SeqCst);
-                return Verdict::Cut;
+                return ProxyAction::Cut;
             }
         }
-        if self.loses { Verdict::Lose } else { Verdict::Pass }
+        if self.loses { ProxyAction::Lose } else { ProxyAction::Pass }
     }
 
     /// Whether this message makes the server write.

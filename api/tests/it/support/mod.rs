@@ -21,7 +21,7 @@ pub mod rooms;
 pub mod service;
 mod template;
 pub mod upstream;
-mod upstream_answers;
+mod upstream_responses;
 pub use crate::common::wait;
 
 /// Imports that nearly every test file needs.

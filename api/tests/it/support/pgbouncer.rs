@@ -56,7 +56,7 @@ impl PgBouncer {
         Self { child, port, _folder: folder }
     }
 
-    /// The address of a database through the pooler.
+    /// The URL of a database through the pooler.
     pub fn url(&self, database: &str, parameters: &str) -> String {
         format!(
             "postgres://postgres@127.0.0.1:{}/{database}?sslmode=disable{parameters}",

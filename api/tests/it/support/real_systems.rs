@@ -8,7 +8,7 @@ use super::gateway::Gateway;
 use super::prelude::*;
 use super::service::Setup;
 use crate::common::process::{Process, Program};
-use crate::common::wire::{Unframed, Wire};
+use crate::common::wire::{HttpConnection, UnframedBody};
 
 /// Pairs of a text in a mapping and its replacement.
 pub type Edits<'a> = &'a [(&'a str, &'a str)];
@@ -52,11 +52,11 @@ pub async fn call_as(port: u16, method: &str, target: &str, login: &str, body: &
          application/json\r\nContent-Length: {}",
         body.len()
     );
-    let mut wire = Wire::connect(port).await.unwrap();
+    let mut wire = HttpConnection::connect(port).await.unwrap();
     wire.write(format!("{method} {target} HTTP/1.0\r\n{head}\r\n\r\n{body}").as_bytes())
         .await
         .unwrap();
-    Reply::new(wire.read(Unframed::UntilClose).await.unwrap())
+    Reply::new(wire.read(UnframedBody::UntilClose).await.unwrap())
 }
 
 pub struct JsonServer {

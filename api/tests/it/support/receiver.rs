@@ -3,7 +3,7 @@
 
 use crate::common::mock;
 use crate::common::ports::free_port;
-use crate::common::wire::{Message, Unframed, Wire};
+use crate::common::wire::{HttpConnection, Message, UnframedBody};
 use reqwest::header::{HeaderMap, HeaderName};
 use serde_json::Value;
 use standardwebhooks::Webhook;
@@ -15,7 +15,7 @@ const FORGED: &str = "400 Bad Signature";
 
 /// How a receiver treats one request.
 #[derive(Clone, Copy, Debug)]
-pub enum Then {
+pub enum ReceiverAction {
     /// A status, and further lines of the head.
     Say(&'static str),
     /// Breaks the connection.
@@ -30,7 +30,7 @@ pub struct Receiver(Arc<Inner>);
 
 struct Inner {
     port: u16,
-    behave: Box<dyn Fn(usize) -> Then + Send + Sync>,
+    behave: Box<dyn Fn(usize) -> ReceiverAction + Send + Sync>,
     secret: OnceLock<Webhook>,
     /// Each request, and the status of its answer.
     seen: Mutex<Vec<(Message, &'static str)>>,
@@ -41,7 +41,7 @@ struct Inner {
 
 impl Receiver {
     /// `behave` gets the number of the request, from 0.
-    pub async fn start(behave: impl Fn(usize) -> Then + Send + Sync + 'static) -> Self {
+    pub async fn start(behave: impl Fn(usize) -> ReceiverAction + Send + Sync + 'static) -> Self {
         let receiver = Self(Arc::new(Inner {
             port: free_port(),
             behave: Box::new(behave),
@@ -63,27 +63,30 @@ impl Receiver {
         self.0.server.close().await;
     }
 
-    async fn serve(self, mut wire: Wire) {
-        while let Ok(request) = wire.read(Unframed::Empty).await {
+    async fn serve(self, mut wire: HttpConnection) {
+        while let Ok(request) = wire.read(UnframedBody::Empty).await {
             let then = {
                 let mut seen = self.0.seen.lock().unwrap();
                 let then = if self.is_forged(&request) {
-                    Then::Say(FORGED)
+                    ReceiverAction::Say(FORGED)
                 } else {
                     (self.0.behave)(seen.len())
                 };
-                seen.push((request, if let Then::Say(status) = then { status } else { "" }));
+                seen.push((
+                    request,
+                    if let ReceiverAction::Say(status) = then { status } else { "" },
+                ));
                 then
             };
             match then {
-                Then::Say(head) => {
+                ReceiverAction::Say(head) => {
                     _ = wire
                         .write(format!("HTTP/1.1 {head}\r\nContent-Length: 0\r\n\r\n").as_bytes())
                         .await
                 }
-                Then::Drop => return,
-                Then::Hang => {
-                    let _ = wire.read(Unframed::Empty).await;
+                ReceiverAction::Drop => return,
+                ReceiverAction::Hang => {
+                    let _ = wire.read(UnframedBody::Empty).await;
                     self.0.given_up.fetch_add(1, Ordering::Relaxed);
                     return;
                 }

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use super::prelude::*;
 use super::service::Setup;
 use crate::common::mock;
-use crate::common::wire::{Unframed, Wire, response};
+use crate::common::wire::{HttpConnection, UnframedBody, response};
 
 pub const MAPPING: &str = r#"
 format = 1
@@ -60,8 +60,8 @@ rules = [{ status = 200, is = "done" }, { status = 409, when = "= body.error", i
 
 /// How the system treats one request, instead of as usual.
 #[derive(Clone, Debug)]
-pub enum Then {
-    /// The row gets these members too.
+pub enum ScriptedAction {
+    /// The row gets these fields too.
     Set(Value),
     /// The request has its effect, and gets this status without a body.
     Empty(u16),
@@ -81,9 +81,10 @@ pub struct State {
     pub finds_left: Option<u8>,
     /// The header `Age` of every response.
     pub age: u64,
-    /// After the next [`Then::Fail`], a cache answers searches with this `Age` and these rows.
+    /// After the next [`ScriptedAction::Fail`], a cache answers searches with this `Age` and these
+    /// rows.
     pub cache_after_failure: Option<(u64, Vec<Value>)>,
-    script: BTreeMap<&'static str, VecDeque<Then>>,
+    script: BTreeMap<&'static str, VecDeque<ScriptedAction>>,
     methods: Vec<String>,
 }
 
@@ -112,7 +113,7 @@ impl Rooms {
         self.0.lock().unwrap()
     }
 
-    pub fn on(&self, method: &'static str, then: Then) {
+    pub fn on(&self, method: &'static str, then: ScriptedAction) {
         self.state().script.entry(method).or_default().push_back(then);
     }
 
@@ -121,8 +122,8 @@ impl Rooms {
     }
 
     /// Staff change the row with this id.
-    pub fn set(&self, id: usize, members: Value) {
-        merge(&mut self.state().rows[id], &members);
+    pub fn set(&self, id: usize, fields: Value) {
+        merge(&mut self.state().rows[id], &fields);
     }
 
     pub fn decide(&self, id: usize, state: &str) {
@@ -145,12 +146,12 @@ impl Rooms {
     }
 }
 
-fn merge(row: &mut Value, members: &Value) {
-    row.as_object_mut().unwrap().extend(members.as_object().cloned().unwrap_or_default());
+fn merge(row: &mut Value, fields: &Value) {
+    row.as_object_mut().unwrap().extend(fields.as_object().cloned().unwrap_or_default());
 }
 
-async fn serve(state: Arc<Mutex<State>>, mut wire: Wire) {
-    while let Ok(request) = wire.read(Unframed::Empty).await {
+async fn serve(state: Arc<Mutex<State>>, mut wire: HttpConnection) {
+    while let Ok(request) = wire.read(UnframedBody::Empty).await {
         let words = Vec::from_iter(request.start_line.split(' '));
         let body = serde_json::from_slice(&request.body).unwrap_or_default();
         let (status, body) = state.lock().unwrap().answer(words[0], words[1], &body);
@@ -166,16 +167,16 @@ impl State {
     fn answer(&mut self, method: &str, target: &str, body: &Value) -> (u16, Value) {
         self.methods.push(method.into());
         let then = self.script.get_mut(method).and_then(VecDeque::pop_front);
-        if let Some(Then::Fail(status)) = then {
+        if let Some(ScriptedAction::Fail(status)) = then {
             if let Some((age, rows)) = self.cache_after_failure.take() {
                 (self.age, self.search) = (age, Some(rows));
             }
             return (status, json!({"error": true}));
         }
-        if let Some(Then::Show(rows)) = then {
+        if let Some(ScriptedAction::Show(rows)) = then {
             // A program that starts looks up an unused reference.
             if !target.ends_with(rows[0]["reference"].as_str().unwrap()) {
-                self.script.entry("GET").or_default().push_front(Then::Show(rows));
+                self.script.entry("GET").or_default().push_front(ScriptedAction::Show(rows));
                 return (200, json!([]));
             }
             return (200, rows.into());
@@ -207,9 +208,9 @@ impl State {
         }
         merge(row, body);
         match then {
-            Some(Then::Empty(status)) => return (status, Value::Null),
-            Some(Then::Set(members)) => merge(row, &members),
-            Some(Then::Fail(_) | Then::Show(_)) | None => {}
+            Some(ScriptedAction::Empty(status)) => return (status, Value::Null),
+            Some(ScriptedAction::Set(fields)) => merge(row, &fields),
+            Some(ScriptedAction::Fail(_) | ScriptedAction::Show(_)) | None => {}
         }
         (200, row.clone())
     }

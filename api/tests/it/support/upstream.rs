@@ -1,10 +1,10 @@
 //! A scripted booking system that records every request and booking.
 
-use super::upstream_answers as answers;
+use super::upstream_responses as answers;
 use super::wait::{eventually, sleep_ms};
 use crate::common::mock;
 use crate::common::ports::free_port;
-use crate::common::wire::{Message, Unframed, Wire};
+use crate::common::wire::{HttpConnection, Message, UnframedBody};
 use serde_json::Value;
 use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -16,8 +16,8 @@ use tokio::sync::watch;
 pub enum Step {
     /// Waits this many milliseconds.
     Delay(u64),
-    /// Waits until the test opens the gate with this name.
-    Gate(&'static str),
+    /// Waits until the test opens the barrier with this name.
+    Barrier(&'static str),
     /// Carries out the request without responding yet.
     Book,
     /// Carries out the request and responds.
@@ -28,7 +28,7 @@ pub enum Step {
     Coded(&'static str),
     /// Carries out the request but responds with this body, labelled with this content coding.
     Packed(&'static str, Arc<Vec<u8>>),
-    /// Responds with the booking. Of the members that a PATCH can change, it shows only these.
+    /// Responds with the booking. Of the fields that a PATCH can change, it shows only these.
     Showing(Value),
     Status(u16),
     /// Responds with this status and these words.
@@ -79,13 +79,13 @@ pub struct Request {
 }
 
 #[derive(Default)]
-pub(super) struct Memory {
+pub(super) struct UpstreamState {
     requests: Vec<Request>,
     pub(super) bookings: Vec<Booking>,
     posts: HashMap<String, Scripts>,
     lookups: Scripts,
     changes: Scripts,
-    gates: HashMap<&'static str, watch::Sender<bool>>,
+    barriers: HashMap<&'static str, watch::Sender<bool>>,
 }
 
 /// The booking system. Clones share it.
@@ -100,12 +100,12 @@ pub(super) struct Inner {
     pub(super) looks_up: bool,
     server: mock::Server,
     not_reading: watch::Sender<bool>,
-    memory: Mutex<Memory>,
+    memory: Mutex<UpstreamState>,
 }
 
 impl Upstream {
     pub async fn start(deduplicates: bool, looks_up: bool) -> Self {
-        let memory = Mutex::new(Memory::default());
+        let memory = Mutex::new(UpstreamState::default());
         let upstream = Self(Arc::new(Inner {
             port: free_port(),
             deduplicates,
@@ -146,8 +146,8 @@ impl Upstream {
         self.memory().changes = scripts.into_iter().collect();
     }
 
-    pub fn open_gate(&self, name: &'static str) {
-        self.gate(name).send_replace(true);
+    pub fn open_barrier(&self, name: &'static str) {
+        self.barrier(name).send_replace(true);
     }
 
     /// Accepts connections but reads nothing from them.
@@ -218,7 +218,7 @@ impl Upstream {
             .await
     }
 
-    pub(super) fn memory(&self) -> MutexGuard<'_, Memory> {
+    pub(super) fn memory(&self) -> MutexGuard<'_, UpstreamState> {
         self.0.memory.lock().unwrap()
     }
 
@@ -226,18 +226,18 @@ impl Upstream {
         &self.0
     }
 
-    fn gate(&self, name: &'static str) -> watch::Sender<bool> {
-        self.memory().gates.entry(name).or_insert_with(|| watch::Sender::new(false)).clone()
+    fn barrier(&self, name: &'static str) -> watch::Sender<bool> {
+        self.memory().barriers.entry(name).or_insert_with(|| watch::Sender::new(false)).clone()
     }
 
-    pub(super) async fn pass_gate(&self, name: &'static str) {
-        let _ = self.gate(name).subscribe().wait_for(|open| *open).await;
+    pub(super) async fn pass_barrier(&self, name: &'static str) {
+        let _ = self.barrier(name).subscribe().wait_for(|open| *open).await;
     }
 
-    async fn serve(self, mut wire: Wire) {
+    async fn serve(self, mut wire: HttpConnection) {
         loop {
             let _ = self.0.not_reading.subscribe().wait_for(|not_reading| !*not_reading).await;
-            let Ok(head) = wire.read(Unframed::Empty).await else { return };
+            let Ok(head) = wire.read(UnframedBody::Empty).await else { return };
             let mut words = head.start_line.split(' ').map(str::to_owned);
             let (method, path) =
                 (words.next().unwrap_or_default(), words.next().unwrap_or_default());
@@ -251,7 +251,7 @@ impl Upstream {
     }
 }
 
-impl Memory {
+impl UpstreamState {
     /// Records the request and returns its script.
     fn arrived(&mut self, request: &Request) -> Vec<Step> {
         self.requests.push(request.clone());

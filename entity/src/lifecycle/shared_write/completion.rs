@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use sea_orm::{DatabaseBackend, Value};
 
-use crate::database::batch::{Batch, BatchSql, Kind};
+use crate::database::batch::{Batch, BatchSql, ColumnType};
 use crate::database::sql::statement;
 use crate::key::{Event, StoredResponse};
 use crate::lifecycle::Lease;
@@ -12,14 +12,14 @@ use crate::tables::reservation::{FIELDS, Reservation};
 
 /// A final response that can be stored in a batch, because it has a lease and changes no existing
 /// reservation.
-pub struct Completion {
+pub struct CompletionRow {
     pub lease: Lease,
     pub response: Arc<StoredResponse>,
     pub retention_ms: i64,
     pub booked: Option<Reservation>,
 }
 
-impl Completion {
+impl CompletionRow {
     /// The statement returns the leases whose keys it completed, and stores the new reservations.
     pub(super) fn batch(backend: DatabaseBackend, rows: &[&Self]) -> Batch {
         COMPLETE_BATCH.batch(backend, rows.iter().map(|row| row.values()).collect())
@@ -37,7 +37,7 @@ impl Completion {
             body.clone().into(),
             self.retention_ms.into(),
         ];
-        row(
+        concat_columns(
             response,
             self.booked
                 .as_ref()
@@ -46,28 +46,31 @@ impl Completion {
     }
 }
 
-const RESPONSE: [(&str, Kind); 8] = [
-    ("leased_digest", Kind::Bytes),
-    ("leased_token", Kind::Text),
-    ("status", Kind::Number),
-    ("content_type", Kind::Text),
-    ("location", Kind::Text),
-    ("etag", Kind::Text),
-    ("body", Kind::Bytes),
-    ("retention_ms", Kind::Number),
+const RESPONSE_COLUMNS: [(&str, ColumnType); 8] = [
+    ("leased_digest", ColumnType::Bytes),
+    ("leased_token", ColumnType::Text),
+    ("status", ColumnType::Number),
+    ("content_type", ColumnType::Text),
+    ("location", ColumnType::Text),
+    ("etag", ColumnType::Text),
+    ("body", ColumnType::Bytes),
+    ("retention_ms", ColumnType::Number),
 ];
-const COLUMNS: usize = RESPONSE.len() + FIELDS.len();
+const COLUMNS: usize = RESPONSE_COLUMNS.len() + FIELDS.len();
 
-const fn null(kind: Kind) -> Value {
+const fn null(kind: ColumnType) -> Value {
     match kind {
-        Kind::Bytes => Value::Bytes(None),
-        Kind::Text => Value::String(None),
-        Kind::Number => Value::BigInt(None),
+        ColumnType::Bytes => Value::Bytes(None),
+        ColumnType::Text => Value::String(None),
+        ColumnType::Number => Value::BigInt(None),
     }
 }
 
 #[expect(clippy::expect_used, reason = "the types of the arrays say that their lengths add up")]
-fn row<T>(response: [T; RESPONSE.len()], fields: [T; FIELDS.len()]) -> [T; COLUMNS] {
+fn concat_columns<T>(
+    response: [T; RESPONSE_COLUMNS.len()],
+    fields: [T; FIELDS.len()],
+) -> [T; COLUMNS] {
     let mut all = response.into_iter().chain(fields);
     std::array::from_fn(|_| all.next().expect("a value for each column"))
 }
@@ -100,5 +103,10 @@ statement!(COMPLETE_BATCH as BatchSql<COLUMNS>, {
     let completed = "batch CROSS JOIN idempotency_key WHERE digest = leased_digest \
          AND lease_token = leased_token AND state = 'completed'";
     let sqlite = format!(" {update} RETURNING digest, lease_token; {}", book(completed));
-    BatchSql::new(Event::Finalize.as_str(), row(RESPONSE, FIELDS), &postgres, &sqlite)
+    BatchSql::new(
+        Event::Finalize.as_str(),
+        concat_columns(RESPONSE_COLUMNS, FIELDS),
+        &postgres,
+        &sqlite,
+    )
 });

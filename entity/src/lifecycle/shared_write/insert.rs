@@ -4,27 +4,27 @@ use std::sync::Arc;
 
 use sea_orm::{DatabaseBackend, Value};
 
-use crate::database::batch::{Batch, BatchSql, Kind};
+use crate::database::batch::{Batch, BatchSql, ColumnType};
 use crate::database::sql::statement;
 use crate::database::{StoreError, Transaction};
 use crate::key::{COLUMNS, Event, Record};
-use crate::lifecycle::closed_order::is_open;
+use crate::lifecycle::closed_order::stays_open_sql;
 use crate::lifecycle::new_key::{CommitDecision, NewKey};
-use crate::lifecycle::order::has_no_reservation;
+use crate::lifecycle::order::has_no_reservation_sql;
 use crate::lifecycle::outcomes::UNCLAIM;
 
 /// The claim of a creation. It has no precondition, so it shares its statement with others.
-pub struct Insert {
+pub struct ClaimRow {
     pub new: Arc<NewKey>,
     /// The `client_reference`, if this is the key of an order.
     pub order: Option<String>,
     pub decision: CommitDecision,
 }
 
-impl Insert {
+impl ClaimRow {
     /// Whether the batch must check this claim's [`CommitDecision`] before it commits.
-    pub(super) const fn asks(&self) -> bool {
-        self.decision.is_asked_by_batches
+    pub(super) const fn needs_commit_decision(&self) -> bool {
+        self.decision.is_checked_by_batches
     }
 
     /// Before the commit, deletes the inserted keys whose clients have got an error meanwhile.
@@ -34,11 +34,11 @@ impl Insert {
         claimed: &mut Vec<Record>,
     ) -> Result<(), StoreError> {
         for row in rows {
-            if row.asks()
-                && claimed.iter().any(|record| row.made(record))
+            if row.needs_commit_decision()
+                && claimed.iter().any(|record| row.has_inserted(record))
                 && !row.decision.may_commit()
             {
-                claimed.retain(|record| !row.made(record));
+                claimed.retain(|record| !row.has_inserted(record));
                 tx.execute(
                     &UNCLAIM,
                     vec![row.new.digest.into(), row.new.lease_token.clone().into()],
@@ -49,7 +49,7 @@ impl Insert {
         Ok(())
     }
 
-    fn made(&self, record: &Record) -> bool {
+    fn has_inserted(&self, record: &Record) -> bool {
         record.lease_token.as_ref() == Some(&self.new.lease_token)
     }
 
@@ -78,7 +78,7 @@ impl Insert {
     }
 }
 
-statement!(INSERT_CREATIONS as BatchSql<10>, insert_if(["true"; 2].map(String::from)));
+statement!(INSERT_CREATIONS as BatchSql<10>, conditional_insert_sql(["true"; 2].map(String::from)));
 // Inserts a batch that contains at least one order. The other rows have a null order number, which
 // matches no reservation.
 //
@@ -87,22 +87,25 @@ statement!(INSERT_CREATIONS as BatchSql<10>, insert_if(["true"; 2].map(String::f
 // insert too.
 statement!(INSERT_ORDERS as BatchSql<10>, {
     let had_no_key = "(SELECT 1 FROM idempotency_key WHERE digest = new_digest) IS NULL";
-    let is_new = format!("{} AND {had_no_key}", has_no_reservation("batch.account", "new_order"));
-    insert_if(is_open("new_order", "new_digest").map(|is_open| format!("{is_new} AND {is_open}")))
+    let is_new =
+        format!("{} AND {had_no_key}", has_no_reservation_sql("batch.account", "new_order"));
+    conditional_insert_sql(
+        stays_open_sql("new_order", "new_digest").map(|is_open| format!("{is_new} AND {is_open}")),
+    )
 });
 
-fn insert_if([on_postgres, on_sqlite]: [String; 2]) -> BatchSql<10> {
+fn conditional_insert_sql([on_postgres, on_sqlite]: [String; 2]) -> BatchSql<10> {
     let columns = [
-        ("new_digest", Kind::Bytes),
-        ("account", Kind::Text),
-        ("fingerprint_version", Kind::Number),
-        ("fingerprint", Kind::Bytes),
-        ("request", Kind::Bytes),
-        ("reference", Kind::Text),
-        ("lease_token", Kind::Text),
-        ("lease_ms", Kind::Number),
-        ("new_trace", Kind::Text),
-        ("new_order", Kind::Text),
+        ("new_digest", ColumnType::Bytes),
+        ("account", ColumnType::Text),
+        ("fingerprint_version", ColumnType::Number),
+        ("fingerprint", ColumnType::Bytes),
+        ("request", ColumnType::Bytes),
+        ("reference", ColumnType::Text),
+        ("lease_token", ColumnType::Text),
+        ("lease_ms", ColumnType::Number),
+        ("new_trace", ColumnType::Text),
+        ("new_order", ColumnType::Text),
     ];
     let insert = |condition: &str, order: &str| {
         format!(

@@ -2,17 +2,17 @@
 
 use sea_orm::DatabaseBackend;
 
-use crate::database::batch::{Batch, BatchSql, Kind};
+use crate::database::batch::{Batch, BatchSql, ColumnType};
 use crate::database::sql::statement;
 use crate::key::Event;
 use crate::lifecycle::Lease;
 
-pub struct Renewal {
+pub struct RenewalRow {
     pub lease: Lease,
     pub lease_ms: i64,
 }
 
-impl Renewal {
+impl RenewalRow {
     /// The statement returns the leases that it renewed.
     pub(super) fn batch(backend: DatabaseBackend, rows: &[&Self]) -> Batch {
         let values = |Self { lease, lease_ms }: &&Self| {
@@ -23,8 +23,11 @@ impl Renewal {
 }
 
 statement!(RENEW as BatchSql<3>, {
-    let columns =
-        [("leased_digest", Kind::Bytes), ("leased_token", Kind::Text), ("lease_ms", Kind::Number)];
+    let columns = [
+        ("leased_digest", ColumnType::Bytes),
+        ("leased_token", ColumnType::Text),
+        ("lease_ms", ColumnType::Number),
+    ];
     // Require `lease_until_ms`, so that a delayed renewal cannot lease a key that its worker has
     // marked unknown. That key still has the worker's token.
     let template = format!(

@@ -1,4 +1,4 @@
-//! Which event is sent when: a sender takes events that are due and notes the answers, and an
+//! Which event is sent when: a sender takes events that are due and records the answers, and an
 //! operator can make events due again.
 
 use sea_orm::entity::prelude::*;
@@ -6,16 +6,16 @@ use sea_orm::sea_query::{Asterisk, ExprTrait as _, LockBehavior, LockType, Query
 use sea_orm::{QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
 use super::event::{
-    Column, Entity, Event, Model, at_most, choose, is_chosen, lock_in_order, waits,
+    Column, Entity, Event, Model, chosen_ids_cte, clamp_limit, is_chosen, is_pending, lock_in_order,
 };
-use crate::database::batch::{BatchSql, Kind, WriteBatches as _};
+use crate::database::batch::{BatchSql, ColumnType, WriteBatches as _};
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::tables::webhook::{self, Webhook};
 
 /// What became of an attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Next {
+pub enum DeliveryOutcome {
     Delivered,
     Again { in_ms: i64 },
     GiveUp,
@@ -23,7 +23,7 @@ pub enum Next {
 
 /// Which events to send again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Again {
+pub enum ResendSelection {
     One { id: i64 },
     Since { webhook_id: i64, ms_ago: i64 },
 }
@@ -40,13 +40,13 @@ pub async fn due(db: &Database) -> Result<Vec<Webhook>, StoreError> {
         .filter(webhook::Column::DisabledAtMs.is_null())
         .filter(paused_until.is_null().or(Expr::col(paused_until).lte(db.now())))
         .filter(Expr::exists(
-            webhook::its_events().column(Column::Id).filter(is_due(db)).into_query(),
+            webhook::events_subquery().column(Column::Id).filter(is_due(db)).into_query(),
         ));
-    db.all("find due webhooks", &query.into_query()).await
+    db.select_as("find due webhooks", &query.into_query()).await
 }
 
 /// Takes at most `limit` events of a webhook that are due. An event waits until all earlier ones of
-/// its reservation and of its order are delivered or given up. If nobody notes an answer within
+/// its reservation and of its order are delivered or given up. If nobody records an answer within
 /// `hold_ms`, the events come up again. Their `account` is empty.
 ///
 /// # Errors
@@ -76,7 +76,7 @@ pub async fn take(
         .filter(Expr::not_exists(earlier_waits(Column::ReservationId)))
         .filter(Expr::not_exists(earlier_waits(Column::ClientReference)))
         .order_by_asc(Column::NextAttemptAtMs)
-        .limit(at_most(limit as u64))
+        .limit(clamp_limit(limit as u64))
         .lock_with_behavior(LockType::Update, LockBehavior::SkipLocked);
     let mut take = Entity::update_many()
         .col_expr(Column::Attempts, Expr::col(Column::Attempts).add(1_i64))
@@ -92,7 +92,7 @@ pub async fn take(
         named(Expr::val(""), "account"),
         named(db.now(), "now_ms"),
     ]));
-    db.returning("take events", &take.with(choose(next))).await
+    db.execute_returning("take events", &take.with(chosen_ids_cte(next))).await
 }
 
 /// A `column` of the first waiting event of the `order`, or else of the `reservation`, for which
@@ -100,7 +100,7 @@ pub async fn take(
 ///
 /// A session of PostgreSQL keeps a plan that it made while the table was empty. With `=` in place
 /// of the range, that plan may read all waiting events in the order of their ids.
-fn first_waiting(column: &str, also: &str, order: &str, reservation: &str) -> String {
+fn first_pending_event_sql(column: &str, also: &str, order: &str, reservation: &str) -> String {
     let first = [("client_reference", order), ("reservation_id", reservation)].map(|(name, same)| {
         format!(
             "(SELECT {column} FROM webhook_event WHERE {also} AND next_attempt_at_ms IS NOT NULL \
@@ -113,15 +113,19 @@ fn first_waiting(column: &str, also: &str, order: &str, reservation: &str) -> St
 
 /// The condition that the id is one of `ids`, for PostgreSQL and for SQLite. With `IN`, such a plan
 /// may begin with all events.
-fn is_among(ids: &str) -> [String; 2] {
+fn id_in_sql(ids: &str) -> [String; 2] {
     [format!("id = ANY (ARRAY({ids}))"), format!("id IN ({ids})")]
 }
 
 statement!(POSTPONE as Sql, {
     let earlier = "webhook_id = $1 AND id < due.id";
-    let until_ms =
-        first_waiting("next_attempt_at_ms", earlier, "due.client_reference", "due.reservation_id");
-    let postponed = is_among("SELECT event_id FROM behind WHERE until_ms > {now} + $2");
+    let until_ms = first_pending_event_sql(
+        "next_attempt_at_ms",
+        earlier,
+        "due.client_reference",
+        "due.reservation_id",
+    );
+    let postponed = id_in_sql("SELECT event_id FROM behind WHERE until_ms > {now} + $2");
     let [postgres, sqlite] = postponed.map(|is_postponed| {
         format!(
             "WITH due AS MATERIALIZED (SELECT id, reservation_id, client_reference \
@@ -131,17 +135,17 @@ statement!(POSTPONE as Sql, {
              SET next_attempt_at_ms = until_ms FROM behind WHERE id = event_id AND {is_postponed}"
         )
     });
-    Sql::for_each("postpone events", &postgres, &sqlite)
+    Sql::per_backend("postpone events", &postgres, &sqlite)
 });
 
 /// Postpones events that wait for an earlier one until its next attempt, and returns their number.
 /// Otherwise each [`take`] would read them all again. It looks at the `limit` events that are due
 /// longest.
 ///
-/// An earlier event that is due within `hold_ms` may be under way, and be delivered at any moment.
-/// The events behind it stay due.
+/// An earlier event that is due within `hold_ms` may be in progress, and be delivered at any
+/// moment. The events behind it stay due.
 #[doc(hidden)]
-pub async fn postpone_waiting(
+pub async fn postpone_blocked_events(
     db: &Database,
     webhook_id: i64,
     limit: u32,
@@ -150,15 +154,19 @@ pub async fn postpone_waiting(
     db.execute(&POSTPONE, vec![webhook_id.into(), hold_ms.into(), i64::from(limit).into()]).await
 }
 
-/// Notes the answers to attempts, all in one commit. An event that was taken, sent again or given
+/// Records the answers to attempts, all in one commit. An event that was taken, sent again or given
 /// up meanwhile stays as it is, but one that was given up may still turn out to be delivered.
 ///
 /// # Errors
 /// [`StoreError`]: the events come up again.
-pub async fn answered(db: &Database, answers: &[(Event, String, Next)]) -> Result<(), StoreError> {
-    let values = |(event, answer, next): &(Event, String, Next)| -> [Value; 6] {
-        let pause_ms = if let Next::Again { in_ms } = next { Some(*in_ms) } else { None };
-        let is_delivered = i64::from(*next == Next::Delivered);
+pub async fn answered(
+    db: &Database,
+    answers: &[(Event, String, DeliveryOutcome)],
+) -> Result<(), StoreError> {
+    let values = |(event, answer, next): &(Event, String, DeliveryOutcome)| -> [Value; 6] {
+        let pause_ms =
+            if let DeliveryOutcome::Again { in_ms } = next { Some(*in_ms) } else { None };
+        let is_delivered = i64::from(*next == DeliveryOutcome::Delivered);
         [
             event.id.into(),
             event.attempts.into(),
@@ -171,7 +179,7 @@ pub async fn answered(db: &Database, answers: &[(Event, String, Next)]) -> Resul
     // Sorted, as `lock_in_order` locks them.
     let mut answers: Vec<_> = answers.iter().collect();
     answers.sort_by_key(|(event, ..)| event.id);
-    let done = answers.iter().filter(|(.., next)| !matches!(next, Next::Again { .. }));
+    let done = answers.iter().filter(|(.., next)| !matches!(next, DeliveryOutcome::Again { .. }));
     let done = done.map(|(event, ..)| -> [Value; 4] {
         let reservation = event.reservation_id.clone();
         let order = event.client_reference.clone();
@@ -187,12 +195,12 @@ pub async fn answered(db: &Database, answers: &[(Event, String, Next)]) -> Resul
 // apart, but the end of the hold does.
 statement!(ANSWERED as BatchSql<6>, {
     let columns = [
-        ("event_id", Kind::Number),
-        ("attempt", Kind::Number),
-        ("held_until_ms", Kind::Number),
-        ("answer", Kind::Text),
-        ("pause_ms", Kind::Number),
-        ("is_delivered", Kind::Number),
+        ("event_id", ColumnType::Number),
+        ("attempt", ColumnType::Number),
+        ("held_until_ms", ColumnType::Number),
+        ("answer", ColumnType::Text),
+        ("pause_ms", ColumnType::Number),
+        ("is_delivered", ColumnType::Number),
     ];
     let update = " UPDATE webhook_event \
          SET last_answer = answer, next_attempt_at_ms = {now} + pause_ms, delivered_at_ms = CASE \
@@ -205,14 +213,14 @@ statement!(ANSWERED as BatchSql<6>, {
 // An event that is sent again may be done before the time to which the next one was postponed.
 statement!(RESUME as BatchSql<4>, {
     let columns = [
-        ("done_id", Kind::Number),
-        ("its_webhook", Kind::Number),
-        ("its_reservation", Kind::Text),
-        ("its_order", Kind::Text),
+        ("done_id", ColumnType::Number),
+        ("its_webhook", ColumnType::Number),
+        ("its_reservation", ColumnType::Text),
+        ("its_order", ColumnType::Text),
     ];
     let later = "webhook_id = its_webhook AND id > done_id";
-    let next = first_waiting("id", later, "its_order", "its_reservation");
-    let [postgres, sqlite] = is_among(&format!("SELECT {next} FROM batch")).map(|is_next| {
+    let next = first_pending_event_sql("id", later, "its_order", "its_reservation");
+    let [postgres, sqlite] = id_in_sql(&format!("SELECT {next} FROM batch")).map(|is_next| {
         format!(
             " UPDATE webhook_event SET next_attempt_at_ms = {{now}} WHERE {is_next} \
              AND attempts = 0 AND coalesce(next_attempt_at_ms, 0) > {{now}}"
@@ -226,26 +234,28 @@ statement!(RESUME as BatchSql<4>, {
 ///
 /// Nothing may hold them back: the pause of the webhook ends, and earlier events that wait become
 /// due as well.
-pub async fn send_again(db: &Database, which: Again) -> Result<u64, StoreError> {
+pub async fn send_again(db: &Database, which: ResendSelection) -> Result<u64, StoreError> {
     let (webhook_id, events) = match which {
-        Again::Since { webhook_id, ms_ago } => {
-            (webhook_id, Column::CreatedAtMs.into_expr().gte(db.ago(ms_ago)).or(waits()))
+        ResendSelection::Since { webhook_id, ms_ago } => {
+            (webhook_id, Column::CreatedAtMs.into_expr().gte(db.ago(ms_ago)).or(is_pending()))
         }
-        Again::One { id } => {
-            let Some(event) =
-                db.all::<Model>("find event", &Entity::find_by_id(id).into_query()).await?.pop()
+        ResendSelection::One { id } => {
+            let Some(event) = db
+                .select_as::<Model>("find event", &Entity::find_by_id(id).into_query())
+                .await?
+                .pop()
             else {
                 return Ok(0);
             };
             let related = (db.bytewise(Column::ReservationId).eq(event.reservation_id))
                 .or(db.bytewise(Column::ClientReference).eq(event.client_reference));
-            let earlier = waits().and(Column::Id.lt(id)).and(related);
+            let earlier = is_pending().and(Column::Id.lt(id)).and(related);
             (event.webhook_id, Column::Id.eq(id).or(earlier))
         }
     };
     let events = events
         .and(Column::WebhookId.eq(webhook_id))
-        .and(Column::WebhookId.in_subquery(webhook::switched_on()));
+        .and(Column::WebhookId.in_subquery(webhook::enabled_ids_query()));
     let make_due = Entity::update_many()
         .col_expr(Column::Attempts, 0_i64.into())
         .col_expr(Column::NextAttemptAtMs, db.now())

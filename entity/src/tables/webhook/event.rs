@@ -92,17 +92,17 @@ pub struct EventFilter {
 }
 
 /// The event is neither delivered nor given up.
-pub(super) fn waits() -> Expr {
+pub(super) fn is_pending() -> Expr {
     Column::NextAttemptAtMs.is_not_null()
 }
 
 /// The databases take a signed `LIMIT`.
-pub(super) fn at_most(limit: u64) -> u64 {
+pub(super) fn clamp_limit(limit: u64) -> u64 {
     Ord::min(limit, i64::MAX.unsigned_abs())
 }
 
 /// Chooses the events for a statement that changes those for which [`is_chosen`] holds.
-pub(super) fn choose(events: Select<Entity>) -> WithClause {
+pub(super) fn chosen_ids_cte(events: Select<Entity>) -> WithClause {
     let mut chosen = CommonTableExpression::new();
     // PostgreSQL may run a plain subquery once per row, and so exceed its `LIMIT`.
     chosen
@@ -119,12 +119,12 @@ pub(super) fn is_chosen() -> Expr {
 /// Chooses events and locks them in the order of their ids. Otherwise two statements that change
 /// several could wait for each other.
 pub(super) fn lock_in_order(which: Expr) -> WithClause {
-    choose(Entity::find().filter(which).order_by_asc(Column::Id).lock_exclusive())
+    chosen_ids_cte(Entity::find().filter(which).order_by_asc(Column::Id).lock_exclusive())
 }
 
 /// The statement that tells the webhooks of its account what has become of a reservation in the
 /// booking system.
-pub(crate) fn without_key(
+pub(crate) fn insert_for_reservation(
     db: &Database,
     reservation: &Reservation,
     event_type: &str,
@@ -189,8 +189,8 @@ pub async fn events(db: &Database, filter: &EventFilter) -> Result<Vec<Event>, S
         .apply_if(filter.before, |query, id| query.filter(Column::Id.lt(id)))
         .apply_if(filter.undelivered.then(|| Column::DeliveredAtMs.is_null()), QueryFilter::filter)
         .order_by_desc(Column::Id)
-        .limit(at_most(filter.limit));
-    db.all("list events", &query.into_query()).await
+        .limit(clamp_limit(filter.limit));
+    db.select_as("list events", &query.into_query()).await
 }
 
 /// Returns the age of the oldest event that waits for a webhook that is switched on.
@@ -198,8 +198,8 @@ pub async fn oldest_waiting_ms(db: &Database) -> Result<Option<i64>, StoreError>
     let query = Entity::find()
         .select_only()
         .expr(db.now().sub(Expr::col(Column::CreatedAtMs)))
-        .filter(waits())
-        .filter(Column::WebhookId.in_subquery(super::switched_on()))
+        .filter(is_pending())
+        .filter(Column::WebhookId.in_subquery(super::enabled_ids_query()))
         .order_by_asc(Column::Id)
         .limit(1);
     Ok(db
@@ -213,9 +213,9 @@ pub async fn oldest_waiting_ms(db: &Database) -> Result<Option<i64>, StoreError>
 /// Deletes at most `limit` events that are older than `keep_ms`, and returns their number.
 pub async fn delete_old(db: &Database, keep_ms: i64, limit: u64) -> Result<u64, StoreError> {
     // The oldest rows come first, so this never reads more than it may delete.
-    let oldest = choose(Entity::find().order_by_asc(Column::Id).limit(at_most(limit)));
+    let oldest = chosen_ids_cte(Entity::find().order_by_asc(Column::Id).limit(clamp_limit(limit)));
     let delete = Entity::delete_many()
         .filter(is_chosen())
         .filter(Expr::col(Column::CreatedAtMs).lt(db.ago(keep_ms)));
-    db.execute_aside("delete old events", &delete.into_query().with(oldest)).await
+    db.execute_uncounted("delete old events", &delete.into_query().with(oldest)).await
 }

@@ -11,11 +11,14 @@ use sea_orm::{
 };
 
 #[doc(hidden)]
-pub use delivery::postpone_waiting;
-pub use delivery::{Again, Next, answered, due, send_again, take};
+pub use delivery::postpone_blocked_events;
+pub use delivery::{DeliveryOutcome, ResendSelection, answered, due, send_again, take};
 pub use event::{Event, EventFilter, delete_old, events, oldest_waiting_ms, test_event};
 
 use crate::database::{Database, StoreError};
+
+// Programs written for earlier releases use these names.
+pub use self::{DeliveryOutcome as Next, ResendSelection as Again};
 
 /// How long the secret before the last rotation still signs, too.
 const OLD_SECRET_MS: i64 = 86_400_000;
@@ -82,7 +85,7 @@ fn select(db: &Database, waiting: impl Into<Expr>) -> Select<Entity> {
 }
 
 /// Selects the ids of the webhooks that are switched on.
-fn switched_on() -> SelectStatement {
+fn enabled_ids_query() -> SelectStatement {
     Entity::find()
         .select_only()
         .column(Column::Id)
@@ -91,7 +94,7 @@ fn switched_on() -> SelectStatement {
 }
 
 /// The events of the webhook that the query around this one reads.
-fn its_events() -> Select<event::Entity> {
+fn events_subquery() -> Select<event::Entity> {
     event::Entity::find()
         .select_only()
         .filter(event::Column::WebhookId.into_expr().equals((Entity, Column::Id)))
@@ -131,7 +134,7 @@ pub async fn create(
         ])
         .returning_all();
     Ok(db
-        .returning::<Model>("create webhook", &insert)
+        .execute_returning::<Model>("create webhook", &insert)
         .await?
         .first()
         .ok_or_else(StoreError::timed_out)?
@@ -140,8 +143,9 @@ pub async fn create(
 
 /// Returns all webhooks, oldest first.
 pub async fn all(db: &Database) -> Result<Vec<Webhook>, StoreError> {
-    let waiting = its_events().filter(event::waits()).expr(event::Column::Id.count()).into_query();
-    db.all("list webhooks", &select(db, waiting).order_by_asc(Column::Id).into_query()).await
+    let waiting =
+        events_subquery().filter(event::is_pending()).expr(event::Column::Id.count()).into_query();
+    db.select_as("list webhooks", &select(db, waiting).order_by_asc(Column::Id).into_query()).await
 }
 
 /// Returns the number of webhooks that are switched off.
@@ -158,7 +162,7 @@ pub async fn rotate(db: &Database, id: i64, secret: &str) -> Result<bool, StoreE
         .col_expr(Column::OldSecret, Expr::col(Column::Secret))
         .col_expr(Column::OldSecretUntilMs, db.now().add(OLD_SECRET_MS))
         .col_expr(Column::Secret, secret.into());
-    Ok(db.execute_aside("rotate secret", &rotate.into_query()).await? > 0)
+    Ok(db.execute_uncounted("rotate secret", &rotate.into_query()).await? > 0)
 }
 
 /// Switches the webhook on again, and ends its pause. Returns false if there is no such webhook.
@@ -166,19 +170,19 @@ pub async fn enable(db: &Database, id: i64) -> Result<bool, StoreError> {
     let enable = update(id)
         .col_expr(Column::DisabledAtMs, Expr::null())
         .col_expr(Column::PausedUntilMs, Expr::null());
-    Ok(db.execute_aside("enable webhook", &enable.into_query()).await? > 0)
+    Ok(db.execute_uncounted("enable webhook", &enable.into_query()).await? > 0)
 }
 
 /// Switches the webhook off. Its events wait, because a receiver may answer 410 by mistake.
 pub async fn disable(db: &Database, id: i64) -> Result<(), StoreError> {
     let disable =
         update(id).col_expr(Column::DisabledAtMs, db.now()).filter(Column::DisabledAtMs.is_null());
-    db.execute_aside("disable webhook", &disable.into_query()).await.map(drop)
+    db.execute_uncounted("disable webhook", &disable.into_query()).await.map(drop)
 }
 
 /// Sends nothing to the webhook for a while.
 pub async fn pause(db: &Database, id: i64, ms: i64) -> Result<(), StoreError> {
-    db.execute_aside(
+    db.execute_uncounted(
         "pause webhook",
         &update(id).col_expr(Column::PausedUntilMs, db.now().add(ms)).into_query(),
     )
@@ -192,14 +196,14 @@ pub async fn pause(db: &Database, id: i64, ms: i64) -> Result<(), StoreError> {
 /// many events. After a crash in between, they are deleted when they are old.
 pub async fn delete(db: &Database, id: i64) -> Result<bool, StoreError> {
     let deleted = db
-        .execute_aside(
+        .execute_uncounted(
             "delete webhook",
             &Entity::delete_many().filter(Column::Id.eq(id)).into_query(),
         )
         .await?
         > 0;
     let events = event::Entity::delete_many().filter(event::is_chosen()).into_query();
-    db.execute_aside(
+    db.execute_uncounted(
         "delete events",
         &events.with(event::lock_in_order(event::Column::WebhookId.eq(id))),
     )

@@ -11,23 +11,23 @@ use serde_json::{Value, json};
 
 use super::items::{Item, Items};
 use super::messages::{Availability, Product, ProductOption, Unit};
-use super::schedule::{Kind, Schedule};
+use super::schedule::{AvailabilityType, ProductSchedule};
 use crate::booking::{Reason, Refusal, is_same_id};
 
 /// What we know of a person. Suppliers that ask for more can never confirm a booking of ours.
 const KNOWN_CONTACT_FIELDS: [&str; 6] =
     ["fullName", "firstName", "lastName", "notes", "emailAddress", "phoneNumber"];
 /// The response to a larger booking could be larger than we read.
-const MOST_UNITS: i64 = 1000;
+const MAX_UNITS: i64 = 1000;
 
 /// The items that can be booked.
 #[derive(Debug)]
-pub(super) struct Catalogue(BTreeMap<String, Bookable>);
+pub(super) struct Catalogue(BTreeMap<String, BookableItem>);
 
 #[derive(Debug, Clone)]
-pub(super) struct Bookable {
+pub(super) struct BookableItem {
     pub(super) item: Item,
-    pub(super) schedule: Schedule,
+    pub(super) schedule: ProductSchedule,
     availability_required: bool,
     min_units: i64,
     max_units: i64,
@@ -41,7 +41,7 @@ pub(super) struct Bookable {
 
 /// How many units a booking asks for.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Wanted {
+pub(super) struct RequestedUnits {
     /// All units of the booking.
     pub(super) total: i64,
     /// Those that the availability must still have. The others are booked there already.
@@ -53,14 +53,14 @@ impl Catalogue {
     /// each; their items cannot be booked.
     pub(super) fn new(items: &Items, products: &[Value]) -> (Self, Vec<String>) {
         let mut found = BTreeMap::new();
-        let mut mistakes = Vec::new();
+        let mut errors = Vec::new();
         for (code, item) in &items.0 {
             match bookable(item, products) {
                 Ok(bookable) => drop(found.insert(code.clone(), bookable)),
-                Err(mistake) => mistakes.push(format!("OCTO_ITEMS: items.{code}: {mistake}")),
+                Err(error) => errors.push(format!("OCTO_ITEMS: items.{code}: {error}")),
             }
         }
-        (Self(found), mistakes)
+        (Self(found), errors)
     }
 
     /// How many items can be booked.
@@ -68,7 +68,7 @@ impl Catalogue {
         self.0.len()
     }
 
-    pub(super) fn find(&self, item_code: &str) -> Option<&Bookable> {
+    pub(super) fn find(&self, item_code: &str) -> Option<&BookableItem> {
         self.0.get(item_code)
     }
 }
@@ -89,7 +89,7 @@ fn find<'a, T: Deserialize<'a>>(
     })
 }
 
-fn bookable(item: &Item, products: &[Value]) -> Result<Bookable, String> {
+fn bookable(item: &Item, products: &[Value]) -> Result<BookableItem, String> {
     let product: Product = find(products, "supplier", "product", &item.product)?;
     let option: ProductOption = find(&product.options, "product", "option", &item.option)?;
     let unit: Unit = find(&option.units, "option", "unit", &item.unit)?;
@@ -105,12 +105,12 @@ fn bookable(item: &Item, products: &[Value]) -> Result<Bookable, String> {
     }
     let min = [&option.restrictions, &unit.restrictions].iter().filter_map(|r| r.min_units).max();
     let max = [&option.restrictions, &unit.restrictions].iter().filter_map(|r| r.max_units).min();
-    Ok(Bookable {
+    Ok(BookableItem {
         item: item.clone(),
-        schedule: Schedule::of(&product),
+        schedule: ProductSchedule::of(&product),
         availability_required: product.availability_required.unwrap_or(true),
         min_units: min.unwrap_or(1),
-        max_units: max.unwrap_or(MOST_UNITS).min(MOST_UNITS),
+        max_units: max.unwrap_or(MAX_UNITS).min(MAX_UNITS),
         splits_name: contact_fields().any(|field| field == "firstName" || field == "lastName"),
         names_units: !unit.required_contact_fields.is_empty(),
         needs_email: contact_fields().any(|field| field == "emailAddress"),
@@ -123,17 +123,17 @@ fn bookable(item: &Item, products: &[Value]) -> Result<Bookable, String> {
 pub(super) fn contact(details: &Details, extras: &Extras, splits_name: bool) -> Value {
     let name = details.reserved_by.trim();
     let (first, last) = name.rsplit_once(char::is_whitespace).unwrap_or((name, name));
-    let members = [
+    let fields = [
         ("fullName", Some(&*details.reserved_by)),
         ("firstName", splits_name.then_some(first.trim_end())),
         ("lastName", splits_name.then_some(last)),
         ("emailAddress", extras.email()),
         ("phoneNumber", extras.phone()),
     ];
-    members.into_iter().filter_map(|(name, text)| Some((name, text?))).collect()
+    fields.into_iter().filter_map(|(name, text)| Some((name, text?))).collect()
 }
 
-impl Bookable {
+impl BookableItem {
     pub(super) fn contact(&self, details: &Details, extras: &Extras) -> Value {
         contact(details, extras, self.splits_name)
     }
@@ -186,7 +186,7 @@ impl Bookable {
     ///
     /// # Errors
     /// There is none.
-    pub(super) fn dates(
+    pub(super) fn date_range_to_query(
         &self,
         starts_at: Option<Timestamp>,
     ) -> Result<Option<(NaiveDate, NaiveDate)>, Refusal> {
@@ -213,11 +213,11 @@ impl Bookable {
     ///
     /// # Errors
     /// There is none, or it has too little left.
-    pub(super) fn choose<'a>(
+    pub(super) fn choose_availability<'a>(
         &self,
         found: &'a [Availability],
         starts_at: Timestamp,
-        wanted: Wanted,
+        wanted: RequestedUnits,
     ) -> Result<&'a Availability, Refusal> {
         let refused = |reason, detail: String| Err(Refusal::before_sending(reason, detail));
         let at = utc(starts_at);
@@ -234,7 +234,7 @@ impl Bookable {
                 .map_or_else(|| at.fixed_offset(), |zone| zone.local(at));
             return refused(
                 Reason::NotAvailable,
-                match self.schedule.kind == Some(Kind::OpeningHours) {
+                match self.schedule.kind == Some(AvailabilityType::OpeningHours) {
                     true => format!("This item cannot be booked for {}.", local.to_rfc3339()),
                     false => format!("This item does not start at {}.", local.to_rfc3339()),
                 },
@@ -276,7 +276,7 @@ impl Bookable {
     }
 
     /// Whether both start at the same moment. Suppliers may write it in different ways.
-    pub(super) fn is_same(&self, one: &Availability, other: &Availability) -> bool {
+    pub(super) fn is_same_availability(&self, one: &Availability, other: &Availability) -> bool {
         (one.id.is_some() && one.id == other.id)
             || self
                 .schedule
@@ -285,7 +285,7 @@ impl Bookable {
     }
 
     fn contains(&self, availability: &Availability, at: DateTime<Utc>) -> bool {
-        self.schedule.period(availability).is_some_and(|period| period.contains(&at))
+        self.schedule.admission_period(availability).is_some_and(|period| period.contains(&at))
     }
 }
 
@@ -320,7 +320,7 @@ mod tests {
         vec![json!({"id": 7, "options": "none"}), product]
     }
 
-    fn item(change: impl Fn(&mut Value)) -> Result<Bookable, String> {
+    fn item(change: impl Fn(&mut Value)) -> Result<BookableItem, String> {
         bookable(
             &Item {
                 product: PRODUCT.to_uppercase(),
@@ -346,23 +346,27 @@ mod tests {
         Timestamp::parse(text).unwrap()
     }
 
-    const ONE: Wanted = Wanted { total: 1, more: 1 };
+    const ONE: RequestedUnits = RequestedUnits { total: 1, more: 1 };
 
-    fn chosen(item: &Bookable, found: &[Availability], starts_at: &str) -> Result<String, String> {
-        item.choose(found, at(starts_at), ONE)
+    fn chosen(
+        item: &BookableItem,
+        found: &[Availability],
+        starts_at: &str,
+    ) -> Result<String, String> {
+        item.choose_availability(found, at(starts_at), ONE)
             .map(|chosen| chosen.id.clone().unwrap())
             .map_err(|refusal| refusal.detail.unwrap())
     }
 
     #[test]
-    fn a_mistake_in_the_items_names_its_place() {
+    fn an_error_in_the_items_names_its_place() {
         let items = Items::parse(&format!(
             "[items.TOUR]\nproduct = \"{PRODUCT}\"\noption = \"DEFAULT\"\nunit = \"child\""
         ))
         .unwrap();
-        let (catalogue, mistakes) = Catalogue::new(&items, &product(|_| {}));
+        let (catalogue, errors) = Catalogue::new(&items, &product(|_| {}));
         assert!(catalogue.find("TOUR").is_none());
-        assert_eq!(mistakes, ["OCTO_ITEMS: items.TOUR: the option has no unit \"child\""]);
+        assert_eq!(errors, ["OCTO_ITEMS: items.TOUR: the option has no unit \"child\""]);
         assert!(
             item(|p| p["id"] = json!("other")).unwrap_err().contains("the supplier has no product")
         );
@@ -451,14 +455,14 @@ mod tests {
         assert_eq!(refused, "This item does not start at 2031-10-25T11:00:00+01:00.");
         let date = |text: &str| text.parse::<NaiveDate>().unwrap();
         assert_eq!(
-            tour.dates(Some(at("2031-06-30T23:30:00Z"))),
+            tour.date_range_to_query(Some(at("2031-06-30T23:30:00Z"))),
             Ok(Some((date("2031-07-01"), date("2031-07-01"))))
         );
-        assert!(tour.dates(None).is_err());
+        assert!(tour.date_range_to_query(None).is_err());
 
         let nowhere = item(|p| p["timeZone"] = Value::Null).unwrap();
         assert_eq!(
-            nowhere.dates(Some(at("2031-06-30T23:30:00Z"))),
+            nowhere.date_range_to_query(Some(at("2031-06-30T23:30:00Z"))),
             Ok(Some((date("2031-06-29"), date("2031-07-01"))))
         );
         assert!(chosen(&nowhere, &found, "2031-10-25T09:00:00Z").is_ok());
@@ -538,7 +542,7 @@ mod tests {
             assert_eq!(chosen(&museum, &slots, starts_at).ok().as_deref(), expected, "{starts_at}");
         }
         let voucher = item(|p| p["availabilityRequired"] = json!(false)).unwrap();
-        assert_eq!(voucher.dates(None), Ok(None));
+        assert_eq!(voucher.date_range_to_query(None), Ok(None));
     }
 
     #[test]
@@ -551,7 +555,7 @@ mod tests {
         let start = "2031-07-01T10:00:00+01:00";
         let refused = |more: Value, total, wanted| {
             let found = [time(start, &more)];
-            tour.choose(&found, at(start), Wanted { total, more: wanted })
+            tour.choose_availability(&found, at(start), RequestedUnits { total, more: wanted })
                 .err()
                 .and_then(|refusal| refusal.reason)
         };

@@ -5,26 +5,26 @@ use serde::de::DeserializeOwned;
 
 use super::messages;
 use crate::booking::Refusal;
-use crate::booking::adapter::{Fault, Sent};
-use crate::booking::client::Reply;
+use crate::booking::adapter::{Fault, WriteReply};
+use crate::booking::client::HttpReply;
 
 /// Why this response does not answer a question, which has no effect on any booking.
-pub(super) fn unanswered(reply: &Reply) -> Fault {
-    match status(reply) {
+pub(super) fn read_fault(reply: &HttpReply) -> Fault {
+    match effective_status(reply) {
         ..300 => Fault::Unreadable(None),
         429 => Fault::Busy { retry_after_s: reply.retry_after_s },
         status @ 400..500 => Fault::NotAccepted { status },
-        status => reply.inconclusive_as(status),
+        status => reply.fault_with_status(status),
     }
 }
 
-pub(super) fn read<T: DeserializeOwned>(reply: &Reply) -> Option<T> {
+pub(super) fn parse_success_body<T: DeserializeOwned>(reply: &HttpReply) -> Option<T> {
     if reply.status < 300 && reply.json { serde_json::from_slice(&reply.body).ok() } else { None }
 }
 
-/// An OCTO error, such as `INVALID_PRODUCT_ID`. Web frameworks also write a member `error`, but not
+/// An OCTO error, such as `INVALID_PRODUCT_ID`. Web frameworks also write a field `error`, but not
 /// in capitals.
-fn error(reply: &Reply) -> Option<messages::Error> {
+fn parse_error_body(reply: &HttpReply) -> Option<messages::Error> {
     let is_code =
         |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_uppercase() || b == b'_');
     let error = if reply.status >= 300 && reply.json {
@@ -35,12 +35,12 @@ fn error(reply: &Reply) -> Option<messages::Error> {
     Some(error).filter(|error| is_code(&error.error))
 }
 
-pub(super) fn code(reply: &Reply) -> Option<String> {
-    error(reply).map(|error| error.error)
+pub(super) fn code(reply: &HttpReply) -> Option<String> {
+    parse_error_body(reply).map(|error| error.error)
 }
 
 /// The status that the code in the body stands for. Without such a code, that of the response.
-fn status(reply: &Reply) -> u16 {
+fn effective_status(reply: &HttpReply) -> u16 {
     match (reply.status, code(reply).as_deref()) {
         (status @ (401 | 403 | 429 | 500..), _) => status,
         (_, Some("UNAUTHORIZED")) => 401,
@@ -55,7 +55,7 @@ fn status(reply: &Reply) -> u16 {
 }
 
 /// Whether there is no booking under the reference, or no hold any more.
-pub(super) fn is_gone(reply: &Reply) -> bool {
+pub(super) fn is_gone(reply: &HttpReply) -> bool {
     match code(reply) {
         Some(code) => code == "INVALID_BOOKING_UUID",
         None => reply.status == 404 && reply.json,
@@ -63,16 +63,18 @@ pub(super) fn is_gone(reply: &Reply) -> bool {
 }
 
 /// Classifies an error.
-pub(super) fn class<T>(reply: &Reply) -> Sent<T> {
-    match (status(reply), error(reply)) {
-        (429, _) => Sent::NoEffect(Fault::Busy { retry_after_s: reply.retry_after_s }),
-        (status @ (401 | 403 | 407), _) => Sent::NoEffect(Fault::NotAccepted { status }),
-        (409, _) if reply.asks_to_come_again() => Sent::Unknown(reply.inconclusive_as(409)),
-        (400..500, Some(error)) if error.error == "INVALID_BOOKING_UUID" => Sent::Spent,
-        (status @ 400..500, Some(error)) => {
-            Sent::Refused(Refusal::said(status, Some(&error.error), error.error_message.as_deref()))
-        }
-        (..300, _) => Sent::Unknown(Fault::Unreadable(None)),
-        (status, _) => Sent::Unknown(reply.inconclusive_as(status)),
+pub(super) fn classify_error<T>(reply: &HttpReply) -> WriteReply<T> {
+    match (effective_status(reply), parse_error_body(reply)) {
+        (429, _) => WriteReply::NoEffect(Fault::Busy { retry_after_s: reply.retry_after_s }),
+        (status @ (401 | 403 | 407), _) => WriteReply::NoEffect(Fault::NotAccepted { status }),
+        (409, _) if reply.has_retry_after() => WriteReply::Unknown(reply.fault_with_status(409)),
+        (400..500, Some(error)) if error.error == "INVALID_BOOKING_UUID" => WriteReply::Spent,
+        (status @ 400..500, Some(error)) => WriteReply::Refused(Refusal::said(
+            status,
+            Some(&error.error),
+            error.error_message.as_deref(),
+        )),
+        (..300, _) => WriteReply::Unknown(Fault::Unreadable(None)),
+        (status, _) => WriteReply::Unknown(reply.fault_with_status(status)),
     }
 }

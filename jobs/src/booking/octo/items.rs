@@ -39,12 +39,12 @@ struct File {
 impl Items {
     /// Returns what the reservation of this booking would say; `None` if no item books the same, or
     /// the booking shows too little. `time_zone` finds that of an `item_code`.
-    pub(super) fn describe(
+    pub(super) fn reservation_details(
         &self,
         booking: &Booking,
         time_zone: impl Fn(&str) -> Option<Zone>,
     ) -> Option<Details> {
-        let units = booking.units();
+        let units = booking.active_units();
         let is = |shown: Option<&str>, id: &str| shown.is_some_and(|shown| is_same_id(shown, id));
         let is_booked = |item: &Item| {
             is(booking.product_id.as_deref(), &item.product)
@@ -53,7 +53,7 @@ impl Items {
         };
         let item_code = self.0.iter().find(|(_, item)| is_booked(item))?.0;
         // A time that cannot be read must not be left out.
-        let starts_at = match booking.booked().local_date_time_start {
+        let starts_at = match booking.booked_availability().local_date_time_start {
             Some(text) => Some(
                 Timestamp::from_micros(
                     time::read(&text, time_zone(item_code).as_ref())?.timestamp_micros(),
@@ -83,7 +83,7 @@ impl Items {
     /// # Errors
     /// One line that names the file and the line of the mistake.
     pub fn read(path: &Path) -> Result<Self, String> {
-        let named = |mistake: String| format!("OCTO_ITEMS ({}): {mistake}", path.display());
+        let named = |error: String| format!("OCTO_ITEMS ({}): {error}", path.display());
         let bytes = std::fs::read(path).map_err(|error| named(error.to_string()))?;
         let text = text_file::decode(&bytes, encoding_rs::UTF_8)
             .map_err(|error| named(format!("{error}; save the file as UTF-8")))?;
@@ -140,7 +140,7 @@ mod tests {
     const TOUR: &str = "[items.TOUR]\nproduct = \"p\"\noption = \"o\"\nunit = \"u\"\n";
 
     #[test]
-    fn a_mistake_is_one_line_that_names_its_place() {
+    fn an_error_is_one_line_that_names_its_place() {
         assert_eq!(
             Items::parse(TOUR).unwrap().0["TOUR"],
             Item { product: "p".into(), option: "o".into(), unit: "u".into() }
@@ -213,7 +213,7 @@ mod tests {
                 "productId": product, "optionId": option,
                 "unitItems": [unit, unit], "contact": {"fullName": "taro"}, "notes": "window",
                 "availability": {"localDateTimeStart": "2031-07-01T10:00:00+01:00"}});
-            items.describe(&serde_json::from_value(booking).unwrap(), |_| None)
+            items.reservation_details(&serde_json::from_value(booking).unwrap(), |_| None)
         };
         let details = booking("p", "o", "adult").unwrap();
         assert_eq!(

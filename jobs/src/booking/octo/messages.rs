@@ -1,4 +1,4 @@
-//! The parts of OCTO's JSON that we read (<https://docs.octo.travel>). Members that some suppliers
+//! The parts of OCTO's JSON that we read (<https://docs.octo.travel>). Fields that some suppliers
 //! leave out or send as null are optional.
 
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -51,7 +51,7 @@ pub(super) struct Restrictions {
 }
 
 /// A date, or a time on it, that can be booked or is booked. A booking shows only some of the
-/// members.
+/// fields.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Availability {
@@ -105,7 +105,7 @@ pub(super) struct UnitItem {
 
 impl Booking {
     /// The units that are booked.
-    pub(super) fn units(&self) -> Vec<&UnitItem> {
+    pub(super) fn active_units(&self) -> Vec<&UnitItem> {
         self.unit_items
             .iter()
             .filter(|unit| !matches!(unit.status.as_deref(), Some("CANCELLED" | "EXPIRED")))
@@ -114,7 +114,7 @@ impl Booking {
 
     /// What is booked. Some suppliers show only its id, which usually is the time at which it
     /// starts.
-    pub(super) fn booked(&self) -> Availability {
+    pub(super) fn booked_availability(&self) -> Availability {
         let mut booked = self.availability.clone().unwrap_or_default();
         booked.id = booked.id.or_else(|| self.availability_id.clone());
         booked.local_date_time_start = booked.local_date_time_start.or_else(|| booked.id.clone());
@@ -131,7 +131,7 @@ pub(super) struct Error {
 
 /// Reads a list. Entries that cannot be read are left out, because one odd entry says nothing about
 /// the others.
-pub(super) fn list<T: DeserializeOwned>(entries: Vec<Value>) -> Vec<T> {
+pub(super) fn parse_valid_entries<T: DeserializeOwned>(entries: Vec<Value>) -> Vec<T> {
     entries.into_iter().filter_map(|entry| serde_json::from_value(entry).ok()).collect()
 }
 
@@ -142,7 +142,7 @@ fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
     Option::deserialize(json).map(Option::unwrap_or_default)
 }
 
-/// Tells null from a missing member.
+/// Tells null from a missing field.
 fn present<'de, D: Deserializer<'de>>(json: D) -> Result<Option<Option<String>>, D::Error> {
     Option::deserialize(json).map(Some)
 }

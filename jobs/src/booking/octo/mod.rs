@@ -25,30 +25,31 @@ use tokio::sync::Mutex;
 pub use items::{Item, Items};
 
 use crate::booking::adapter::{
-    Adapter, Applied, BookingState, Fault, Habits, Inspected, Lookup, Sent,
+    Adapter, AdapterProperties, AppliedChange, BookingState, Fault, InspectedBooking, Lookup,
+    WriteReply,
 };
-use crate::booking::age::unstamped;
-use crate::booking::client::{Client, HttpSettings, LOOK_UP, Reply, SetUpError};
+use crate::booking::age::reject_cached_absence;
+use crate::booking::client::{Client, HttpReply, HttpSettings, LOOK_UP, SetUpError};
 use crate::booking::shown::{Shown, ShownTime};
 use crate::booking::{
     Booking, CheckError, Context, Created, NewBooking, Reason, Refusal, Standing, is_booking_id,
     is_same_id,
 };
 use crate::process::boot_clock::{BootInstant, millis};
-use catalogue::{Wanted, contact};
-use errors::{class, code, is_gone, read, unanswered};
-use products::{CATALOGUE_VALID, Known};
-use schedule::Schedule;
+use catalogue::{RequestedUnits, contact};
+use errors::{classify_error, code, is_gone, parse_success_body, read_fault};
+use products::{CATALOGUE_TTL, ProductCache};
+use schedule::ProductSchedule;
 
 const SECOND_US: i64 = 1_000_000;
-const REASON: &str = "cancelled by the reseller";
+const CANCELLATION_REASON: &str = "cancelled by the reseller";
 
 #[derive(Debug)]
 pub struct OctoBookingSystem {
     client: Client,
     headers: HeaderMap,
     items: Items,
-    known: Mutex<Known>,
+    known: Mutex<ProductCache>,
 }
 
 impl OctoBookingSystem {
@@ -67,8 +68,8 @@ impl OctoBookingSystem {
 
     /// The supplier's name, if it tells.
     pub async fn supplier(&self) -> Option<String> {
-        let reply = self.ask(self.question(Method::GET, "supplier")).await.ok()?;
-        read::<Value>(&reply)?["name"].as_str().map(str::to_owned)
+        let reply = self.send_read(self.build_read_request(Method::GET, "supplier")).await.ok()?;
+        parse_success_body::<Value>(&reply)?["name"].as_str().map(str::to_owned)
     }
 
     fn request(&self, method: Method, path: &[&str], trace: &str) -> RequestBuilder {
@@ -77,13 +78,17 @@ impl OctoBookingSystem {
 
     /// The booking in a response, which must be the one of this reference. `None`: the response is
     /// an error.
-    fn booking(reply: &Reply, reference: &str) -> Option<Result<messages::Booking, Fault>> {
+    fn parse_booking(
+        reply: &HttpReply,
+        reference: &str,
+    ) -> Option<Result<messages::Booking, Fault>> {
         if reply.status >= 300 {
             return None;
         }
-        let lacks =
-            |member: &str| read::<Value>(reply).is_some_and(|body| !body[member].is_string());
-        let cause = match read::<messages::Booking>(reply) {
+        let lacks = |field: &str| {
+            parse_success_body::<Value>(reply).is_some_and(|body| !body[field].is_string())
+        };
+        let cause = match parse_success_body::<messages::Booking>(reply) {
             Some(booking) if !is_same_id(&booking.uuid, reference) => "`uuid` is not ours",
             Some(booking) if !is_booking_id(&booking.id) => {
                 "`id` is blank, too long, or has a control character"
@@ -99,38 +104,42 @@ impl OctoBookingSystem {
     }
 
     /// What the booking in a response says.
-    fn found(reply: &Reply, reference: &str, schedule: &Schedule) -> Option<Lookup> {
-        let booking = Self::booking(reply, reference)?;
-        Some(booking.map_or_else(Lookup::Unknown, |one| state_by(&one, schedule)))
+    fn classify_booking(
+        reply: &HttpReply,
+        reference: &str,
+        schedule: &ProductSchedule,
+    ) -> Option<Lookup> {
+        let booking = Self::parse_booking(reply, reference)?;
+        Some(booking.map_or_else(Lookup::Unknown, |one| to_lookup_with_schedule(&one, schedule)))
     }
 
     /// Looks the booking up. `None`: the supplier has none.
     async fn find(&self, reference: &str) -> Result<Option<messages::Booking>, Fault> {
         let request = self.request(Method::GET, &["bookings", reference], reference);
-        let reply = self.client.exchange(LOOK_UP, request).await.map_err(Fault::from)?;
-        match Self::booking(&reply, reference) {
+        let reply = self.client.send_instrumented(LOOK_UP, request).await.map_err(Fault::from)?;
+        match Self::parse_booking(&reply, reference) {
             Some(booking) => booking.map(Some),
             None if is_gone(&reply) => Ok(None),
-            None => Err(unanswered(&reply)),
+            None => Err(read_fault(&reply)),
         }
     }
 
-    /// As [`state`], but reads the time of a booking that stands as its product says. It asks for the
-    /// products only if there is a time to compare.
-    async fn state_of_item(
+    /// Like [`state`], but reads the time of a booking that is active as its product says. It asks
+    /// for the products only if there is a time to compare.
+    async fn to_lookup_with_catalogue(
         &self,
         booking: &messages::Booking,
         context: &Context<'_>,
     ) -> Result<Lookup, Fault> {
         let has_time = |details: &&Details| details.starts_at.is_some();
         match (
-            state(booking),
+            to_lookup(booking),
             context.changed_to.filter(has_time).or(context.details.filter(has_time)),
         ) {
             (found @ Lookup::Found(_), Some(details)) => {
                 let catalogue = self.catalogue().await?;
                 let item = catalogue.find(&details.item_code);
-                Ok(item.map_or(found, |item| state_by(booking, &item.schedule)))
+                Ok(item.map_or(found, |item| to_lookup_with_schedule(booking, &item.schedule)))
             }
             (state, _) => Ok(state),
         }
@@ -141,10 +150,10 @@ impl OctoBookingSystem {
 impl Adapter for OctoBookingSystem {
     async fn check(&self) -> Result<(), CheckError> {
         match self.read_catalogue().await {
-            Ok((_, mistakes)) if !mistakes.is_empty() => Err(CheckError::Mistakes(mistakes)),
+            Ok((_, errors)) if !errors.is_empty() => Err(CheckError::Mistakes(errors)),
             Ok((catalogue, _)) => {
-                *self.known.lock().await = Known {
-                    ask_at: Some(BootInstant::now().plus_ms(millis(CATALOGUE_VALID))),
+                *self.known.lock().await = ProductCache {
+                    ask_at: Some(BootInstant::now().plus_ms(millis(CATALOGUE_TTL))),
                     catalogue: Some(catalogue),
                 };
                 Ok(())
@@ -154,28 +163,32 @@ impl Adapter for OctoBookingSystem {
     }
 
     /// Makes a hold. Nothing before its request has an effect.
-    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> Sent<Created> {
+    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> WriteReply<Created> {
         let extras = context.extras;
         let details = new.details;
         let quantity = i64::from(new.details.quantity);
         if !self.items.0.contains_key(&details.item_code) {
             let detail = format!("There is no item `{}`.", details.item_code);
-            return Sent::Refused(Refusal::before_sending(Reason::NotAvailable, detail));
+            return WriteReply::Refused(Refusal::before_sending(Reason::NotAvailable, detail));
         }
         let catalogue = match self.catalogue().await {
             Ok(catalogue) => catalogue,
-            Err(why) => return Sent::NoEffect(why),
+            Err(why) => return WriteReply::NoEffect(why),
         };
         let Some(item) = catalogue.find(&details.item_code) else {
-            return Sent::NoEffect(Fault::NotInCatalogue);
+            return WriteReply::NoEffect(Fault::NotInCatalogue);
         };
         if let Err(refusal) =
             item.check_quantity(quantity).and_then(|()| item.check_contact(extras))
         {
-            return Sent::Refused(refusal);
+            return WriteReply::Refused(refusal);
         }
         let availability = match self
-            .availability(item, details.starts_at, Wanted { total: quantity, more: quantity })
+            .availability(
+                item,
+                details.starts_at,
+                RequestedUnits { total: quantity, more: quantity },
+            )
             .await
         {
             Ok(availability) => availability,
@@ -194,22 +207,22 @@ impl Adapter for OctoBookingSystem {
             body["availabilityId"] = json!(availability.id);
         }
         if !(new.lease_lasts)() {
-            return Sent::NoEffect(Fault::LeaseTooShort);
+            return WriteReply::NoEffect(Fault::LeaseTooShort);
         }
         let request = self.request(Method::POST, &["bookings"], new.reservation_id).json(&body);
-        let reply = match self.client.exchange("book", request).await {
+        let reply = match self.client.send_instrumented("book", request).await {
             Ok(reply) => reply,
             Err(failed) => return failed.into(),
         };
-        if let Some(found) = Self::found(&reply, new.reference, &item.schedule) {
-            return created(reply.status, found, context);
+        if let Some(found) = Self::classify_booking(&reply, new.reference, &item.schedule) {
+            return to_create_reply(reply.status, found, context);
         }
-        let result = class(&reply);
+        let result = classify_error(&reply);
         // The reference was used before. If its hold is gone, it can never be used again.
-        if result == Sent::Spent {
-            return match unstamped(self.look_up(&Context::new(new.reference))).await {
-                Lookup::NotFound => Sent::Spent,
-                found => created(reply.status, found, context),
+        if result == WriteReply::Spent {
+            return match reject_cached_absence(self.look_up(&Context::new(new.reference))).await {
+                Lookup::NotFound => WriteReply::Spent,
+                found => to_create_reply(reply.status, found, context),
             };
         }
         // Some suppliers say that with a 500. But after a 5xx this very request may still take
@@ -217,17 +230,17 @@ impl Adapter for OctoBookingSystem {
         if new.used_before && reply.status >= 500 {
             return match self.look_up(&Context::new(new.reference)).await {
                 Lookup::NotFound | Lookup::Spent | Lookup::Unknown(_) => result,
-                found => created(reply.status, found, context),
+                found => to_create_reply(reply.status, found, context),
             };
         }
         result
     }
 
-    async fn confirm(&self, held: &NewBooking<'_>, context: &Context<'_>) -> Sent<Booking> {
+    async fn confirm(&self, held: &NewBooking<'_>, context: &Context<'_>) -> WriteReply<Booking> {
         let extras = context.extras;
         let catalogue = match self.catalogue().await {
             Ok(catalogue) => catalogue,
-            Err(why) => return Sent::NoEffect(why),
+            Err(why) => return WriteReply::NoEffect(why),
         };
         // The item may have been removed since it was held.
         let item = catalogue.find(&held.details.item_code);
@@ -239,48 +252,48 @@ impl Adapter for OctoBookingSystem {
             ),
         });
         if !(held.lease_lasts)() {
-            return Sent::NoEffect(Fault::LeaseTooShort);
+            return WriteReply::NoEffect(Fault::LeaseTooShort);
         }
         let request = self
             .request(Method::POST, &["bookings", held.reference, "confirm"], held.reservation_id)
             .json(&body);
-        let reply = match self.client.exchange("confirm", request).await {
+        let reply = match self.client.send_instrumented("confirm", request).await {
             Ok(reply) => reply,
             Err(failed) => return failed.into(),
         };
         let schedule = item.map(|item| item.schedule.clone()).unwrap_or_default();
-        match Self::found(&reply, held.reference, &schedule) {
-            Some(Lookup::Found(result)) => Sent::Done { status: reply.status, result },
-            Some(Lookup::Pending(booking)) => Sent::pending(reply.status, booking, context),
-            Some(Lookup::Spent) => Sent::Spent,
+        match Self::classify_booking(&reply, held.reference, &schedule) {
+            Some(Lookup::Found(result)) => WriteReply::Done { status: reply.status, result },
+            Some(Lookup::Pending(booking)) => WriteReply::pending(reply.status, booking, context),
+            Some(Lookup::Spent) => WriteReply::Spent,
             Some(Lookup::Refused(_) | Lookup::Declined | Lookup::Lost | Lookup::HoldCancelled) => {
-                Sent::Refused(Refusal::with_status(reply.status))
+                WriteReply::Refused(Refusal::with_status(reply.status))
             }
-            Some(Lookup::Held | Lookup::NotFound) => Sent::Unknown(Fault::Undecided),
-            Some(Lookup::Unknown(why)) => Sent::Unknown(why),
-            None if is_gone(&reply) => Sent::Spent,
-            None => class(&reply),
+            Some(Lookup::Held | Lookup::NotFound) => WriteReply::Unknown(Fault::Undecided),
+            Some(Lookup::Unknown(why)) => WriteReply::Unknown(why),
+            None if is_gone(&reply) => WriteReply::Spent,
+            None => classify_error(&reply),
         }
     }
 
-    async fn change(&self, context: &Context<'_>, _key: &str, details: &Details) -> Sent {
+    async fn change(&self, context: &Context<'_>, _key: &str, details: &Details) -> WriteReply {
         self.change_booking(context, details).await
     }
 
-    async fn cancel(&self, context: &Context<'_>, _key: &str) -> Sent {
+    async fn cancel(&self, context: &Context<'_>, _key: &str) -> WriteReply {
         let reference = context.reference;
-        let body = json!({"reason": REASON});
+        let body = json!({"reason": CANCELLATION_REASON});
         let request =
             self.request(Method::POST, &["bookings", reference, "cancel"], reference).json(&body);
-        let mut reply = self.client.exchange("cancel", request).await;
-        // Some suppliers have only the older address.
+        let mut reply = self.client.send_instrumented("cancel", request).await;
+        // Some suppliers have only the older URL.
         if let Ok(answer) = &reply
             && matches!(answer.status, 404 | 405)
             && code(answer).is_none()
         {
             reply = self
                 .client
-                .exchange(
+                .send_instrumented(
                     "cancel",
                     self.request(Method::DELETE, &["bookings", reference], reference).json(&body),
                 )
@@ -290,27 +303,30 @@ impl Adapter for OctoBookingSystem {
             Ok(reply) => reply,
             Err(failed) => return failed.into(),
         };
-        match Self::found(&reply, reference, &Schedule::default()) {
+        match Self::classify_booking(&reply, reference, &ProductSchedule::default()) {
             Some(Lookup::Found(_) | Lookup::Pending(_) | Lookup::Held) => {
-                Sent::Unknown(Fault::Undecided)
+                WriteReply::Unknown(Fault::Undecided)
             }
-            Some(Lookup::Unknown(why)) => Sent::Unknown(why),
-            Some(_) => Sent::Done { status: reply.status, result: Applied::default() },
+            Some(Lookup::Unknown(why)) => WriteReply::Unknown(why),
+            Some(_) => WriteReply::Done { status: reply.status, result: AppliedChange::default() },
             // The engine finds out by a lookup what became of it.
-            None if is_gone(&reply) => Sent::Refused(Refusal::with_status(reply.status)),
-            None => class(&reply),
+            None if is_gone(&reply) => WriteReply::Refused(Refusal::with_status(reply.status)),
+            None => classify_error(&reply),
         }
     }
 
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
         match self.find(context.reference).await {
-            Ok(Some(booking)) => match self.state_of_item(&booking, context).await {
+            Ok(Some(booking)) => match self.to_lookup_with_catalogue(&booking, context).await {
                 Ok(Lookup::Pending(_)) if !context.awaits_decision => {
                     Lookup::Unknown(Fault::Undecided)
                 }
                 Ok(_)
                     if booking.status == "REJECTED"
-                        && context.is_declined_change(&shown(&booking, &Schedule::default())) =>
+                        && context.is_declined_change(&shown_values(
+                            &booking,
+                            &ProductSchedule::default(),
+                        )) =>
                 {
                     Lookup::Declined
                 }
@@ -323,7 +339,7 @@ impl Adapter for OctoBookingSystem {
                 Ok(state) => state,
                 // Only the outcome of a change depends on the times.
                 Err(why) if context.changed_to.is_some() => Lookup::Unknown(why),
-                Err(_) => state(&booking),
+                Err(_) => to_lookup(&booking),
             },
             Ok(None) => Lookup::NotFound,
             Err(why) => Lookup::Unknown(why),
@@ -337,19 +353,22 @@ impl Adapter for OctoBookingSystem {
             {
                 Ok(Standing::Ended { booking_id: booking.id })
             }
-            Some(booking) => self.state_of_item(&booking, context).await?.standing(),
+            Some(booking) => self.to_lookup_with_catalogue(&booking, context).await?.standing(),
             None => Ok(Standing::NotFound),
         }
     }
 
-    async fn inspect(&self, context: &Context<'_>) -> Result<Option<Inspected>, Fault> {
+    async fn inspect(&self, context: &Context<'_>) -> Result<Option<InspectedBooking>, Fault> {
         let Some(found) = self.find(context.reference).await? else { return Ok(None) };
         // A guest gets the tickets even if the products cannot be read.
-        let read = self.state_of_item(&found, context).await.unwrap_or_else(|_| state(&found));
+        let read = self
+            .to_lookup_with_catalogue(&found, context)
+            .await
+            .unwrap_or_else(|_| to_lookup(&found));
         let state = match (read, found.status.as_str()) {
             (Lookup::Found(booking), _) => {
-                let inspected = Inspected::new(booking, BookingState::Booked);
-                return Ok(Some(Inspected { details: tickets(&found), ..inspected }));
+                let inspected = InspectedBooking::new(booking, BookingState::Booked);
+                return Ok(Some(InspectedBooking { details: tickets(&found), ..inspected }));
             }
             (_, "CANCELLED") => BookingState::Cancelled,
             (_, "EXPIRED") => BookingState::Expired,
@@ -357,33 +376,43 @@ impl Adapter for OctoBookingSystem {
             (Lookup::Unknown(why @ Fault::Unreadable(_)), _) => return Err(why),
             _ => BookingState::Pending,
         };
-        let booking = Booking { shown: shown(&found, &Schedule::default()), booking_id: found.id };
-        Ok(Some(Inspected::new(booking, state)))
+        let booking = Booking {
+            shown: shown_values(&found, &ProductSchedule::default()),
+            booking_id: found.id,
+        };
+        Ok(Some(InspectedBooking::new(booking, state)))
     }
 
     async fn describe(&self, reference: &str) -> Option<Details> {
         let booking = self.find(reference).await.ok()??;
         let catalogue = self.catalogue().await.ok();
-        self.items.describe(&booking, |item_code| {
+        self.items.reservation_details(&booking, |item_code| {
             catalogue.as_ref()?.find(item_code)?.schedule.zone.clone()
         })
     }
 
-    fn habits(&self) -> Habits {
-        let habits = Habits { holds: true, asks_first: true, ..Habits::default() };
+    fn properties(&self) -> AdapterProperties {
+        let properties =
+            AdapterProperties { holds: true, asks_first: true, ..AdapterProperties::default() };
         let delays_lookups = self.client.age_detector.has_seen_age();
-        Habits { delays_lookups, repeats_changes: true, decides_later: true, ..habits }
+        AdapterProperties {
+            delays_lookups,
+            repeats_changes: true,
+            decides_later: true,
+            ..properties
+        }
     }
 }
 
-/// As [`state_by`], without a product.
-fn state(booking: &messages::Booking) -> Lookup {
-    state_by(booking, &Schedule::default())
+/// Like [`to_lookup_with_schedule`], without a product.
+fn to_lookup(booking: &messages::Booking) -> Lookup {
+    to_lookup_with_schedule(booking, &ProductSchedule::default())
 }
 
 /// What the status of a booking means.
-fn state_by(booking: &messages::Booking, schedule: &Schedule) -> Lookup {
-    let read = || Booking { booking_id: booking.id.clone(), shown: shown(booking, schedule) };
+fn to_lookup_with_schedule(booking: &messages::Booking, schedule: &ProductSchedule) -> Lookup {
+    let read =
+        || Booking { booking_id: booking.id.clone(), shown: shown_values(booking, schedule) };
     match booking.status.as_str() {
         "ON_HOLD" => Lookup::Held,
         // A booking that the supplier has upgraded or moved to another one still has its guest.
@@ -398,32 +427,35 @@ fn state_by(booking: &messages::Booking, schedule: &Schedule) -> Lookup {
     }
 }
 
-fn created(status: u16, found: Lookup, context: &Context<'_>) -> Sent<Created> {
+fn to_create_reply(status: u16, found: Lookup, context: &Context<'_>) -> WriteReply<Created> {
     match found {
-        Lookup::Found(booking) => Sent::Done { status, result: Created::Booked(booking) },
-        Lookup::Held => Sent::Done { status, result: Created::Held },
-        Lookup::HoldCancelled | Lookup::Refused(_) => Sent::Refused(Refusal::with_status(status)),
-        Lookup::Spent => Sent::Spent,
-        Lookup::Pending(booking) => Sent::pending(status, booking, context),
-        Lookup::NotFound | Lookup::Declined | Lookup::Lost => Sent::Unknown(Fault::Undecided),
-        Lookup::Unknown(why) => Sent::Unknown(why),
+        Lookup::Found(booking) => WriteReply::Done { status, result: Created::Booked(booking) },
+        Lookup::Held => WriteReply::Done { status, result: Created::Held },
+        Lookup::HoldCancelled | Lookup::Refused(_) => {
+            WriteReply::Refused(Refusal::with_status(status))
+        }
+        Lookup::Spent => WriteReply::Spent,
+        Lookup::Pending(booking) => WriteReply::pending(status, booking, context),
+        Lookup::NotFound | Lookup::Declined | Lookup::Lost => WriteReply::Unknown(Fault::Undecided),
+        Lookup::Unknown(why) => WriteReply::Unknown(why),
     }
 }
 
 /// The voucher of the booking and the tickets of its units, as the supplier has written them.
 fn tickets(booking: &messages::Booking) -> Option<Map<String, Value>> {
-    let tickets: Vec<_> = booking.units().iter().filter_map(|unit| unit.ticket.clone()).collect();
+    let tickets: Vec<_> =
+        booking.active_units().iter().filter_map(|unit| unit.ticket.clone()).collect();
     let tickets = (!tickets.is_empty()).then(|| tickets.into());
-    let members = [("voucher", booking.voucher.clone()), ("tickets", tickets)];
+    let fields = [("voucher", booking.voucher.clone()), ("tickets", tickets)];
     let details: Map<_, _> =
-        members.into_iter().filter_map(|(name, value)| Some((name.into(), value?))).collect();
+        fields.into_iter().filter_map(|(name, value)| Some((name.into(), value?))).collect();
     (!details.is_empty()).then_some(details)
 }
 
 /// Without the zone of the product, a time that has no offset is not shown.
-fn shown(booking: &messages::Booking, schedule: &Schedule) -> Shown {
-    let booked = booking.booked();
-    let period = schedule.period(&booked);
+fn shown_values(booking: &messages::Booking, schedule: &ProductSchedule) -> Shown {
+    let booked = booking.booked_availability();
+    let period = schedule.admission_period(&booked);
     let starts_at = schedule.start(&booked).and_then(|start| {
         let start = Timestamp::from_micros(start.timestamp_micros()).ok()?;
         let us = match &period {
@@ -432,7 +464,7 @@ fn shown(booking: &messages::Booking, schedule: &Schedule) -> Shown {
         };
         Some(Some(ShownTime::within(start, us)))
     });
-    Shown::new(i64::try_from(booking.units().len()).ok(), starts_at, booking.notes.clone())
+    Shown::new(i64::try_from(booking.active_units().len()).ok(), starts_at, booking.notes.clone())
         .with_days_in(period.and(schedule.zone.clone()))
 }
 

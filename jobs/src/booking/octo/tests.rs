@@ -6,7 +6,7 @@ fn the_status_of_a_booking_decides_what_a_worker_does_next() {
     let of = |status: &str, confirmed_at: Option<&str>| {
         let booking =
             json!({"id": "OC-1", "uuid": "u", "status": status, "utcConfirmedAt": confirmed_at});
-        state(&serde_json::from_value(booking).unwrap())
+        to_lookup(&serde_json::from_value(booking).unwrap())
     };
     assert_eq!(of("ON_HOLD", None), Lookup::Held);
     for status in ["CONFIRMED", "REDEEMED", "NO_SHOW", "UPGRADED", "REBOOKED"] {
@@ -31,50 +31,54 @@ fn the_status_of_a_booking_decides_what_a_worker_does_next() {
 
 #[test]
 fn the_code_of_an_error_decides_before_its_status() {
-    let reply = |status, body: &str| Reply {
+    let reply = |status, body: &str| HttpReply {
         status,
         headers: HeaderMap::new(),
         retry_after_s: 7,
         json: body.starts_with('{'),
         body: body.into(),
     };
-    let misconfigured = |status| Sent::NoEffect(Fault::NotAccepted { status });
-    let unknown = |status| Sent::Unknown(Fault::Status { status, retry_after: None });
+    let misconfigured = |status| WriteReply::NoEffect(Fault::NotAccepted { status });
+    let unknown = |status| WriteReply::Unknown(Fault::Status { status, retry_after: None });
     let unauthorized = r#"{"error":"UNAUTHORIZED"}"#;
     let sold_out = r#"{"error":"UNPROCESSABLE_ENTITY","errorMessage":"Sold out"}"#;
     for (status, body, expected) in [
-        (429, "{}", Sent::NoEffect(Fault::Busy { retry_after_s: 7 })),
+        (429, "{}", WriteReply::NoEffect(Fault::Busy { retry_after_s: 7 })),
         (401, "{}", misconfigured(401)),
         (400, unauthorized, misconfigured(401)),
         (403, "no JSON", misconfigured(403)),
         (400, r#"{"error":"FORBIDDEN"}"#, misconfigured(403)),
-        (400, r#"{"error":"INVALID_BOOKING_UUID"}"#, Sent::Spent),
-        (400, r#"{"error":"TOO_MANY_REQUESTS"}"#, Sent::NoEffect(Fault::Busy { retry_after_s: 7 })),
+        (400, r#"{"error":"INVALID_BOOKING_UUID"}"#, WriteReply::Spent),
+        (
+            400,
+            r#"{"error":"TOO_MANY_REQUESTS"}"#,
+            WriteReply::NoEffect(Fault::Busy { retry_after_s: 7 }),
+        ),
         (
             400,
             r#"{"error":"INVALID_OPTION_ID"}"#,
-            Sent::Refused(Refusal::said(400, Some("INVALID_OPTION_ID"), None)),
+            WriteReply::Refused(Refusal::said(400, Some("INVALID_OPTION_ID"), None)),
         ),
         (
             400,
             sold_out,
-            Sent::Refused(Refusal::said(400, Some("UNPROCESSABLE_ENTITY"), Some("Sold out"))),
+            WriteReply::Refused(Refusal::said(400, Some("UNPROCESSABLE_ENTITY"), Some("Sold out"))),
         ),
         (400, r#"{"error":"INTERNAL_SERVER_ERROR"}"#, unknown(500)),
         (400, r#"{"error":"SERVICE_UNAVAILABLE"}"#, unknown(503)),
         (400, r#"{"error":"Bad Request"}"#, unknown(400)),
         (400, r#"{"error":""}"#, unknown(400)),
         (500, r#"{"error":"INVALID_OPTION_ID"}"#, unknown(500)),
-        (200, unauthorized, Sent::Unknown(Fault::Unreadable(None))),
+        (200, unauthorized, WriteReply::Unknown(Fault::Unreadable(None))),
     ] {
-        assert_eq!(class::<()>(&reply(status, body)), expected, "{status} {body}");
+        assert_eq!(classify_error::<()>(&reply(status, body)), expected, "{status} {body}");
     }
-    assert_eq!(unanswered(&reply(400, unauthorized)), Fault::NotAccepted { status: 401 });
-    let busy = unanswered(&reply(400, r#"{"error":"TOO_MANY_REQUESTS"}"#));
+    assert_eq!(read_fault(&reply(400, unauthorized)), Fault::NotAccepted { status: 401 });
+    let busy = read_fault(&reply(400, r#"{"error":"TOO_MANY_REQUESTS"}"#));
     assert_eq!(busy, Fault::Busy { retry_after_s: 7 });
-    let failed = unanswered(&reply(400, r#"{"error":"INTERNAL_SERVER_ERROR"}"#));
+    let failed = read_fault(&reply(400, r#"{"error":"INTERNAL_SERVER_ERROR"}"#));
     assert_eq!(failed, Fault::Status { status: 500, retry_after: None });
-    let is_read = |status, body| read::<Value>(&reply(status, body)).is_some();
+    let is_read = |status, body| parse_success_body::<Value>(&reply(status, body)).is_some();
     assert_eq!(
         [is_read(200, "{}"), is_read(300, "{}"), is_read(500, "{}"), is_read(200, "no JSON")],
         [true, false, false, false]
@@ -92,15 +96,15 @@ fn an_incomplete_list_of_products_is_soon_read_again() {
     let list = |ids: &[&str]| {
         let product =
             |id: &&str| json!({"id": id, "options": [{"id": "o", "units": [{"id": "u"}]}]});
-        let (catalogue, mistakes) =
+        let (catalogue, errors) =
             catalogue::Catalogue::new(&items, &ids.iter().map(product).collect::<Vec<_>>());
-        Ok((std::sync::Arc::new(catalogue), mistakes))
+        Ok((std::sync::Arc::new(catalogue), errors))
     };
-    let mut known = Known::default();
+    let mut known = ProductCache::default();
     for (listed, finds_b, minutes) in
         [(&[][..], false, 1), (&["a"], false, 1), (&["a", "b"], true, 60), (&["a"], true, 1)]
     {
-        known.learn(list(listed)).unwrap();
+        known.update_cache(list(listed)).unwrap();
         assert_eq!(known.catalogue.as_ref().unwrap().find("B").is_some(), finds_b, "{listed:?}");
         let asks_in_s = known.ask_at.unwrap().left().as_secs_f64();
         assert!(

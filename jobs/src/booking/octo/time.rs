@@ -14,8 +14,10 @@ pub(super) fn read(text: &str, zone: Option<&Zone>) -> Option<DateTime<FixedOffs
     time.or_else(|| {
         let local = LOCAL.iter().find_map(|form| NaiveDateTime::parse_from_str(text, form).ok());
         let zone = zone?;
-        let at = local
-            .map_or_else(|| zone.start_of(text.parse::<NaiveDate>().ok()?), |at| zone.first(at));
+        let at = local.map_or_else(
+            || zone.start_of(text.parse::<NaiveDate>().ok()?),
+            |at| zone.earliest_instant(at),
+        );
         Some(zone.local(at?))
     })
 }

@@ -7,7 +7,7 @@ use minijinja::value::ValueKind;
 use minijinja::{Error, State, filters};
 use serde_json::{Value, json};
 
-use super::template::Scope;
+use super::template::VariableScope;
 
 /// With this name in its scope, `length` counts the rows inside an object.
 const COUNTS_ROWS: &str = "length counts rows";
@@ -22,15 +22,15 @@ pub(super) enum Ambiguity {
 
 impl Ambiguity {
     /// The scope in which the condition has its other meaning.
-    pub(super) fn other_scope(self, scope: &Scope) -> Scope {
+    pub(super) fn alternative_scope(self, scope: &VariableScope) -> VariableScope {
         let names = match self {
             Self::ArithmeticOnTexts => json!({
-                "headers": with_numbers(scope.json_of("headers")),
-                "body": with_numbers(scope.json_of("body")),
+                "headers": parse_numeric_strings(scope.json_of("headers")),
+                "body": parse_numeric_strings(scope.json_of("body")),
             }),
             Self::LengthOfObject => json!({COUNTS_ROWS: true}),
         };
-        scope.and(&Scope::of(&names))
+        scope.union(&VariableScope::of(&names))
     }
 
     /// Continues a sentence about the condition.
@@ -47,14 +47,14 @@ impl Ambiguity {
 }
 
 /// Turns "20" into 20. An id such as "07" stays a text.
-fn with_numbers(value: Value) -> Value {
+fn parse_numeric_strings(value: Value) -> Value {
     match value {
         Value::String(text) => match text.parse::<i64>() {
             Ok(number) if number.to_string() == text => number.into(),
             _ => text.into(),
         },
         Value::Object(fields) => {
-            fields.into_iter().map(|(name, value)| (name, with_numbers(value))).collect()
+            fields.into_iter().map(|(name, value)| (name, parse_numeric_strings(value))).collect()
         }
         other => other,
     }

@@ -7,7 +7,7 @@
 use minijinja::value::ValueKind;
 use minijinja::{Error, ErrorKind, Value};
 
-use super::language::failure;
+use super::language::filter_error;
 
 /// A mapping cannot name this filter, because `FILTERS` does not list it.
 pub(super) const FILTER: &str = "compare";
@@ -105,20 +105,20 @@ pub(super) fn compare(chain: &Value, is_strict: bool, needs_numbers: &str) -> Re
         let has_number = left.is_number() || right.is_number();
         let has_no_order = is_order && is_mixed && (is_strict || (has_text && has_number));
         if has_no_order && (left.is_none() || right.is_none()) {
-            return Err(failure(
+            return Err(filter_error(
                 "it compares with null, which may mean \"not counted\"; compare the number of rows \
                  with the page size instead, as in `body.results | length < 100`",
             ));
         }
         let has_boolean = left.kind() == ValueKind::Bool || right.kind() == ValueKind::Bool;
         if operator == needs_numbers && has_text && has_boolean {
-            return Err(failure(
+            return Err(filter_error(
                 "it compares true or false with another word; compare the header with the text \
                  that it has on the last page",
             ));
         }
         if has_no_order || (operator == needs_numbers && has_text && has_number) {
-            return Err(failure(
+            return Err(filter_error(
                 "it compares a number with something else; give `| int` a text with only digits",
             ));
         }

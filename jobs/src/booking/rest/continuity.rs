@@ -16,14 +16,14 @@ use super::Mapping;
 use crate::booking::latest_bookings::{BookingsLookup, LatestBookings};
 use crate::booking::{BookingSystem, Unknown};
 
-const SAMPLE: &str = "00000000-0000-7000-8000-000000000000";
+const SAMPLE_REFERENCE: &str = "00000000-0000-7000-8000-000000000000";
 /// Separates the sample from the hash of `BOOKING_URL`, in the note of a file without `[find]`.
 const AT_URL: &str = "-at-";
 /// Follows the hash if the file claims deduplication.
 const DEDUPLICATES: &str = "-deduplicates";
 /// Ends that note if the file has no `[cancel]`.
 const NEVER_CANCELS: &str = "-never-cancels";
-const OTHER_URL: &str = "this database was used with another BOOKING_URL, and without [find] nothing \
+const URL_CHANGED_MESSAGE: &str = "this database was used with another BOOKING_URL, and without [find] nothing \
      shows whether this is the same booking system. Give all processes the same BOOKING_URL. If the \
      system has moved and kept its ids, run `reservation-ctl booking moved --reason ...` with the \
      new URL";
@@ -37,8 +37,10 @@ impl Mapping {
     /// where a stored id is a stranger's booking and a repeated request is a new one.
     #[must_use]
     pub fn sample_reference(&self) -> String {
-        let sample =
-            self.reference.as_ref().map_or_else(|| SAMPLE.to_owned(), |form| form.of(SAMPLE));
+        let sample = self
+            .reference
+            .as_ref()
+            .map_or_else(|| SAMPLE_REFERENCE.to_owned(), |form| form.hash_uuid(SAMPLE_REFERENCE));
         if self.has_find() {
             return sample;
         }
@@ -47,15 +49,16 @@ impl Mapping {
         format!("{sample}{AT_URL}{}{claim}{cancellation}", self.url_hash)
     }
 
-    /// Adds `BOOKING_URL` for [`Mapping::sample_reference`]. It is hashed, because its path may hold
-    /// a secret.
-    pub(super) fn used_at(self, url: &Url) -> Self {
+    /// Adds `BOOKING_URL` for [`Mapping::sample_reference`]. It is hashed, because its path may
+    /// hold a secret.
+    pub(super) fn with_url_hash(self, url: &Url) -> Self {
         let hash = Sha256::digest(url.as_str().trim_end_matches('/'));
         Self { url_hash: hash[..8].iter().map(|byte| format!("{byte:02x}")).collect(), ..self }
     }
 
-    /// Whether the latest server has noted other settings, and its file or this one has no `[find]`.
-    /// A scheduler asks before each run, because it may have started while the database was empty.
+    /// Whether the latest server has recorded other settings, and its file or this one has no
+    /// `[find]`. A scheduler asks before each run, because it may have started while the database
+    /// was empty.
     pub(crate) async fn conflicts_with_server(&self, db: &Database) -> Result<bool, StoreError> {
         let Some(noted) = booking_system::noted(db).await?.and_then(|noted| noted.mapping) else {
             return Ok(false);
@@ -136,7 +139,7 @@ pub async fn check_continuity(
         (None, _) => "without a mapping",
         (Some(_), None) => "with BOOKING_PROTOCOL=rest and BOOKING_MAPPING",
         (Some(noted), Some(ours)) if ours.differs_at_most_in_url(noted) => {
-            return Err(OTHER_URL.into());
+            return Err(URL_CHANGED_MESSAGE.into());
         }
         (Some(noted), Some(ours)) => match (noted.contains(AT_URL), ours.has_find()) {
             (true, true) => "without [find] in BOOKING_MAPPING",
@@ -155,7 +158,9 @@ pub async fn check_continuity(
     }
     match finds_bookings(keys, booking).await? {
         Ok(true) => return Ok(()),
-        Err(why) if is_outage(&why) => return Err(unchecked(&format!("was used {was}"), &why)),
+        Err(why) if is_outage(&why) => {
+            return Err(lookup_failed_error(&format!("was used {was}"), &why));
+        }
         // A system of another protocol may respond with anything.
         Ok(false) | Err(_) => {}
     }
@@ -200,7 +205,7 @@ pub async fn refuse_bookings_of_sandbox(
         return Ok(());
     }
     let found = finds_bookings(keys, booking).await?;
-    if found.map_err(|why| unchecked("may have reservations of the sandbox", &why))? {
+    if found.map_err(|why| lookup_failed_error("may have reservations of the sandbox", &why))? {
         return Ok(());
     }
     Err("this database has reservations of the sandbox, \
@@ -215,7 +220,7 @@ const fn is_outage(why: &Unknown) -> bool {
 }
 
 /// The bookings may be real, so this gives no advice that would lose them.
-fn unchecked(doubt: &str, why: &Unknown) -> Box<dyn Error> {
+fn lookup_failed_error(doubt: &str, why: &Unknown) -> Box<dyn Error> {
     let failure = match why {
         // This also stands for a connection that was never made.
         Unknown::Disconnected => "cannot be reached".into(),

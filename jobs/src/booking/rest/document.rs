@@ -10,62 +10,62 @@ use toml::de::{DeTable, DeValue};
 /// contains no value of a request or a response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {message}")]
-pub struct Mistake {
+pub struct MappingError {
     pub line: usize,
     pub message: String,
 }
 
-/// Where a value stands.
+/// Where a value appears.
 #[derive(Debug, Clone)]
-pub(super) struct Place {
+pub(super) struct SourceLocation {
     pub(super) line: usize,
     /// Such as `create.json.note`.
     name: String,
 }
 
-impl Place {
+impl SourceLocation {
     /// `what` continues a sentence that begins with the name of the value.
-    pub(super) fn mistake(&self, what: impl std::fmt::Display) -> Mistake {
+    pub(super) fn error(&self, what: impl std::fmt::Display) -> MappingError {
         let message = if self.name.is_empty() {
             format!("the file {what}")
         } else {
             format!("`{}` {what}", self.name)
         };
-        Mistake { line: self.line, message }
+        MappingError { line: self.line, message }
     }
 }
 
-pub(super) struct Node {
-    pub(super) place: Place,
-    pub(super) content: Content,
+pub(super) struct TomlNode {
+    pub(super) place: SourceLocation,
+    pub(super) content: NodeContent,
 }
 
-pub(super) enum Content {
+pub(super) enum NodeContent {
     Scalar(Value),
-    List(Vec<Node>),
-    Table(BTreeMap<String, Node>),
+    List(Vec<TomlNode>),
+    Table(BTreeMap<String, TomlNode>),
 }
 
-/// A table whose reader takes the members out.
-pub(super) struct Table {
-    pub(super) place: Place,
-    pub(super) members: BTreeMap<String, Node>,
+/// A table whose reader takes the fields out.
+pub(super) struct TomlTable {
+    pub(super) place: SourceLocation,
+    pub(super) fields: BTreeMap<String, TomlNode>,
 }
 
-pub(super) fn parse(text: &str) -> Result<Node, Mistake> {
-    let lines = Lines(text.match_indices('\n').map(|(at, _)| at).collect());
+pub(super) fn parse(text: &str) -> Result<TomlNode, MappingError> {
+    let lines = LineIndex(text.match_indices('\n').map(|(at, _)| at).collect());
     let root = DeTable::parse(text).map_err(|error| {
-        let line = lines.of(error.span().map_or(0, |span| span.start));
+        let line = lines.line_at(error.span().map_or(0, |span| span.start));
         let written = text.lines().nth(line - 1).unwrap_or_default();
-        let message =
-            typing_slip(written).map_or_else(|| error.message().replace('\n', " "), str::to_owned);
-        Mistake { line, message }
+        let message = typography_hint(written)
+            .map_or_else(|| error.message().replace('\n', " "), str::to_owned);
+        MappingError { line, message }
     })?;
-    lines.node(String::new(), Spanned::new(0..0, DeValue::Table(root.into_inner())))
+    lines.build_node(String::new(), Spanned::new(0..0, DeValue::Table(root.into_inner())))
 }
 
 /// Names what a word processor or a web page may have done to a text that cannot be parsed.
-pub(super) fn typing_slip(text: &str) -> Option<&'static str> {
+pub(super) fn typography_hint(text: &str) -> Option<&'static str> {
     if text.contains('\u{a0}') {
         return Some("a space here is a no-break space; type it again");
     }
@@ -74,21 +74,25 @@ pub(super) fn typing_slip(text: &str) -> Option<&'static str> {
 }
 
 /// The offsets of the line ends.
-struct Lines(Vec<usize>);
+struct LineIndex(Vec<usize>);
 
-impl Lines {
-    fn of(&self, offset: usize) -> usize {
+impl LineIndex {
+    fn line_at(&self, offset: usize) -> usize {
         1 + self.0.partition_point(|end| *end < offset)
     }
 
-    fn node(&self, name: String, value: Spanned<DeValue<'_>>) -> Result<Node, Mistake> {
-        let place = Place { line: self.of(value.span().start), name };
+    fn build_node(
+        &self,
+        name: String,
+        value: Spanned<DeValue<'_>>,
+    ) -> Result<TomlNode, MappingError> {
+        let place = SourceLocation { line: self.line_at(value.span().start), name };
         let number = |number: Option<Value>| {
-            number.map(Content::Scalar).ok_or_else(|| place.mistake("is no number that JSON has"))
+            number.map(NodeContent::Scalar).ok_or_else(|| place.error("is no number that JSON has"))
         };
         let content = match value.into_inner() {
-            DeValue::String(text) => Content::Scalar(text.as_ref().into()),
-            DeValue::Boolean(value) => Content::Scalar(value.into()),
+            DeValue::String(text) => NodeContent::Scalar(text.as_ref().into()),
+            DeValue::Boolean(value) => NodeContent::Scalar(value.into()),
             DeValue::Integer(digits) => {
                 number(i64::from_str_radix(digits.as_str(), digits.radix()).ok().map(Value::from))?
             }
@@ -100,14 +104,14 @@ impl Lines {
                     .and_then(serde_json::Number::from_f64)
                     .map(Value::from),
             )?,
-            DeValue::Datetime(_) => return Err(place.mistake("is a date; put it in quotes")),
-            DeValue::Array(list) => Content::List(
+            DeValue::Datetime(_) => return Err(place.error("is a date; put it in quotes")),
+            DeValue::Array(list) => NodeContent::List(
                 list.into_iter()
-                    .map(|one| self.node(place.name.clone(), one))
+                    .map(|one| self.build_node(place.name.clone(), one))
                     .collect::<Result<_, _>>()?,
             ),
             DeValue::Table(table) => {
-                let mut members = BTreeMap::new();
+                let mut fields = BTreeMap::new();
                 for (key, value) in table {
                     let key = key.into_inner().into_owned();
                     let name = if place.name.is_empty() {
@@ -115,69 +119,71 @@ impl Lines {
                     } else {
                         format!("{}.{key}", place.name)
                     };
-                    members.insert(key, self.node(name, value)?);
+                    fields.insert(key, self.build_node(name, value)?);
                 }
-                Content::Table(members)
+                NodeContent::Table(fields)
             }
         };
-        Ok(Node { place, content })
+        Ok(TomlNode { place, content })
     }
 }
 
-impl Node {
+impl TomlNode {
     pub(super) const fn scalar(&self) -> Option<&Value> {
         match &self.content {
-            Content::Scalar(value) => Some(value),
-            Content::List(_) | Content::Table(_) => None,
+            NodeContent::Scalar(value) => Some(value),
+            NodeContent::List(_) | NodeContent::Table(_) => None,
         }
     }
 
-    pub(super) fn text(&self) -> Result<&str, Mistake> {
+    pub(super) fn text(&self) -> Result<&str, MappingError> {
         self.scalar()
             .and_then(Value::as_str)
-            .ok_or_else(|| self.place.mistake("must be a text in quotes"))
+            .ok_or_else(|| self.place.error("must be a text in quotes"))
     }
 
-    pub(super) fn number(&self, least: u16, most: u16) -> Result<u16, Mistake> {
+    pub(super) fn number(&self, least: u16, most: u16) -> Result<u16, MappingError> {
         let number =
             self.scalar().and_then(Value::as_u64).and_then(|number| u16::try_from(number).ok());
         number
             .filter(|n| (least..=most).contains(n))
-            .ok_or_else(|| self.place.mistake(format!("must be a number from {least} to {most}")))
+            .ok_or_else(|| self.place.error(format!("must be a number from {least} to {most}")))
     }
 
     /// Returns the value that the word stands for.
-    pub(super) fn choice<T: Clone>(&self, choices: &[(&str, T)]) -> Result<T, Mistake> {
+    pub(super) fn choice<T: Clone>(&self, choices: &[(&str, T)]) -> Result<T, MappingError> {
         let text = self.text()?;
         let names = || choices.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");
         let chosen = choices.iter().find(|(name, _)| *name == text);
         chosen
             .map(|(_, value)| value.clone())
-            .ok_or_else(|| self.place.mistake(format!("must be one of {}", names())))
+            .ok_or_else(|| self.place.error(format!("must be one of {}", names())))
     }
 
     /// A single value counts as a list of one.
     pub(super) fn list(self) -> Vec<Self> {
         match self.content {
-            Content::List(list) => list,
-            Content::Scalar(_) | Content::Table(_) => vec![self],
+            NodeContent::List(list) => list,
+            NodeContent::Scalar(_) | NodeContent::Table(_) => vec![self],
         }
     }
 
-    /// A table with any members.
-    pub(super) fn open_table(self) -> Result<Table, Mistake> {
+    /// A table with any fields.
+    pub(super) fn into_table(self) -> Result<TomlTable, MappingError> {
         match self.content {
-            Content::Table(members) => Ok(Table { place: self.place, members }),
-            Content::Scalar(_) | Content::List(_) => Err(self.place.mistake("must be a table")),
+            NodeContent::Table(fields) => Ok(TomlTable { place: self.place, fields }),
+            NodeContent::Scalar(_) | NodeContent::List(_) => {
+                Err(self.place.error("must be a table"))
+            }
         }
     }
 
-    /// A table with no other members than these.
-    pub(super) fn table(self, known: &[&str]) -> Result<Table, Mistake> {
-        let table = self.open_table()?;
-        match table.members.iter().find(|(name, _)| !known.contains(&name.as_str())) {
+    /// A table with no other fields than these.
+    pub(super) fn into_strict_table(self, known: &[&str]) -> Result<TomlTable, MappingError> {
+        let table = self.into_table()?;
+        match table.fields.iter().find(|(name, _)| !known.contains(&name.as_str())) {
             Some((_, node)) => {
-                Err(node.place.mistake(format!("is unknown; this place has {}", known.join(", "))))
+                Err(node.place.error(format!("is unknown; this place has {}", known.join(", "))))
             }
             None => Ok(table),
         }
@@ -185,27 +191,27 @@ impl Node {
 
     pub(super) fn into_json(self) -> Value {
         match self.content {
-            Content::Scalar(value) => value,
-            Content::List(list) => list.into_iter().map(Self::into_json).collect(),
-            Content::Table(members) => {
-                members.into_iter().map(|(name, node)| (name, node.into_json())).collect()
+            NodeContent::Scalar(value) => value,
+            NodeContent::List(list) => list.into_iter().map(Self::into_json).collect(),
+            NodeContent::Table(fields) => {
+                fields.into_iter().map(|(name, node)| (name, node.into_json())).collect()
             }
         }
     }
 }
 
-impl Table {
-    pub(super) fn optional(&mut self, name: &str) -> Option<Node> {
-        self.members.remove(name)
+impl TomlTable {
+    pub(super) fn optional(&mut self, name: &str) -> Option<TomlNode> {
+        self.fields.remove(name)
     }
 
     /// `meaning` tells the user what to write.
-    pub(super) fn required(&mut self, name: &str, meaning: &str) -> Result<Node, Mistake> {
-        self.optional(name).ok_or_else(|| self.place.mistake(format!("lacks `{name}`: {meaning}")))
+    pub(super) fn required(&mut self, name: &str, meaning: &str) -> Result<TomlNode, MappingError> {
+        self.optional(name).ok_or_else(|| self.place.error(format!("lacks `{name}`: {meaning}")))
     }
 
     /// The elements of a list that may be absent.
-    pub(super) fn list(&mut self, name: &str) -> Vec<Node> {
-        self.optional(name).map(Node::list).unwrap_or_default()
+    pub(super) fn list(&mut self, name: &str) -> Vec<TomlNode> {
+        self.optional(name).map(TomlNode::list).unwrap_or_default()
     }
 }

@@ -9,7 +9,7 @@ use chrono::{
 use minijinja::value::{Rest, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, State, Value, filters};
 
-use super::language::{failure, failure_on};
+use super::language::{filter_error, filter_error_with_input};
 use super::{ambiguity, remarks, warnings};
 use crate::booking::shown::Day;
 use crate::booking::zone::Zone;
@@ -48,37 +48,37 @@ pub(super) fn add_to(language: &mut Environment<'static>) {
     language.add_filter("default", default);
     language.add_filter("pick", pick);
     language.add_filter("pluck", pluck);
-    language.add_filter("first", |value: &Value| filters::first(defined(value)?));
+    language.add_filter("first", |value: &Value| filters::first(require_defined(value)?));
     language.add_filter("float", |value: &Value| number(value).map(Value::from));
     language.add_filter("int", int);
     language.add_filter("join", join);
-    language.add_filter("last", |value: &Value| filters::last(defined(value)?.clone()));
+    language.add_filter("last", |value: &Value| filters::last(require_defined(value)?.clone()));
     language.add_filter("length", |state: &State, value: &Value| {
-        ambiguity::length(state, defined(value)?)
+        ambiguity::length(state, require_defined(value)?)
     });
-    language.add_filter("lower", |value: &Value| on_text(value, str::to_lowercase));
+    language.add_filter("lower", |value: &Value| map_text(value, str::to_lowercase));
     language.add_filter("read_time", read_time);
     language.add_filter("replace", |value: &Value, from: &str, to: &str| {
-        on_text(value, |text| text.replace(from, to))
+        map_text(value, |text| text.replace(from, to))
     });
     language.add_filter("split", filters::split);
     language.add_filter("string", string);
     language.add_filter("time", time);
-    language.add_filter("trim", |value: &Value| on_text(value, |text| text.trim().to_owned()));
-    language.add_filter("upper", |value: &Value| on_text(value, str::to_uppercase));
+    language.add_filter("trim", |value: &Value| map_text(value, |text| text.trim().to_owned()));
+    language.add_filter("upper", |value: &Value| map_text(value, str::to_uppercase));
     language.add_filter("without", without);
 }
 
-/// The filters of the library let a misspelt member pass: its `length` would be 0.
-fn defined(value: &Value) -> Result<&Value, Error> {
+/// The filters of the library let a misspelt field pass: its `length` would be 0.
+fn require_defined(value: &Value) -> Result<&Value, Error> {
     if value.is_undefined() { Err(ErrorKind::UndefinedError.into()) } else { Ok(value) }
 }
 
 /// The sum of two lists and a slice are only iterable.
 fn elements(list: &Value, otherwise: &'static str) -> Result<Vec<Value>, Error> {
-    match defined(list)?.kind() {
+    match require_defined(list)?.kind() {
         ValueKind::Seq | ValueKind::Iterable => Ok(list.try_iter()?.collect()),
-        _ => Err(failure(otherwise)),
+        _ => Err(filter_error(otherwise)),
     }
 }
 
@@ -86,11 +86,11 @@ fn elements(list: &Value, otherwise: &'static str) -> Result<Vec<Value>, Error> 
 /// response null stays null, because it may say that there is no further page.
 fn default(state: &State, value: &Value, arguments: Rest<Value>) -> Result<Value, Error> {
     let is_text = arguments.first().is_none_or(|other| other.kind() == ValueKind::String);
-    let is_absent = value.is_none() && is_text && remarks::is_building();
+    let is_absent = value.is_none() && is_text && remarks::is_building_request();
     filters::default(state, if is_absent { &Value::UNDEFINED } else { value }, arguments)
 }
 
-/// The element whose member is `wanted`, in any case, or none. `path` may lead to a nested member.
+/// The element whose field is `wanted`, in any case, or none. `path` may lead to a nested field.
 /// One element may lack it, as a guest may lack an address. If all do, it is misspelt.
 fn pick(list: &Value, path: &str, wanted: &Value) -> Result<Value, Error> {
     let all = elements(list, "`pick` got no list")?;
@@ -98,32 +98,32 @@ fn pick(list: &Value, path: &str, wanted: &Value) -> Result<Value, Error> {
     let mut picked = None;
     let mut is_known = all.is_empty();
     for one in all {
-        let member = path.split('.').try_fold(one.clone(), |whole, name| whole.get_attr(name));
-        let Some(member) = member.ok().filter(|member| !member.is_undefined()) else { continue };
+        let field = path.split('.').try_fold(one.clone(), |whole, name| whole.get_attr(name));
+        let Some(field) = field.ok().filter(|field| !field.is_undefined()) else { continue };
         is_known = true;
-        let matches = !member.is_none() && text_of(&member)?.to_lowercase() == wanted;
+        let matches = !field.is_none() && text_of(&field)?.to_lowercase() == wanted;
         if matches && picked.replace(one).is_some() {
-            return Err(failure("`pick` found several elements"));
+            return Err(filter_error("`pick` found several elements"));
         }
     }
     if !is_known {
-        return Err(failure("no element has the member that `pick` compares"));
+        return Err(filter_error("no element has the member that `pick` compares"));
     }
     Ok(picked.unwrap_or_else(|| ().into()))
 }
 
-/// One member of each element. Unlike the library's `map`, it fails if an element lacks it.
+/// One field of each element. Unlike the library's `map`, it fails if an element lacks it.
 fn pluck(list: &Value, name: &str) -> Result<Vec<Value>, Error> {
     let all = elements(list, "`pluck` got no list")?;
-    all.iter().map(|one| defined(&one.get_attr(name)?).cloned()).collect()
+    all.iter().map(|one| require_defined(&one.get_attr(name)?).cloned()).collect()
 }
 
-/// The elements whose member is none, false, 0 or empty. Unlike the library's `rejectattr`, it fails
+/// The elements whose field is none, false, 0 or empty. Unlike the library's `rejectattr`, it fails
 /// if an element lacks it.
 fn without(list: &Value, name: &str) -> Result<Vec<Value>, Error> {
     let all = elements(list, "`without` got no list")?;
     let elements = all.into_iter().zip(pluck(list, name)?);
-    Ok(elements.filter(|(_, member)| !member.is_true()).map(|(one, _)| one).collect())
+    Ok(elements.filter(|(_, field)| !field.is_true()).map(|(one, _)| one).collect())
 }
 
 fn number(value: &Value) -> Result<f64, Error> {
@@ -132,7 +132,7 @@ fn number(value: &Value) -> Result<f64, Error> {
         .parse()
         .ok()
         .filter(|number: &f64| number.is_finite())
-        .ok_or_else(|| failure_on("`int` or `float` got no number", value))
+        .ok_or_else(|| filter_error_with_input("`int` or `float` got no number", value))
 }
 
 /// Cuts a fraction off. Unlike the filter of the library, it never takes none or a word for 0.
@@ -142,11 +142,11 @@ fn int(value: &Value) -> Result<i64, Error> {
     let whole = text.trim().split('.').next().filter(|_| !text.contains(['e', 'E']));
     whole
         .and_then(|digits| digits.parse().ok())
-        .ok_or_else(|| failure_on("`int` got no number in plain digits", value))
+        .ok_or_else(|| filter_error_with_input("`int` got no number in plain digits", value))
 }
 
 /// None stays none. The filters of the library would make it the text "None".
-fn on_text(value: &Value, change: impl FnOnce(&str) -> String) -> Result<Value, Error> {
+fn map_text(value: &Value, change: impl FnOnce(&str) -> String) -> Result<Value, Error> {
     if value.is_none() { Ok(value.clone()) } else { Ok(change(&text_of(value)?).into()) }
 }
 
@@ -154,9 +154,11 @@ fn on_text(value: &Value, change: impl FnOnce(&str) -> String) -> Result<Value, 
 fn string(value: &Value) -> Result<Value, Error> {
     match value.kind() {
         ValueKind::Bool | ValueKind::Seq | ValueKind::Iterable | ValueKind::Map => {
-            Ok(serde_json::to_string(value).map_err(|_| failure("`string` got no JSON"))?.into())
+            Ok(serde_json::to_string(value)
+                .map_err(|_| filter_error("`string` got no JSON"))?
+                .into())
         }
-        _ => on_text(value, str::to_owned),
+        _ => map_text(value, str::to_owned),
     }
 }
 
@@ -164,14 +166,14 @@ fn text_of(value: &Value) -> Result<String, Error> {
     match value.kind() {
         ValueKind::String | ValueKind::Number => Ok(value.to_string()),
         ValueKind::Undefined => Err(ErrorKind::UndefinedError.into()),
-        _ => Err(failure("a filter got no text or number")),
+        _ => Err(filter_error("a filter got no text or number")),
     }
 }
 
 /// Leaves out what is none.
 fn join(list: &Value, between: Option<&str>) -> Result<String, Error> {
     if !matches!(list.kind(), ValueKind::Seq | ValueKind::Iterable) {
-        return Err(failure("`join` got no list"));
+        return Err(filter_error("`join` got no list"));
     }
     let texts = list
         .try_iter()?
@@ -184,7 +186,7 @@ fn join(list: &Value, between: Option<&str>) -> Result<String, Error> {
 fn zone(name: &Value) -> Result<Zone, Error> {
     name.as_str()
         .and_then(Zone::named)
-        .ok_or_else(|| failure("the zone is no name such as Europe/Berlin or UTC"))
+        .ok_or_else(|| filter_error("the zone is no name such as Europe/Berlin or UTC"))
 }
 
 /// Writes a time of RFC 3339 in a format and a zone. None stays none.
@@ -195,31 +197,33 @@ fn time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Error> 
     let at = value
         .as_str()
         .and_then(|text| DateTime::parse_from_rfc3339(text).ok())
-        .ok_or_else(|| failure_on("`time` got no time", value))?;
+        .ok_or_else(|| filter_error_with_input("`time` got no time", value))?;
     let mut at = at.to_utc();
     let zone = zone(zone_name)?;
     let day = zone.local(at).date_naive();
     let is_beyond = day.year() > 9999 || zone.start_of(day).is_none_or(|start| start.year() < 0);
     // Seconds since 1970 have no year, and are the same in every zone.
     if is_beyond && !format.contains("%s") {
-        remarks::unfit(
+        remarks::record_invalid_input(
             "The booking system takes local times, and this one is not between its years 0001 and \
              9999.",
         );
         // A search up to the year 10000 might find nothing.
-        at = zone.first(LAST_MINUTE.naive_utc()).map_or(at, |last| at.min(last));
+        at = zone.earliest_instant(LAST_MINUTE.naive_utc()).map_or(at, |last| at.min(last));
     }
-    let text = zone.write(at, format).ok_or_else(|| failure("the format has an unknown %"))?;
-    let reads_the_same = |other| zone.write(other, format).is_some_and(|other| other == text);
+    let text =
+        zone.format_local(at, format).ok_or_else(|| filter_error("the format has an unknown %"))?;
+    let reads_the_same =
+        |other| zone.format_local(other, format).is_some_and(|other| other == text);
     // A format without minutes, such as that of a day, is vague on purpose.
     let minute = TimeDelta::minutes(1);
     let local = zone.local(at).naive_local();
     if !reads_the_same(at + minute) && !reads_the_same(at - minute) {
         if local.second() != 0 && reads_the_same(at - TimeDelta::seconds(local.second().into())) {
-            remarks::unfit("The booking system takes only times in whole minutes.");
+            remarks::record_invalid_input("The booking system takes only times in whole minutes.");
         }
-        if zone.first(local).is_some_and(|first| first != at && reads_the_same(first)) {
-            remarks::unfit(
+        if zone.earliest_instant(local).is_some_and(|first| first != at && reads_the_same(first)) {
+            remarks::record_invalid_input(
                 "The booking system takes local times, and this one occurs twice because the \
                  clocks go back.",
             );
@@ -229,7 +233,7 @@ fn time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Error> 
 }
 
 /// The reverse of [`time`]. Of a local time that occurs twice, it takes the first. Of a day, it
-/// takes the beginning, and notes that any time of the day is meant.
+/// takes the beginning, and records that any time of the day is meant.
 fn read_time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Error> {
     if value.is_none() {
         return Ok(value.clone());
@@ -239,16 +243,16 @@ fn read_time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Er
     if has_partial_time(&text, format) {
         let hint = "the format of `read_time` has only a part of a time, so it reads only the day; \
              write %H:%M, or %I:%M with %p";
-        if remarks::is_building() {
-            return Err(failure(hint));
+        if remarks::is_building_request() {
+            return Err(filter_error(hint));
         }
-        warnings::doubt(hint);
+        warnings::warn_or_fail_check(hint);
     }
     let day = || {
         let day = NaiveDate::parse_from_str(&text, format).ok()?;
         let start = zone.start_of(day)?;
         let end = zone.start_of(day.succ_opt()?)?;
-        remarks::day(Day {
+        remarks::record_day(Day {
             us: start.timestamp_micros()..end.timestamp_micros(),
             zone: zone.clone(),
         });
@@ -256,11 +260,11 @@ fn read_time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Er
     };
     let at: Option<DateTime<Utc>> = match DateTime::parse_from_str(&text, format) {
         Ok(at) => Some(at.to_utc()),
-        Err(_) => {
-            NaiveDateTime::parse_from_str(&text, format).map_or_else(|_| day(), |at| zone.first(at))
-        }
+        Err(_) => NaiveDateTime::parse_from_str(&text, format)
+            .map_or_else(|_| day(), |at| zone.earliest_instant(at)),
     };
-    let at = at.ok_or_else(|| failure_on("`read_time` got no time in its format", value))?;
+    let at =
+        at.ok_or_else(|| filter_error_with_input("`read_time` got no time in its format", value))?;
     // West of Greenwich, the usual "no end" lies in the year 10000 of UTC.
     let is_no_end = at.year() > 9999 && at - LAST_MINUTE < TimeDelta::days(1);
     Ok(if is_no_end { LAST_MINUTE } else { at }.to_rfc3339_opts(SecondsFormat::AutoSi, true).into())

@@ -3,54 +3,55 @@
 
 use serde_json::Value;
 
-use super::rows::{Owner, Row};
-use super::rules::{Meaning, Response};
-use super::template::Scope;
-use super::{Mistake, Purpose, RestBookingSystem, Unanswered, paging};
+use super::rows::{BookingRow, RowOwner};
+use super::rules::{Response, RuleMeaning};
+use super::template::VariableScope;
+use super::{CallFailure, CallPurpose, MappingError, RestBookingSystem, paging};
 
 use crate::booking::adapter::{Adapter as _, Fault};
 use crate::booking::{Context, transcript};
 
 impl RestBookingSystem {
-    /// The booking of the reference: the one that stands, or else one that has ended. `None`: there
-    /// is certainly none. Of the members in [`super::rows::SHOWN`], the `needed` ones must be
-    /// readable.
+    /// The booking of the reference: the one that is active, or else one that has ended. `None`:
+    /// there is certainly none. Of the fields in [`super::rows::COMPARED_FIELDS`], the `needed`
+    /// ones must be readable.
     pub(super) async fn find(
         &self,
         context: &Context<'_>,
         needed: &[&str],
-    ) -> Result<Option<Row>, Unanswered> {
+    ) -> Result<Option<BookingRow>, CallFailure> {
         let mut rows = self.find_all(context, needed).await?;
         if rows.len() > 1 {
-            return Err(Unanswered::Unknown(Fault::SEVERAL));
+            return Err(CallFailure::Unknown(Fault::SEVERAL_BOOKINGS));
         }
         Ok(rows.pop())
     }
 
-    /// All bookings of the reference that stand, or else one that has ended.
+    /// All bookings of the reference that are active, or else one that has ended.
     pub(super) async fn find_all(
         &self,
         context: &Context<'_>,
         needed: &[&str],
-    ) -> Result<Vec<Row>, Unanswered> {
-        let call = self.mapping.find.as_ref().ok_or(Unanswered::NoEffect(Fault::NoFind))?;
+    ) -> Result<Vec<BookingRow>, CallFailure> {
+        let call = self.mapping.find.as_ref().ok_or(CallFailure::NoEffect(Fault::NoFind))?;
         let scope = self.scope(context, context.details);
-        let (meaning, response) =
-            self.call(Purpose::LookUp, call, &scope, &Context::new(context.reference)).await?;
+        let (meaning, response) = self
+            .send_with_login(CallPurpose::LookUp, call, &scope, &Context::new(context.reference))
+            .await?;
         let reference = self.form_of(context.reference);
         let (mut rows, complete) = match meaning {
-            Meaning::Absent => return Ok(Vec::new()),
-            Meaning::List { rows, complete } => {
+            RuleMeaning::Absent => return Ok(Vec::new()),
+            RuleMeaning::List { rows, complete } => {
                 let list = |value| if let Value::Array(rows) = value { Some(rows) } else { None };
-                let blame = |mistake| response.blame(mistake);
-                let rows = rows.typed(&response.scope, "a list", list).map_err(blame)?;
+                let blame = |error| response.report_expression_failure(error);
+                let rows = rows.evaluate_as(&response.scope, "a list", list).map_err(blame)?;
                 (rows, complete)
             }
             other => {
-                let row = self.only_row(other, &response, &reference, &scope, needed)?;
+                let row = self.read_single_booking(other, &response, &reference, &scope, needed)?;
                 // One row does not prove that ours is gone.
                 if self.has_other_id(&row.json, &scope, context) {
-                    return Err(Unanswered::Unknown(Fault::OtherBooking));
+                    return Err(CallFailure::Unknown(Fault::OtherBooking));
                 }
                 return Ok(vec![row]);
             }
@@ -58,31 +59,33 @@ impl RestBookingSystem {
         let row_count = rows.len();
         rows.retain(|row| !self.has_other_id(row, &scope, context));
         let mut ours = Vec::new();
-        let mut unreadable = None::<Mistake>;
+        let mut unreadable = None::<MappingError>;
         let mut has_others = false;
         let mut doubtful = None;
         for row in rows {
-            match self.mapping.booking.owner(row, &reference, &scope, needed) {
-                Ok(Owner::We(row)) => ours.push(*row),
-                Ok(Owner::Other) => has_others = true,
-                Ok(Owner::Nobody) => {}
-                Ok(Owner::Doubtful(mistake)) => doubtful = Some(mistake),
-                Err(mistake) => unreadable = Some(mistake),
+            match self.mapping.booking.classify_row(row, &reference, &scope, needed) {
+                Ok(RowOwner::We(row)) => ours.push(*row),
+                Ok(RowOwner::Other) => has_others = true,
+                Ok(RowOwner::Nobody) => {}
+                Ok(RowOwner::Doubtful(error)) => doubtful = Some(error),
+                Err(error) => unreadable = Some(error),
             }
         }
         if has_others && self.mapping.searches_by_reference() {
             paging::report_ignored_filter(complete);
         }
         // Beside our rows alone, a total may count all bookings of the system, not those found.
-        let complete =
-            if ours.len() < row_count && paging::disproves(complete, &response, row_count) {
-                Ok(false)
-            } else {
-                complete.is_true(&response.scope)
-            };
-        let (standing, mut ended): (Vec<_>, Vec<_>) = ours.into_iter().partition(Row::stands);
+        let complete = if ours.len() < row_count
+            && paging::detect_unexpected_next_page(complete, &response, row_count)
+        {
+            Ok(false)
+        } else {
+            complete.is_true(&response.scope)
+        };
+        let (standing, mut ended): (Vec<_>, Vec<_>) =
+            ours.into_iter().partition(BookingRow::is_active);
         if standing.len() > 1 {
-            transcript::note("several bookings have this reference");
+            transcript::print_note("several bookings have this reference");
             tracing::error!(
                 reference = context.reference,
                 "several bookings have this reference; cancel all but one in the booking system"
@@ -90,52 +93,54 @@ impl RestBookingSystem {
         }
         // A guest may quote our reference in the note of another booking. But unless a row shows
         // that the mapping reads references right, such a row may be ours.
-        let has_own_row = ended.iter().any(|row| row.tells_of(context.booking_id));
+        let has_own_row = ended.iter().any(|row| row.is_relevant_to(context.booking_id));
         match unreadable.or(doubtful.filter(|_| !has_own_row)) {
             _ if !standing.is_empty() => Ok(standing),
-            Some(mistake) => Err(mistake.into()),
-            None if complete.map_err(|mistake| response.blame(mistake))? => {
+            Some(error) => Err(error.into()),
+            None if complete.map_err(|error| response.report_expression_failure(error))? => {
                 // A change may have left a cancelled predecessor.
                 ended.sort_by_key(|row| row.has_id(context.booking_id));
                 Ok(Vec::from_iter(ended.pop()))
             }
             None => {
-                transcript::note("the list is not complete");
-                Err(Unanswered::Unknown(Fault::ListIncomplete))
+                transcript::print_note("the list is not complete");
+                Err(CallFailure::Unknown(Fault::ListIncomplete))
             }
         }
     }
 
     /// Reads a response that has one booking, which must be ours.
-    pub(super) fn only_row(
+    pub(super) fn read_single_booking(
         &self,
-        meaning: &Meaning,
+        meaning: &RuleMeaning,
         response: &Response,
         reference: &str,
-        scope: &Scope,
+        scope: &VariableScope,
         needed: &[&str],
-    ) -> Result<Row, Unanswered> {
+    ) -> Result<BookingRow, CallFailure> {
         let row = match (meaning, &response.body) {
-            (Meaning::Booking { row: Some(row) }, _) => {
-                row.value(&response.scope).map_err(|mistake| response.blame(mistake))?
-            }
-            (Meaning::Booking { row: None }, Some(body)) => body.clone(),
-            _ => return Err(Unanswered::Unknown(Fault::unreadable("the body is no JSON"))),
+            (RuleMeaning::Booking { row: Some(row) }, _) => row
+                .evaluate(&response.scope)
+                .map_err(|error| response.report_expression_failure(error))?,
+            (RuleMeaning::Booking { row: None }, Some(body)) => body.clone(),
+            _ => return Err(CallFailure::Unknown(Fault::unreadable("the body is no JSON"))),
         };
-        let is_whole_body = matches!(meaning, Meaning::Booking { row: None });
-        let owner = self.mapping.booking.owner(row, reference, scope, needed);
-        if is_whole_body && !matches!(owner, Ok(Owner::We(_))) {
-            transcript::note(
+        let is_whole_body = matches!(meaning, RuleMeaning::Booking { row: None });
+        let owner = self.mapping.booking.classify_row(row, reference, scope, needed);
+        if is_whole_body && !matches!(owner, Ok(RowOwner::We(_))) {
+            transcript::print_note(
                 "if the booking is a part of the body, give the rule a `row`, such as row = \"= \
                  body.data\"",
             );
         }
         match owner? {
-            Owner::We(row) => Ok(*row),
-            Owner::Doubtful(mistake) => Err(mistake.into()),
-            Owner::Other | Owner::Nobody => {
-                transcript::note("`booking.reference` does not find our reference in this booking");
-                Err(Unanswered::Unknown(Fault::unreadable(
+            RowOwner::We(row) => Ok(*row),
+            RowOwner::Doubtful(error) => Err(error.into()),
+            RowOwner::Other | RowOwner::Nobody => {
+                transcript::print_note(
+                    "`booking.reference` does not find our reference in this booking",
+                );
+                Err(CallFailure::Unknown(Fault::unreadable(
                     "the booking does not have our reference",
                 )))
             }

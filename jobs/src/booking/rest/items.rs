@@ -5,49 +5,49 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::document::{Mistake, Node};
-use super::uses::Uses;
+use super::document::{MappingError, TomlNode};
+use super::uses::UsedVariables;
 use crate::booking::{Reason, Refusal};
 
-/// The members that a request may lack. `metadata.NAME` is one, too.
-pub(super) const OPTIONAL: [&str; 6] =
+/// The fields that a request may lack. `metadata.NAME` is one, too.
+pub(super) const OPTIONAL_FIELDS: [&str; 6] =
     ["starts_at", "ends_at", "note", "client_reference", "contact.email", "contact.phone"];
 
 #[derive(Debug)]
 pub(super) struct Items {
-    pub(super) listed: BTreeMap<String, Item>,
+    pub(super) listed: BTreeMap<String, MappedItem>,
     /// `[items."*"]`, which takes the codes that are not listed.
-    pub(super) wildcard: Option<Item>,
+    pub(super) wildcard: Option<MappedItem>,
 }
 
 impl Items {
-    /// For the arguments, see [`Item::read`].
+    /// For the arguments, see [`MappedItem::read`].
     pub(super) fn read(
-        node: Node,
-        created: &Uses,
-        searched: &Uses,
-        all: &Uses,
-        tolerated: &mut Vec<Mistake>,
-    ) -> Result<Self, Mistake> {
-        let table = node.open_table()?;
-        if table.members.is_empty() {
-            return Err(table.place.mistake("is empty"));
+        node: TomlNode,
+        created: &UsedVariables,
+        searched: &UsedVariables,
+        all: &UsedVariables,
+        tolerated: &mut Vec<MappingError>,
+    ) -> Result<Self, MappingError> {
+        let table = node.into_table()?;
+        if table.fields.is_empty() {
+            return Err(table.place.error("is empty"));
         }
         let mut listed = BTreeMap::new();
-        for (code, node) in table.members {
+        for (code, node) in table.fields {
             if code == "*" && !created.has("item_code") {
-                return Err(node.place.mistake(
+                return Err(node.place.error(
                     "takes any code, but [create] does not send `item_code`, so all codes would \
                      book the same thing",
                 ));
             }
-            listed.insert(code, Item::read(node, created, searched, all, tolerated)?);
+            listed.insert(code, MappedItem::read(node, created, searched, all, tolerated)?);
         }
         let wildcard = listed.remove("*");
         Ok(Self { listed, wildcard })
     }
 
-    pub(super) fn get(&self, code: &str) -> Option<&Item> {
+    pub(super) fn get(&self, code: &str) -> Option<&MappedItem> {
         self.listed.get(code).or_else(|| self.wildcard.as_ref().filter(|_| is_plain_code(code)))
     }
 }
@@ -59,7 +59,7 @@ fn is_plain_code(code: &str) -> bool {
 }
 
 #[derive(Debug)]
-pub(super) struct Item {
+pub(super) struct MappedItem {
     /// Expressions see these as `item`.
     pub(super) values: Value,
     requires: Vec<String>,
@@ -67,21 +67,22 @@ pub(super) struct Item {
     max_quantity: u16,
 }
 
-impl Item {
+impl MappedItem {
     /// `created` and `searched` are the names that the requests of `[create]` and `[find]` use, and
-    /// `all` those of the whole file. For `tolerated`, see [`Uses::check`].
+    /// `all` those of the whole file. For `tolerated`, see
+    /// [`UsedVariables::check_tolerating_slices`].
     fn read(
-        node: Node,
-        created: &Uses,
-        searched: &Uses,
-        all: &Uses,
-        tolerated: &mut Vec<Mistake>,
-    ) -> Result<Self, Mistake> {
-        let mut table = node.open_table()?;
-        let mut members =
-            |name| table.list(name).iter().map(optional_member).collect::<Result<Vec<_>, _>>();
-        let mut requires = members("requires")?;
-        let mut forbids = members("forbids")?;
+        node: TomlNode,
+        created: &UsedVariables,
+        searched: &UsedVariables,
+        all: &UsedVariables,
+        tolerated: &mut Vec<MappingError>,
+    ) -> Result<Self, MappingError> {
+        let mut table = node.into_table()?;
+        let mut fields =
+            |name| table.list(name).iter().map(optional_field).collect::<Result<Vec<_>, _>>();
+        let mut requires = fields("requires")?;
+        let mut forbids = fields("forbids")?;
         // Otherwise the service would confirm a time or a quantity that the booking system never
         // heard of.
         forbids.extend(
@@ -90,12 +91,12 @@ impl Item {
                 .filter(|time| !created.has(time))
                 .map(str::to_owned),
         );
-        searched.check(tolerated, |searched| {
+        searched.check_tolerating_slices(tolerated, |searched| {
             let is_required = |field: &&String| {
                 requires.contains(field) || (*field == "starts_at" && searched.has("window"))
             };
             match forbids.iter().find(is_required) {
-                Some(both) => Err(table.place.mistake(format!(
+                Some(both) => Err(table.place.error(format!(
                     "requires `{both}`, but forbids it, or [create] does not send it"
                 ))),
                 None => Ok(()),
@@ -110,25 +111,25 @@ impl Item {
         if max_quantity > 1 && !created.has("quantity") {
             return Err(table
                 .place
-                .mistake("has a `max_quantity`, but [create] does not send `quantity`"));
+                .error("has a `max_quantity`, but [create] does not send `quantity`"));
         }
         if let Some((_, unused)) =
-            table.members.iter().find(|(name, _)| !all.has(&format!("item.{name}")))
+            table.fields.iter().find(|(name, _)| !all.has(&format!("item.{name}")))
         {
-            return Err(unused.place.mistake(
+            return Err(unused.place.error(
                 "is used by no expression, and is not `requires`, `forbids` or `max_quantity`",
             ));
         }
-        all.check(tolerated, |all| {
-            match all.fields("item").find(|(name, _)| !table.members.contains_key(*name)) {
+        all.check_tolerating_slices(tolerated, |all| {
+            match all.fields("item").find(|(name, _)| !table.fields.contains_key(*name)) {
                 Some((name, place)) => Err(table
                     .place
-                    .mistake(format!("lacks `{name}`, which line {} uses", place.line))),
+                    .error(format!("lacks `{name}`, which line {} uses", place.line))),
                 None => Ok(()),
             }
         })?;
         let values =
-            table.members.into_iter().map(|(name, node)| (name, node.into_json())).collect();
+            table.fields.into_iter().map(|(name, node)| (name, node.into_json())).collect();
         Ok(Self { values, requires, forbids, max_quantity })
     }
 
@@ -137,18 +138,18 @@ impl Item {
     }
 
     pub(super) fn needs_times(&self) -> bool {
-        self.requires.iter().any(|member| member == "starts_at" || member == "ends_at")
+        self.requires.iter().any(|field| field == "starts_at" || field == "ends_at")
     }
 
     /// Removes from a request what the item forbids, and invents what it requires.
-    pub(super) fn fit(&self, request: &mut Value) {
-        if let Some(members) = request.as_object_mut() {
-            members.retain(|name, _| !self.forbids.contains(name));
+    pub(super) fn adapt_example_request(&self, request: &mut Value) {
+        if let Some(fields) = request.as_object_mut() {
+            fields.retain(|name, _| !self.forbids.contains(name));
         }
-        for member in &self.requires {
-            let value = member.splitn(2, '.').fold(&mut *request, |whole, name| &mut whole[name]);
+        for field in &self.requires {
+            let value = field.splitn(2, '.').fold(&mut *request, |whole, name| &mut whole[name]);
             if value.is_null() {
-                *value = match member.as_str() {
+                *value = match field.as_str() {
                     "contact.email" => "taro@example.com",
                     "contact.phone" => "+819012345678",
                     // An expression may read it as a number.
@@ -161,13 +162,13 @@ impl Item {
 
     /// `request` is the reservation as JSON. A change has no `contact` and `metadata` to check: it
     /// cannot alter them, and an erasure removes them.
-    pub(super) fn accepts(&self, request: &Value) -> Result<(), Refusal> {
+    pub(super) fn validate_request(&self, request: &Value) -> Result<(), Refusal> {
         let refused = |reason, detail| Err(Refusal::before_sending(reason, detail));
-        let has = |member: &&String| {
-            !member.splitn(2, '.').fold(request, |whole, name| &whole[name]).is_null()
+        let has = |field: &&String| {
+            !field.splitn(2, '.').fold(request, |whole, name| &whole[name]).is_null()
         };
-        let applies = |member: &&String| {
-            member.split('.').next().is_some_and(|whole| request.get(whole).is_some())
+        let applies = |field: &&String| {
+            field.split('.').next().is_some_and(|whole| request.get(whole).is_some())
         };
         if request["quantity"]
             .as_u64()
@@ -178,21 +179,25 @@ impl Item {
                 format!("The largest quantity of this item is {}.", self.max_quantity),
             );
         }
-        if let Some(member) = self.requires.iter().filter(applies).find(|member| !has(member)) {
-            return refused(Reason::Other, format!("This item needs `{member}`."));
+        if let Some(field) = self.requires.iter().filter(applies).find(|field| !has(field)) {
+            return refused(Reason::Other, format!("This item needs `{field}`."));
         }
         match self.forbids.iter().find(has) {
-            Some(member) => {
-                refused(Reason::Other, format!("This item cannot be booked with `{member}`."))
+            Some(field) => {
+                refused(Reason::Other, format!("This item cannot be booked with `{field}`."))
             }
             None => Ok(()),
         }
     }
 }
 
-fn optional_member(node: &Node) -> Result<String, Mistake> {
+fn optional_field(node: &TomlNode) -> Result<String, MappingError> {
     match node.text()? {
-        name if OPTIONAL.contains(&name) || name.starts_with("metadata.") => Ok(name.to_owned()),
-        _ => Err(node.place.mistake(format!("can name {} and metadata.NAME", OPTIONAL.join(", ")))),
+        name if OPTIONAL_FIELDS.contains(&name) || name.starts_with("metadata.") => {
+            Ok(name.to_owned())
+        }
+        _ => Err(node
+            .place
+            .error(format!("can name {} and metadata.NAME", OPTIONAL_FIELDS.join(", ")))),
     }
 }

@@ -1,7 +1,7 @@
 //! The language of expressions: minijinja with limited work, without clock or chance.
 //!
 //! It has only the tests below and the filters of `filters.rs`. Others, such as `selectattr`, turn
-//! a misspelt member into an empty list, and an empty list means "not booked".
+//! a misspelt field into an empty list, and an empty list means "not booked".
 
 use std::sync::LazyLock;
 
@@ -34,7 +34,7 @@ static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
     language
 });
 
-/// The value `omit`, which leaves a member out.
+/// The value `omit`, which leaves a field out.
 #[derive(Debug)]
 pub(super) struct Omit;
 
@@ -43,45 +43,45 @@ impl Object for Omit {}
 /// Why one of our own filters failed. Unlike the messages of the library, it never quotes a value.
 #[derive(Debug, thiserror::Error)]
 #[error("{what}")]
-struct Hint {
+struct FilterHint {
     what: &'static str,
     /// The text that the filter could not read.
     input: Option<String>,
 }
 
-pub(super) fn failure(hint: &'static str) -> Error {
-    Error::from(ErrorKind::InvalidOperation).with_source(Hint { what: hint, input: None })
+pub(super) fn filter_error(hint: &'static str) -> Error {
+    Error::from(ErrorKind::InvalidOperation).with_source(FilterHint { what: hint, input: None })
 }
 
-pub(super) fn failure_on(hint: &'static str, input: &Value) -> Error {
+pub(super) fn filter_error_with_input(hint: &'static str, input: &Value) -> Error {
     let input = input.as_str().map(str::to_owned);
-    Error::from(ErrorKind::InvalidOperation).with_source(Hint { what: hint, input })
+    Error::from(ErrorKind::InvalidOperation).with_source(FilterHint { what: hint, input })
 }
 
-fn hint(error: &Error) -> Option<&Hint> {
+fn hint(error: &Error) -> Option<&FilterHint> {
     std::error::Error::source(error)?.downcast_ref()
 }
 
 /// The text that a filter could not read.
-pub(super) fn unread_text(error: &Error) -> Option<&str> {
+pub(super) fn unparsable_input(error: &Error) -> Option<&str> {
     hint(error)?.input.as_deref()
 }
 
 /// Says why an expression failed, without the values that it worked on. They may be secret or
 /// personal.
-pub(super) fn cause(error: &Error) -> String {
+pub(super) fn redacted_cause(error: &Error) -> String {
     hint(error).map_or_else(|| error.kind().to_string(), ToString::to_string)
 }
 
 /// The error continues a sentence about the expression.
 pub(super) fn compile(source: &str) -> Result<Expression<'static, 'static>, String> {
     let compiled = ENVIRONMENT.compile_expression_owned(source.to_owned());
-    let hint = super::document::typing_slip(source);
+    let hint = super::document::typography_hint(source);
     let compiled = compiled.map_err(|error| {
         format!("is no expression: {}", hint.or(error.detail()).unwrap_or("syntax error"))
     })?;
     // The library would notice an unknown name only when a booking needs it.
-    let code = without_texts(source).replace('|', " | ");
+    let code = strip_string_literals(source).replace('|', " | ");
     let words: Vec<_> = code
         .split(|c: char| !c.is_alphanumeric() && !"_|.".contains(c))
         .filter(|w| !["", "not"].contains(w))
@@ -103,12 +103,12 @@ pub(super) fn compile(source: &str) -> Result<Expression<'static, 'static>, Stri
             _ => {}
         }
     }
-    refuse_none_as_text(&code)?;
+    reject_nullable_concatenation(&code)?;
     Ok(compiled)
 }
 
 /// All names that a valid expression uses, also those inside a slice.
-pub(super) fn names_in(source: &str) -> Vec<String> {
+pub(super) fn variables_in(source: &str) -> Vec<String> {
     let copy = ENVIRONMENT.compile_expression_owned(super::uses::without_slices(source));
     copy.iter().flat_map(|copy| copy.undeclared_variables(true)).collect()
 }
@@ -124,7 +124,7 @@ pub(super) fn compile_condition(
 /// `~` makes none the text "None", and the library has no way to change that. This finds the usual
 /// slip, a bare name beside `~`.
 /// An expression with `if` or `and` may have made its own test.
-fn refuse_none_as_text(code: &str) -> Result<(), String> {
+fn reject_nullable_concatenation(code: &str) -> Result<(), String> {
     let is_of_name = |c: char| c.is_alphanumeric() || "_.".contains(c);
     if code.split(|c| !is_of_name(c)).any(|word| matches!(word, "if" | "and")) {
         return Ok(());
@@ -132,7 +132,7 @@ fn refuse_none_as_text(code: &str) -> Result<(), String> {
     for (at, _) in code.match_indices('~') {
         let left = code[..at].trim_end().rsplit(|c| !is_of_name(c)).next();
         let right = code[at + 1..].trim_start().split(|c| !is_of_name(c)).next();
-        let may_be_none = |name: &&str| super::items::OPTIONAL.contains(name);
+        let may_be_none = |name: &&str| super::items::OPTIONAL_FIELDS.contains(name);
         if let Some(name) = left.into_iter().chain(right).find(may_be_none) {
             return Err(format!("joins `{name}`, which may be none; write ({name} or '')"));
         }
@@ -140,8 +140,8 @@ fn refuse_none_as_text(code: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// An expression without what stands in quotes.
-pub(super) fn without_texts(source: &str) -> String {
+/// An expression without what appears in quotes.
+pub(super) fn strip_string_literals(source: &str) -> String {
     let mut code = String::new();
     let mut quote = None;
     let mut chars = source.chars();
@@ -169,11 +169,14 @@ mod language_tests {
         let body = Value::from(minijinja::value::Serde(
             serde_json::json!({"body": {"at": "2031-07-01T10:00:00Z"}}),
         ));
-        compile(source)?.eval(body).map(|value| value.to_string()).map_err(|error| cause(&error))
+        compile(source)?
+            .eval(body)
+            .map(|value| value.to_string())
+            .map_err(|error| redacted_cause(&error))
     }
 
     #[test]
-    fn no_filter_and_no_test_hides_a_misspelt_member() {
+    fn no_filter_and_no_test_hides_a_misspelt_field() {
         for filter in FILTERS.iter().filter(|filter| **filter != "default") {
             let arguments = match *filter {
                 "time" | "read_time" => "('%F', 'UTC')",
@@ -208,7 +211,7 @@ mod language_tests {
     }
 
     #[test]
-    fn elements_are_left_out_only_by_a_member_that_all_have() {
+    fn elements_are_left_out_only_by_a_field_that_all_have() {
         let list =
             "[{'a': none, 'n': 1}, {'a': ['x'], 'n': 2}, {'a': [], 'n': 3}, {'a': 7, 'n': 4}]";
         assert_eq!(value_of(&format!("{list} | without('a') | pluck('n') | join")).unwrap(), "13");
@@ -217,7 +220,7 @@ mod language_tests {
     }
 
     #[test]
-    fn one_element_is_picked_by_a_member_in_any_case() {
+    fn one_element_is_picked_by_a_field_in_any_case() {
         let list = "[{'n': 1}, {'a': {'b': none}}, {'a': {'b': 'Rö@x'}, 'n': 3}, {'a': {'b': 7}}, \
              {'a': {'b': '7'}}]";
         let pick = |arguments| value_of(&format!("({list} | pick({arguments}) or {{'n': 0}}).n"));

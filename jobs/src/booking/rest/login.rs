@@ -8,13 +8,13 @@ use reqwest::{Method, RequestBuilder, Url, header};
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
-use super::document::{Content, Mistake, Node};
+use super::document::{MappingError, NodeContent, TomlNode};
 use super::remarks;
-use super::request::{self, Headers, Request};
+use super::request::{self, HeaderTemplates, RequestTemplate};
 use super::rules::Response;
 use super::service_account::{self, ServiceAccount};
-use super::template::{Scope, Template, as_text};
-use super::uses::Uses;
+use super::template::{Template, VariableScope, as_text};
+use super::uses::UsedVariables;
 use crate::booking::adapter::Fault;
 use crate::booking::client::{Client, HttpSettings};
 use crate::booking::secrets::Secrets;
@@ -22,36 +22,36 @@ use crate::booking::transcript;
 use crate::process::boot_clock::BootInstant;
 
 /// The pause after each refusal in a row. Some providers lock an account after ten.
-const REFUSAL_LASTS_S: [u64; 6] = [1, 4, 16, 64, 256, 900];
+const REFUSAL_BACKOFF_S: [u64; 6] = [1, 4, 16, 64, 256, 900];
 /// With these statuses the login has not reached anything that checks credentials, as during the
 /// deploy of a gateway. It cannot lock an account, and a long pause would drop accepted requests.
-const NOT_ROUTED: [u16; 7] = [301, 307, 308, 404, 405, 410, 421];
+const ROUTING_ERROR_STATUSES: [u16; 7] = [301, 307, 308, 404, 405, 410, 421];
 /// A token is kept this long if the response does not say (RFC 6749, section 5.1).
 const DEFAULT_SECONDS: u32 = 300;
 const JWT_GRANT: &str = "grant_type=urn%3Aietf%3Aparams%3Aoauth%3Agrant-type%3Ajwt-bearer";
 
 #[derive(Debug)]
 pub(super) struct Login {
-    described: Described,
+    described: LoginMethod,
     seconds: Option<Arc<Template>>,
     /// The fields of the response that may hold the token, such as `data.token`.
     token_fields: Vec<String>,
 }
 
 #[derive(Debug)]
-enum Described {
-    /// With its base address, if that is not `BOOKING_URL`.
-    Request(Arc<Request>, Option<Url>),
-    ServiceAccount(Box<service_account::Members>),
+enum LoginMethod {
+    /// With its base URL, if that is not `BOOKING_URL`.
+    Request(Arc<RequestTemplate>, Option<Url>),
+    ServiceAccount(Box<service_account::ServiceAccountConfig>),
 }
 
 impl Login {
-    pub(super) fn read(node: Node, uses: &mut Uses) -> Result<Self, Mistake> {
-        if matches!(&node.content, Content::Table(all) if all.contains_key("service_account")) {
+    pub(super) fn read(node: TomlNode, uses: &mut UsedVariables) -> Result<Self, MappingError> {
+        if matches!(&node.content, NodeContent::Table(all) if all.contains_key("service_account")) {
             let seconds =
                 Template::expression("body.expires_in", node.place.clone(), &["body"], uses)?;
-            let members = Box::new(service_account::Members::read(node, uses)?);
-            let described = Described::ServiceAccount(members);
+            let fields = Box::new(service_account::ServiceAccountConfig::read(node, uses)?);
+            let described = LoginMethod::ServiceAccount(fields);
             return Ok(Self {
                 described,
                 seconds: Some(Arc::new(seconds)),
@@ -59,18 +59,17 @@ impl Login {
             });
         }
         let others = ["url", "seconds", "service_account"];
-        let mut table = node.table(&[&request::MEMBERS[..], &others].concat())?;
+        let mut table = node.into_strict_table(&[&request::FIELDS[..], &others].concat())?;
         let url = table.optional("url").map(|node| {
-            crate::process::values::base_address(node.text()?)
-                .map_err(|what| node.place.mistake(what))
+            crate::process::values::base_url(node.text()?).map_err(|what| node.place.error(what))
         });
         let seconds = table.optional("seconds");
         let seconds =
             seconds.map(|node| Template::read_computed(node, &["body"], uses)).transpose()?;
         let url = url.transpose()?;
-        let request = Arc::new(Request::read(&mut table, &["secret"], uses)?);
+        let request = Arc::new(RequestTemplate::read(&mut table, &["secret"], uses)?);
         Ok(Self {
-            described: Described::Request(request, url),
+            described: LoginMethod::Request(request, url),
             seconds: seconds.map(Arc::new),
             token_fields: Vec::new(),
         })
@@ -78,7 +77,7 @@ impl Login {
 
     /// Learns from the `uses` of the whole file where the token is. An expression such as
     /// `login[0]` names no field, so any response may then have a token.
-    pub(super) fn used_by(self, uses: &Uses) -> Self {
+    pub(super) fn with_token_fields(self, uses: &UsedVariables) -> Self {
         if uses.unsliced.0.contains_key("login") {
             return self;
         }
@@ -89,7 +88,7 @@ impl Login {
 }
 
 /// The logins of this process.
-pub(super) struct Session {
+pub(super) struct LoginSession {
     client: Client,
     credentials: Credentials,
     seconds: Option<Arc<Template>>,
@@ -97,22 +96,22 @@ pub(super) struct Session {
     token_fields: Vec<String>,
     /// Has `secret`.
     secrets: Value,
-    state: Mutex<State>,
+    state: Mutex<LoginState>,
 }
 
 enum Credentials {
-    Request(Arc<Request>),
+    Request(Arc<RequestTemplate>),
     ServiceAccount(Box<ServiceAccount>),
 }
 
 #[derive(Default)]
-struct State {
-    latest: Option<Attempt>,
+struct LoginState {
+    latest: Option<LoginAttempt>,
     /// The refusals since the last login that succeeded.
     refusals: usize,
 }
 
-struct Attempt {
+struct LoginAttempt {
     ends_at: BootInstant,
     result: Result<Token, Fault>,
 }
@@ -120,13 +119,14 @@ struct Attempt {
 #[derive(Clone)]
 pub(super) struct Token {
     /// Has `login`, the body of the response.
-    pub(super) scope: Scope,
+    pub(super) scope: VariableScope,
     /// Tells one login from the next.
     number: u64,
 }
 
-impl Attempt {
-    /// A `Retry-After` counts down. Otherwise the gate would begin its pause anew for each call.
+impl LoginAttempt {
+    /// A `Retry-After` counts down. Otherwise the concurrency limiter would begin its pause anew
+    /// for each call.
     fn result(&self) -> Result<Token, Fault> {
         let left = self.ends_at.left();
         self.result.clone().map_err(|why| match why {
@@ -141,8 +141,9 @@ impl Attempt {
     }
 }
 
-impl Session {
-    /// `booking` and `settings` are those of the booking system. The error is one line for the user.
+impl LoginSession {
+    /// `booking` and `settings` are those of the booking system. The error is one line for the
+    /// user.
     pub(super) fn new(
         login: &Login,
         booking: &Client,
@@ -150,13 +151,13 @@ impl Session {
         secrets: &Value,
     ) -> Result<Self, Box<dyn Error>> {
         let (url, credentials) = match &login.described {
-            Described::Request(request, url) => {
+            LoginMethod::Request(request, url) => {
                 (url.clone(), Credentials::Request(Arc::clone(request)))
             }
-            Described::ServiceAccount(members) => {
-                let account = members
-                    .open(&Scope::of(secrets))
-                    .map_err(|mistake| format!("BOOKING_MAPPING: {mistake}"))?;
+            LoginMethod::ServiceAccount(fields) => {
+                let account = fields
+                    .load_key_file(&VariableScope::of(secrets))
+                    .map_err(|error| format!("BOOKING_MAPPING: {error}"))?;
                 (Some(account.token_uri.clone()), Credentials::ServiceAccount(Box::new(account)))
             }
         };
@@ -179,28 +180,28 @@ impl Session {
         let attempt = match self.log_in(trace, &mut pause_s).await {
             Ok((ends_at, token)) => {
                 state.refusals = 0;
-                Attempt { ends_at, result: Ok(token) }
+                LoginAttempt { ends_at, result: Ok(token) }
             }
             Err(why) => {
                 let may_lock_account = match &why {
-                    Fault::LoginRefused { status, .. } => !NOT_ROUTED.contains(status),
+                    Fault::LoginRefused { status, .. } => !ROUTING_ERROR_STATUSES.contains(status),
                     // Some providers refuse with 200 and a page.
                     why => matches!(why, Fault::Unreadable(_)),
                 };
                 if may_lock_account {
-                    let step = state.refusals.min(REFUSAL_LASTS_S.len() - 1);
-                    pause_s = pause_s.max(REFUSAL_LASTS_S[step]);
+                    let step = state.refusals.min(REFUSAL_BACKOFF_S.len() - 1);
+                    pause_s = pause_s.max(REFUSAL_BACKOFF_S[step]);
                     state.refusals += 1;
                 }
                 let pause_ms = i64::try_from(pause_s * 1000).unwrap_or(i64::MAX);
-                Attempt { ends_at: BootInstant::now().plus_ms(pause_ms), result: Err(why) }
+                LoginAttempt { ends_at: BootInstant::now().plus_ms(pause_ms), result: Err(why) }
             }
         };
         state.latest.insert(attempt).result.clone()
     }
 
     /// Forgets a token that the system did not accept, unless another call has already replaced it.
-    pub(super) async fn forget(&self, token: &Token) {
+    pub(super) async fn forget_token(&self, token: &Token) {
         self.state.lock().await.latest.take_if(|attempt| {
             attempt.result.as_ref().is_ok_and(|latest| latest.number == token.number)
         });
@@ -209,14 +210,19 @@ impl Session {
     fn request(&self, trace: &str) -> Result<RequestBuilder, Fault> {
         match &self.credentials {
             Credentials::Request(request) => request
-                .build(&self.client, &Headers::default(), &Scope::of(&self.secrets), trace)
-                .map_err(|mistake| super::unsent(&mistake)),
+                .build(
+                    &self.client,
+                    &HeaderTemplates::default(),
+                    &VariableScope::of(&self.secrets),
+                    trace,
+                )
+                .map_err(|error| super::report_build_failure(&error)),
             Credentials::ServiceAccount(account) => {
                 let jwt = account.jwt().ok_or(Fault::NotBuilt)?;
                 // A provider may quote one of its parts.
                 let secret = json!([jwt, jwt.split('.').collect::<Vec<_>>()]);
-                transcript::hide(&secret);
-                remarks::secret(&secret);
+                transcript::register_secrets(&secret);
+                remarks::record_secret(&secret);
                 let request = self.client.request(Method::POST, &[], trace);
                 Ok(request
                     .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded")
@@ -230,31 +236,32 @@ impl Session {
         let began = BootInstant::now();
         let (request, remarks) = remarks::collect(|| self.request(trace));
         let reply =
-            transcript::without_response_body(self.client.exchange("log in", request?)).await?;
+            transcript::without_response_body(self.client.send_instrumented("log in", request?))
+                .await?;
         *pause_s = reply.retry_after_s;
-        let response = Response::of(&reply, &Scope::of(&json!({})));
+        let response = Response::of(&reply, &VariableScope::of(&json!({})));
         match response.status {
             200..300 if response.is_page => {
                 return Err(Fault::unreadable("the body of the login is not JSON"));
             }
             200..300 if self.lacks_token(&response) => {
                 let fields = self.token_fields.join("` or `");
-                transcript::note(format_args!("the response to the login has no `{fields}`"));
+                transcript::print_note(format_args!("the response to the login has no `{fields}`"));
                 return Err(self.refusal(&response, &remarks.secrets));
             }
             200..300 => {}
             407 => return Err(Fault::NotAccepted { status: 407 }),
             429 => return Err(Fault::Busy { retry_after_s: response.retry_after_s }),
-            408 | 425 | 500.. => return Err(reply.inconclusive()),
+            408 | 425 | 500.. => return Err(reply.status_fault()),
             _ => return Err(self.refusal(&response, &remarks.secrets)),
         }
         let seconds = self.seconds.as_ref().and_then(|seconds| {
             let read = |value| as_text(value)?.parse::<u32>().ok();
             seconds
-                .typed(&response.scope, "a number of seconds", read)
-                .inspect_err(|mistake| {
-                    transcript::note(format_args!(
-                        "{mistake}; a token is kept for {DEFAULT_SECONDS} s"
+                .evaluate_as(&response.scope, "a number of seconds", read)
+                .inspect_err(|error| {
+                    transcript::print_note(format_args!(
+                        "{error}; a token is kept for {DEFAULT_SECONDS} s"
                     ));
                 })
                 .ok()
@@ -264,15 +271,17 @@ impl Session {
             .body
             .iter()
             .filter_map(|body| body.as_object())
-            .flat_map(|members| members.values())
+            .flat_map(|fields| fields.values())
         {
             // Shorter ones, such as `bearer`, are no tokens.
             if value.as_str().is_some_and(|text| text.len() > 7) {
-                transcript::hide(value);
+                transcript::register_secrets(value);
             }
         }
-        let token =
-            Token { scope: Scope::of(&json!({"login": response.body})), number: rand::random() };
+        let token = Token {
+            scope: VariableScope::of(&json!({"login": response.body})),
+            number: rand::random(),
+        };
         // Nine tenths, so that a token does not end on its way.
         Ok((began.plus_ms(i64::from(seconds) * 900), token))
     }
@@ -292,7 +301,7 @@ impl Session {
         let said = |name: &str| response.body.as_ref()?.get(name)?.as_str();
         for name in ["error", "error_description"] {
             if let Some(text) = said(name) {
-                transcript::note(format_args!("{name}: {text}"));
+                transcript::print_note(format_args!("{name}: {text}"));
             }
         }
         let mut secrets = Secrets::default();
@@ -302,7 +311,7 @@ impl Session {
         let is_code = |text: &&str| {
             (1..=64).contains(&text.len())
                 && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
-                && secrets.hidden_in(text) == *text
+                && secrets.redact(text) == *text
         };
         let code = said("error").filter(is_code).map(str::to_owned);
         Fault::LoginRefused { status: response.status, code }

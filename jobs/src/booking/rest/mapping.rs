@@ -6,20 +6,20 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::document::{self, Content, Mistake, Node, Place, Table};
-use super::items::{Item, Items};
+use super::document::{self, MappingError, NodeContent, SourceLocation, TomlNode, TomlTable};
+use super::items::{Items, MappedItem};
 use super::login::Login;
-use super::reference::ReferenceForm;
-use super::request::{self, Headers, Request};
-use super::rows::{RowReader, SHOWN};
+use super::reference::ReferenceFormat;
+use super::request::{self, HeaderTemplates, RequestTemplate};
+use super::rows::{COMPARED_FIELDS, RowReader};
 use super::rules::{self, Rule};
 use super::template::Template;
-use super::uses::{Names, Uses};
+use super::uses::{UsedVariables, VariableNames};
 use super::without_find;
 use crate::process::text_file;
 use crate::process::values::{duration, duration_or_zero};
 
-const TABLES: [&str; 17] = [
+const TOP_LEVEL_KEYS: [&str; 17] = [
     "format",
     "deduplicates",
     "absent_after",
@@ -38,13 +38,14 @@ const TABLES: [&str; 17] = [
     "change",
     "cancel",
 ];
-/// The members of a request that a caller may leave out. Expressions then see none.
-pub(super) const OPTIONAL: [&str; 4] = ["starts_at", "ends_at", "note", "client_reference"];
+/// The fields of a request that a caller may leave out. Expressions then see none.
+pub(super) const OPTIONAL_FIELDS: [&str; 4] = ["starts_at", "ends_at", "note", "client_reference"];
 /// The other names that every call has.
-const BOOKING: [&str; 5] = ["reference", "reservation_id", "item", "item_code", "quantity"];
+const BOOKING_VARIABLES: [&str; 5] =
+    ["reference", "reservation_id", "item", "item_code", "quantity"];
 /// `[find]` lacks these: after `person erase`, or after staff have corrected a name, it would miss
 /// the booking.
-const PERSONAL: [&str; 3] = ["reserved_by", "contact", "metadata"];
+const PERSONAL_FIELDS: [&str; 3] = ["reserved_by", "contact", "metadata"];
 
 /// How to book in one REST system.
 #[derive(Debug)]
@@ -59,36 +60,36 @@ pub struct Mapping {
     pub(crate) forgets_cancelled: bool,
     /// A booking keeps its id, whoever changes it.
     pub(crate) stable_ids: bool,
-    pub(super) headers: Headers,
+    pub(super) headers: HeaderTemplates,
     /// They follow the rules of each call.
     pub(super) rules: Vec<Rule>,
-    pub(super) reference: Option<ReferenceForm>,
+    pub(super) reference: Option<ReferenceFormat>,
     pub(super) login: Option<Login>,
     pub(super) items: Items,
-    pub(super) create: Call,
-    pub(super) find: Option<Call>,
+    pub(super) create: MappedCall,
+    pub(super) find: Option<MappedCall>,
     pub(super) booking: RowReader,
     /// What callers get of a booking, such as its tickets.
     pub(super) details: Option<Template>,
-    /// The call, and the members of a reservation that it can change.
-    pub(super) change: Option<(Call, Vec<String>)>,
-    pub(super) cancel: Option<Call>,
+    /// The call, and the fields of a reservation that it can change.
+    pub(super) change: Option<(MappedCall, Vec<String>)>,
+    pub(super) cancel: Option<MappedCall>,
     /// The names that the whole file uses, among them its secrets.
-    pub(super) uses: Uses,
+    pub(super) uses: UsedVariables,
     /// A hash of `BOOKING_URL`; see [`Mapping::used_at`].
     pub(super) url_hash: String,
 }
 
 #[derive(Debug)]
-pub(super) struct Call {
-    pub(super) place: Place,
-    pub(super) request: Request,
+pub(super) struct MappedCall {
+    pub(super) place: SourceLocation,
+    pub(super) request: RequestTemplate,
     pub(super) rules: Vec<Rule>,
     /// The names that the request uses.
-    pub(super) sends: Uses,
+    pub(super) sends: UsedVariables,
     /// The names that the request or a rule uses.
-    pub(super) uses: Uses,
-    /// The request or a rule uses a member that an erasure removes.
+    pub(super) uses: UsedVariables,
+    /// The request or a rule uses a field that an erasure removes.
     pub(super) is_personal: bool,
 }
 
@@ -101,20 +102,20 @@ impl Mapping {
         let bytes = std::fs::read(path).map_err(|error| error.to_string())?;
         let text = text_file::decode(&bytes, encoding_rs::UTF_8)
             .map_err(|error| format!("{error}; save the file as UTF-8"))?;
-        Self::parse(&text.replace("\r\n", "\n")).map_err(|mistake| mistake.to_string())
+        Self::parse(&text.replace("\r\n", "\n")).map_err(|error| error.to_string())
     }
 
     /// Reads the text of the file.
     ///
     /// # Errors
     /// The first mistake.
-    pub fn parse(text: &str) -> Result<Self, Mistake> {
-        let mut file = document::parse(text)?.table(&TABLES)?;
+    pub fn parse(text: &str) -> Result<Self, MappingError> {
+        let mut file = document::parse(text)?.into_strict_table(&TOP_LEVEL_KEYS)?;
         let format = file.required("format", "write `format = 1`")?;
         format.number(1, 1).map_err(|_| {
-            format.place.mistake("must be 1, without quotes; this release knows no other")
+            format.place.error("must be 1, without quotes; this release knows no other")
         })?;
-        let deduplicates = deduplicates(&file.required(
+        let deduplicates = parse_deduplication_window(&file.required(
             "deduplicates",
             "false, or how long a repeated request makes no second booking",
         )?)?;
@@ -123,9 +124,9 @@ impl Mapping {
             "how late a booking may show after a request has timed out, such as \"60s\"",
         )?;
         let absent_after = duration_or_zero(absent_after.text()?)
-            .map_err(|why| absent_after.place.mistake(format!("is wrong: {why}")))?;
+            .map_err(|why| absent_after.place.error(format!("is wrong: {why}")))?;
 
-        let has_find = file.members.contains_key("find");
+        let has_find = file.fields.contains_key("find");
         if !has_find {
             without_find::check_tables(&file)?;
         }
@@ -133,10 +134,10 @@ impl Mapping {
         let keeps_cancelled = file.optional("keeps_cancelled").map(flag).transpose()?;
         let stable_ids = file.optional("stable_ids").map_or(Ok(false), flag)?;
 
-        let mut uses = Uses::default();
+        let mut uses = UsedVariables::default();
         let login = file.optional("login").map(|node| Login::read(node, &mut uses)).transpose()?;
         let credentials: &[&str] = if login.is_some() { &["secret", "login"] } else { &["secret"] };
-        let headers = Headers::read(&mut file, credentials, &mut uses)?;
+        let headers = HeaderTemplates::read(&mut file, credentials, &mut uses)?;
         let rules = file
             .list("rules")
             .into_iter()
@@ -148,56 +149,65 @@ impl Mapping {
             &mut uses,
         )?;
 
-        let details = file.optional("details").map(|node| details(node, &mut uses)).transpose()?;
+        let details = file
+            .optional("details")
+            .map(|node| parse_details_template(node, &mut uses))
+            .transpose()?;
 
-        let members = [&request::MEMBERS[..], &["rules"]].concat();
-        let mut call = |table: &mut Table, meanings, names: &[&str]| {
-            Call::read(table, meanings, names, credentials, &mut uses)
+        let fields = [&request::FIELDS[..], &["rules"]].concat();
+        let mut call = |table: &mut TomlTable, meanings, names: &[&str]| {
+            MappedCall::read(table, meanings, names, credentials, &mut uses)
         };
-        let mut table =
-            file.required("create", "a table with the request that books")?.table(&members)?;
-        let create = call(&mut table, rules::CREATE, &[&PERSONAL[..], &["key"]].concat())?;
+        let mut table = file
+            .required("create", "a table with the request that books")?
+            .into_strict_table(&fields)?;
+        let create =
+            call(&mut table, rules::CREATE_MEANINGS, &[&PERSONAL_FIELDS[..], &["key"]].concat())?;
         if has_find && !create.sends.unsliced.has("reference") {
-            return Err(table.place.mistake(
+            return Err(table.place.error(
                 "does not send `reference`, or only in a slice, so no lookup could find the booking",
             ));
         }
         let find = file
             .optional("find")
-            .map(|node| call(&mut node.table(&members)?, rules::FIND, &["window"]))
+            .map(|node| {
+                call(&mut node.into_strict_table(&fields)?, rules::FIND_MEANINGS, &["window"])
+            })
             .transpose()?;
-        let no_search = Uses::default();
+        let no_search = UsedVariables::default();
         let searched = find.as_ref().map_or(&no_search, |find| &find.sends);
-        let existing = [&PERSONAL[..], &["key", "booking_id", "row"]].concat();
+        let existing = [&PERSONAL_FIELDS[..], &["key", "booking_id", "row"]].concat();
         // After `person erase`, an expression with `metadata` would fail, and nobody could cancel
         // the booking.
         let lasting: Vec<_> = existing.iter().copied().filter(|name| *name != "metadata").collect();
         let cancel = file
             .optional("cancel")
-            .map(|node| call(&mut node.table(&members)?, rules::CHANGE, &lasting))
+            .map(|node| {
+                call(&mut node.into_strict_table(&fields)?, rules::CHANGE_MEANINGS, &lasting)
+            })
             .transpose()?;
         let mut tolerated = Vec::new();
         let mut change = None;
         if let Some(node) = file.optional("change") {
-            let mut table = node.table(&[&members[..], &["members"]].concat())?;
-            let call = call(&mut table, rules::CHANGE, &existing)?;
-            let members =
+            let mut table = node.into_strict_table(&[&fields[..], &["members"]].concat())?;
+            let call = call(&mut table, rules::CHANGE_MEANINGS, &existing)?;
+            let fields =
                 table.required("members", "what the request changes, such as [\"note\"]")?.list();
-            let members = members
+            let fields = fields
                 .iter()
-                .map(|node| changeable(node, &call, searched, &booking, &mut tolerated))
+                .map(|node| parse_changeable_field(node, &call, searched, &booking, &mut tolerated))
                 .collect::<Result<_, _>>()?;
-            change = Some((call, members));
+            change = Some((call, fields));
         }
 
-        uses.check(&mut tolerated, check_fixed_fields)?;
+        uses.check_tolerating_slices(&mut tolerated, check_builtin_subfields)?;
         let items = file.required(
             "items",
             "a table such as [items.ROOM-101] for each item_code, or [items.\"*\"] for all",
         )?;
         let items = Items::read(items, &create.sends, searched, &uses, &mut tolerated)?;
         uses.tolerated.extend(tolerated);
-        let reference = file.optional("reference").map(ReferenceForm::read).transpose()?;
+        let reference = file.optional("reference").map(ReferenceFormat::read).transpose()?;
         let mapping = Self {
             deduplicates,
             absent_after,
@@ -207,7 +217,7 @@ impl Mapping {
             headers,
             rules,
             reference,
-            login: login.map(|login| login.used_by(&uses)),
+            login: login.map(|login| login.with_token_fields(&uses)),
             items,
             create,
             find,
@@ -254,12 +264,12 @@ impl Mapping {
 
     /// The largest quantity of an item, or 1 if there is no such item.
     pub(crate) fn max_quantity(&self, item_code: &str) -> u16 {
-        self.items.get(item_code).map_or(1, Item::max_quantity)
+        self.items.get(item_code).map_or(1, MappedItem::max_quantity)
     }
 
     /// Whether the item refuses a request without times.
     pub(crate) fn needs_times(&self, item_code: &str) -> bool {
-        self.items.get(item_code).is_some_and(Item::needs_times)
+        self.items.get(item_code).is_some_and(MappedItem::needs_times)
     }
 
     /// Makes an example request, which has both times, fit the first item.
@@ -267,9 +277,9 @@ impl Mapping {
     pub fn fit_example(&self, request: &mut Value) {
         if let Some((code, item)) = self.items.listed.first_key_value() {
             request["item_code"] = code.as_str().into();
-            item.fit(request);
+            item.adapt_example_request(request);
         } else if let Some(item) = &self.items.wildcard {
-            item.fit(request);
+            item.adapt_example_request(request);
         }
     }
 
@@ -279,20 +289,20 @@ impl Mapping {
     }
 }
 
-impl Call {
+impl MappedCall {
     /// `own` are the names that only this call has. Rules have no `credentials`, because callers
     /// see the text of a refusal.
     fn read(
-        table: &mut Table,
+        table: &mut TomlTable,
         meanings: &[&'static str],
         own: &[&str],
         credentials: &[&str],
-        uses: &mut Uses,
-    ) -> Result<Self, Mistake> {
-        let names = [&BOOKING[..], &OPTIONAL, own].concat();
-        let mut sends = Uses::default();
-        let request = Request::read(table, &[&names, credentials].concat(), &mut sends)?;
-        let mut used = Uses::default();
+        uses: &mut UsedVariables,
+    ) -> Result<Self, MappingError> {
+        let names = [&BOOKING_VARIABLES[..], &OPTIONAL_FIELDS, own].concat();
+        let mut sends = UsedVariables::default();
+        let request = RequestTemplate::read(table, &[&names, credentials].concat(), &mut sends)?;
+        let mut used = UsedVariables::default();
         used.add(&sends);
         let rules = table.required("rules", "a list that says what each response means")?.list();
         let rules = rules
@@ -300,16 +310,16 @@ impl Call {
             .map(|node| Rule::read(node, meanings, &names, &mut used))
             .collect::<Result<_, _>>()?;
         uses.add(&used);
-        let is_personal = PERSONAL.iter().any(|name| used.has(name));
+        let is_personal = PERSONAL_FIELDS.iter().any(|name| used.has(name));
         Ok(Self { place: table.place.clone(), request, rules, sends, uses: used, is_personal })
     }
 }
 
-fn check_fixed_fields(used: &Names) -> Result<(), Mistake> {
+fn check_builtin_subfields(used: &VariableNames) -> Result<(), MappingError> {
     for (whole, known) in [("contact", ["email", "phone"]), ("window", ["start", "end"])] {
         if let Some((name, place)) = used.fields(whole).find(|(name, _)| !known.contains(name)) {
             return Err(
-                place.mistake(format!("uses `{whole}.{name}`; there are {}", known.join(" and ")))
+                place.error(format!("uses `{whole}.{name}`; there are {}", known.join(" and ")))
             );
         }
     }
@@ -317,20 +327,23 @@ fn check_fixed_fields(used: &Names) -> Result<(), Mistake> {
 }
 
 /// The expressions have no secrets, because callers see the result.
-fn details(node: Node, uses: &mut Uses) -> Result<Template, Mistake> {
-    if !matches!(node.content, Content::Table(_)) {
-        return Err(node.place.mistake("must be a table, with lines such as url = \"= row.url\""));
+fn parse_details_template(
+    node: TomlNode,
+    uses: &mut UsedVariables,
+) -> Result<Template, MappingError> {
+    if !matches!(node.content, NodeContent::Table(_)) {
+        return Err(node.place.error("must be a table, with lines such as url = \"= row.url\""));
     }
     Template::read(node, &["row", "item"], uses)
 }
 
-fn flag(node: Node) -> Result<bool, Mistake> {
+fn flag(node: TomlNode) -> Result<bool, MappingError> {
     let value = node.scalar().and_then(Value::as_bool);
-    value.ok_or_else(|| node.place.mistake("must be true or false, without quotes"))
+    value.ok_or_else(|| node.place.error("must be true or false, without quotes"))
 }
 
-fn deduplicates(node: &Node) -> Result<Option<Duration>, Mistake> {
-    let wrong = || node.place.mistake("must be false, \"forever\", or a duration such as \"24h\"");
+fn parse_deduplication_window(node: &TomlNode) -> Result<Option<Duration>, MappingError> {
+    let wrong = || node.place.error("must be false, \"forever\", or a duration such as \"24h\"");
     match node.scalar() {
         Some(Value::Bool(false)) => Ok(None),
         Some(Value::String(text)) if text == "forever" => Ok(Some(Duration::MAX)),
@@ -339,28 +352,28 @@ fn deduplicates(node: &Node) -> Result<Option<Duration>, Mistake> {
     }
 }
 
-fn changeable(
-    node: &Node,
-    change: &Call,
-    searched: &Uses,
+fn parse_changeable_field(
+    node: &TomlNode,
+    change: &MappedCall,
+    searched: &UsedVariables,
     booking: &RowReader,
-    tolerated: &mut Vec<Mistake>,
-) -> Result<String, Mistake> {
+    tolerated: &mut Vec<MappingError>,
+) -> Result<String, MappingError> {
     let name = node.text()?;
     if !change.sends.has(name) {
-        return Err(node.place.mistake(format!("has `{name}`, which the request does not send")));
+        return Err(node.place.error(format!("has `{name}`, which the request does not send")));
     }
-    searched.check(tolerated, |searched| {
+    searched.check_tolerating_slices(tolerated, |searched| {
         if searched.has(name) {
-            return Err(node.place.mistake(format!(
+            return Err(node.place.error(format!(
                 "has `{name}`, by which [find] searches; it would miss a changed booking. For \
                  times, use `window`"
             )));
         }
         Ok(())
     })?;
-    if SHOWN.contains(&name) && !booking.shows(name) {
-        return Err(node.place.mistake(format!(
+    if COMPARED_FIELDS.contains(&name) && !booking.maps_field(name) {
+        return Err(node.place.error(format!(
             "has `{name}`, which [booking] does not read; no lookup could tell whether it changed"
         )));
     }

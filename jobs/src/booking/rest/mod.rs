@@ -41,23 +41,28 @@ use serde_json::{Map, Value, json};
 pub use continuity::check_continuity;
 #[doc(hidden)]
 pub use continuity::refuse_bookings_of_sandbox;
-pub use document::Mistake;
+pub use document::MappingError;
 pub use mapping::Mapping;
 pub use settings::RestArgs;
 
-use crate::booking::adapter::{Adapter, Fault, Habits, Inspected, Lookup, Sent};
-use crate::booking::age::stamped;
-use crate::booking::client::{Client, Failed, HttpSettings, LOOK_UP};
+use crate::booking::adapter::{
+    Adapter, AdapterProperties, Fault, InspectedBooking, Lookup, WriteReply,
+};
+use crate::booking::age::with_lookup_stamp;
+use crate::booking::client::{Client, HttpSettings, LOOK_UP, TransportFailure};
 use crate::booking::secrets::Secrets;
 use crate::booking::shown::Shown;
 use crate::booking::{
     Booking, CheckError, Context, Created, NewBooking, Reason, Refusal, Standing, transcript,
 };
-use login::{Session, Token};
-use mapping::Call;
-use rows::{Row, SHOWN, State};
-use rules::{Meaning, Response};
-use template::Scope;
+use login::{LoginSession, Token};
+use mapping::MappedCall;
+use rows::{BookingRow, COMPARED_FIELDS, State};
+use rules::{Response, RuleMeaning};
+use template::VariableScope;
+
+// Programs written for earlier releases use this name.
+pub use self::MappingError as Mistake;
 
 pub(crate) const CHECK_CREDENTIALS: &str = "check the credentials: the secrets of BOOKING_MAPPING, \
      and that its common `headers` are above the first table";
@@ -69,10 +74,11 @@ pub struct RestBookingSystem {
     /// Has `secret`.
     secrets: Value,
     /// The same, for expressions.
-    secret_scope: Scope,
-    session: Option<Session>,
-    /// These mistakes fail `booking check`, but do not stop a start; see [`uses::Uses::check`].
-    tolerated: Vec<Mistake>,
+    secret_scope: VariableScope,
+    session: Option<LoginSession>,
+    /// These mistakes fail `booking check`, but do not stop a start; see
+    /// [`uses::UsedVariables::check`].
+    tolerated: Vec<MappingError>,
 }
 
 /// Leaves out the secrets.
@@ -83,14 +89,14 @@ impl std::fmt::Debug for RestBookingSystem {
 }
 
 #[derive(Clone, Copy)]
-enum Purpose {
+enum CallPurpose {
     Book,
     LookUp,
     Change,
     Cancel,
 }
 
-impl Purpose {
+impl CallPurpose {
     /// The name in traces and crash points.
     const fn as_str(self) -> &'static str {
         match self {
@@ -103,54 +109,54 @@ impl Purpose {
 }
 
 /// A call did not give what it asked for.
-enum Unanswered {
+enum CallFailure {
     Refused(Refusal),
     NoEffect(Fault),
     Unknown(Fault),
 }
 
 /// An expression failed while it read a response.
-impl From<Mistake> for Unanswered {
-    fn from(mistake: Mistake) -> Self {
-        report(&mistake);
+impl From<MappingError> for CallFailure {
+    fn from(error: MappingError) -> Self {
+        log_mapping_error(&error);
         Self::Unknown(Fault::unreadable("an expression of BOOKING_MAPPING failed"))
     }
 }
 
-impl<T> From<Unanswered> for Sent<T> {
-    fn from(why: Unanswered) -> Self {
+impl<T> From<CallFailure> for WriteReply<T> {
+    fn from(why: CallFailure) -> Self {
         match why {
-            Unanswered::Refused(refusal) => Self::Refused(refusal),
-            Unanswered::NoEffect(why) => Self::NoEffect(why),
-            Unanswered::Unknown(why) => Self::Unknown(why),
+            CallFailure::Refused(refusal) => Self::Refused(refusal),
+            CallFailure::NoEffect(why) => Self::NoEffect(why),
+            CallFailure::Unknown(why) => Self::Unknown(why),
         }
     }
 }
 
-fn report(mistake: &Mistake) {
-    if !transcript::doubt(mistake) {
+fn log_mapping_error(mistake: &MappingError) {
+    if !transcript::record_problem(mistake) {
         tracing::error!(%mistake, "an expression of BOOKING_MAPPING failed");
     }
 }
 
 /// An expression failed while it built a request.
-fn unsent(mistake: &Mistake) -> Fault {
-    report(mistake);
+fn report_build_failure(error: &MappingError) -> Fault {
+    log_mapping_error(error);
     Fault::Expression
 }
 
-/// The members of a request. Those that the caller has left out are none.
-fn detail_names(details: &Details) -> Value {
+/// The fields of a request. Those that the caller has left out are none.
+fn detail_variables(details: &Details) -> Value {
     let mut names = json!(details);
-    for name in mapping::OPTIONAL {
+    for name in mapping::OPTIONAL_FIELDS {
         names[name] = names[name].take();
     }
     names
 }
 
 /// The same, with the extras.
-fn request_names(details: &Details, extras: &Extras) -> Value {
-    let mut names = detail_names(details);
+fn request_variables(details: &Details, extras: &Extras) -> Value {
+    let mut names = detail_variables(details);
     names["contact"] = json!({"email": extras.email(), "phone": extras.phone()});
     names["metadata"] = json!(extras.metadata);
     names
@@ -181,7 +187,9 @@ impl RestBookingSystem {
             let is_sliced = !mapping.uses.unsliced.fields("secret").any(|(used, _)| used == name);
             match checked_secret(name, secret(name), place.line) {
                 Ok(value) => _ = secrets.insert(name.to_owned(), value.into()),
-                Err(message) if is_sliced => tolerated.push(Mistake { line: place.line, message }),
+                Err(message) if is_sliced => {
+                    tolerated.push(MappingError { line: place.line, message })
+                }
                 Err(message) => return Err(message.into()),
             }
         }
@@ -189,17 +197,17 @@ impl RestBookingSystem {
         let settings = HttpSettings { token: None, ..settings.clone() };
         let client = Client::new(&settings)?;
         let secrets = json!({"secret": secrets});
-        let secret_scope = Scope::of(&secrets);
-        let open = |login| Session::new(login, &client, &settings, &secrets);
+        let secret_scope = VariableScope::of(&secrets);
+        let open = |login| LoginSession::new(login, &client, &settings, &secrets);
         let session = mapping.login.as_ref().map(open).transpose()?;
         Ok(Self { client, mapping, secrets, secret_scope, session, tolerated })
     }
 
     /// The names that expressions have for a booking. Without `details`, an expression that needs
     /// them fails.
-    fn scope(&self, context: &Context<'_>, details: Option<&Details>) -> Scope {
+    fn scope(&self, context: &Context<'_>, details: Option<&Details>) -> VariableScope {
         let mut names =
-            details.map_or_else(|| json!({}), |details| request_names(details, context.extras));
+            details.map_or_else(|| json!({}), |details| request_variables(details, context.extras));
         if let Some(item) = details.and_then(|details| self.mapping.items.get(&details.item_code)) {
             names["item"] = item.values.clone();
         }
@@ -222,16 +230,20 @@ impl RestBookingSystem {
         }
         names["reference"] = self.form_of(context.reference).into();
         names["reservation_id"] = context.reference.into();
-        Scope::of(&names)
+        VariableScope::of(&names)
     }
 
     /// Whether absence is an error: the booking was confirmed, and the system deletes none.
-    fn must_show(&self, context: &Context<'_>) -> bool {
+    fn is_absence_an_error(&self, context: &Context<'_>) -> bool {
         self.mapping.keeps_cancelled && context.booking_id.is_some()
     }
 
     /// `extras`: `None` for a change.
-    fn accepts(&self, details: &Details, extras: Option<&Extras>) -> Result<(), Unanswered> {
+    fn check_item_accepts(
+        &self,
+        details: &Details,
+        extras: Option<&Extras>,
+    ) -> Result<(), CallFailure> {
         let unknown = || {
             Refusal::before_sending(
                 Reason::NotAvailable,
@@ -239,35 +251,38 @@ impl RestBookingSystem {
             )
         };
         let item = self.mapping.items.get(&details.item_code).ok_or_else(unknown);
-        let request =
-            extras.map_or_else(|| detail_names(details), |extras| request_names(details, extras));
-        item.and_then(|item| item.accepts(&request)).map_err(Unanswered::Refused)
+        let request = extras
+            .map_or_else(|| detail_variables(details), |extras| request_variables(details, extras));
+        item.and_then(|item| item.validate_request(&request)).map_err(CallFailure::Refused)
     }
 
     /// Makes a call, after a login if the mapping has one. If the system no longer accepts the
     /// token, it logs in once more.
-    async fn call<'a>(
+    async fn send_with_login<'a>(
         &'a self,
-        purpose: Purpose,
-        call: &'a Call,
-        scope: &Scope,
+        purpose: CallPurpose,
+        call: &'a MappedCall,
+        scope: &VariableScope,
         context: &Context<'_>,
-    ) -> Result<(&'a Meaning, Response), Unanswered> {
-        transcript::hide(&self.secrets);
+    ) -> Result<(&'a RuleMeaning, Response), CallFailure> {
+        transcript::register_secrets(&self.secrets);
 
         let Some(session) = &self.session else {
             return self.send(purpose, call, scope, None, context).await;
         };
         let mut may_repeat = true;
         loop {
-            let token = session.token(context.reference).await.map_err(Unanswered::NoEffect)?;
+            let token = session.token(context.reference).await.map_err(CallFailure::NoEffect)?;
             let result = self.send(purpose, call, scope, Some(&token), context).await;
             match (&result, purpose) {
-                (Err(Unanswered::NoEffect(Fault::NotAccepted { .. })), _) => {
-                    session.forget(&token).await
+                (Err(CallFailure::NoEffect(Fault::NotAccepted { .. })), _) => {
+                    session.forget_token(&token).await
                 }
                 // Without a rule for 401, only a lookup has certainly had no effect.
-                (Err(Unanswered::Unknown(Fault::Status { status: 401, .. })), Purpose::LookUp) => {}
+                (
+                    Err(CallFailure::Unknown(Fault::Status { status: 401, .. })),
+                    CallPurpose::LookUp,
+                ) => {}
                 _ => return result,
             }
             if !std::mem::take(&mut may_repeat) {
@@ -280,81 +295,85 @@ impl RestBookingSystem {
     /// become errors.
     async fn send<'a>(
         &'a self,
-        purpose: Purpose,
-        call: &'a Call,
-        scope: &Scope,
+        purpose: CallPurpose,
+        call: &'a MappedCall,
+        scope: &VariableScope,
         token: Option<&Token>,
         context: &Context<'_>,
-    ) -> Result<(&'a Meaning, Response), Unanswered> {
-        let secrets = scope.and(&self.secret_scope);
-        let names = token.map_or_else(|| secrets.clone(), |token| secrets.and(&token.scope));
+    ) -> Result<(&'a RuleMeaning, Response), CallFailure> {
+        let secrets = scope.union(&self.secret_scope);
+        let names = token.map_or_else(|| secrets.clone(), |token| secrets.union(&token.scope));
         let build =
             || call.request.build(&self.client, &self.mapping.headers, &names, context.reference);
         let (request, remarks) = remarks::collect(build);
         // A search or a cancellation may be vague about a time, and a booking may not.
         if let Some(why) =
-            remarks.unfit.filter(|_| matches!(purpose, Purpose::Book | Purpose::Change))
+            remarks.unfit.filter(|_| matches!(purpose, CallPurpose::Book | CallPurpose::Change))
         {
-            return Err(Unanswered::Refused(Refusal::before_sending(Reason::Other, why.into())));
+            return Err(CallFailure::Refused(Refusal::before_sending(Reason::Other, why.into())));
         }
-        let request = request.map_err(|mistake| Unanswered::NoEffect(unsent(&mistake)))?;
+        let request =
+            request.map_err(|error| CallFailure::NoEffect(report_build_failure(&error)))?;
         // A login or a lookup may have taken long.
         if !(context.lease_lasts)() {
-            return Err(Unanswered::NoEffect(Fault::LeaseTooShort));
+            return Err(CallFailure::NoEffect(Fault::LeaseTooShort));
         }
         let reply =
-            self.client.exchange(purpose.as_str(), request).await.map_err(
-                |failed| match failed {
-                    Failed::NotSent(why) => Unanswered::NoEffect(why),
-                    Failed::Unknown(why) => Unanswered::Unknown(why),
-                },
-            )?;
+            self.client.send_instrumented(purpose.as_str(), request).await.map_err(|failed| {
+                match failed {
+                    TransportFailure::NotSent(why) => CallFailure::NoEffect(why),
+                    TransportFailure::Unknown(why) => CallFailure::Unknown(why),
+                }
+            })?;
         let response = Response::of(&reply, scope);
         let status = response.status;
         if let (401, Some(session), Some(token)) = (status, &self.session, token) {
-            session.forget(token).await;
+            session.forget_token(token).await;
         }
         for rule in call.rules.iter().chain(&self.mapping.rules) {
-            if !rule.matches(&response).map_err(|mistake| response.blame(mistake))? {
+            if !rule
+                .matches(&response)
+                .map_err(|error| response.report_expression_failure(error))?
+            {
                 continue;
             }
-            transcript::note(format_args!("rule in line {}: {}", rule.place.line, rule.word));
-            warnings::log_cause(rule, status);
+            transcript::print_note(format_args!("rule in line {}: {}", rule.place.line, rule.word));
+            warnings::log_matched_failure_rule(rule, status);
             return Err(match &rule.meaning {
-                Meaning::Refused { reason, text } => {
+                RuleMeaning::Refused { reason, text } => {
                     let mut secrets = Secrets::default();
                     remarks
                         .secrets
                         .iter()
                         .chain([&self.secrets])
                         .for_each(|value| secrets.add(value));
-                    Unanswered::Refused(response.refusal(*reason, text.as_ref(), &secrets)?)
+                    CallFailure::Refused(response.refusal(*reason, text.as_ref(), &secrets)?)
                 }
-                Meaning::Busy => {
-                    Unanswered::NoEffect(Fault::Busy { retry_after_s: response.retry_after_s })
+                RuleMeaning::Busy => {
+                    CallFailure::NoEffect(Fault::Busy { retry_after_s: response.retry_after_s })
                 }
-                Meaning::Misconfigured => Unanswered::NoEffect(Fault::NotAccepted { status }),
-                Meaning::Exists => Unanswered::Unknown(Fault::Exists),
-                Meaning::Undecided => Unanswered::Unknown(Fault::Undecided),
-                Meaning::Unknown => Unanswered::Unknown(reply.inconclusive()),
+                RuleMeaning::Misconfigured => CallFailure::NoEffect(Fault::NotAccepted { status }),
+                RuleMeaning::Exists => CallFailure::Unknown(Fault::Exists),
+                RuleMeaning::Undecided => CallFailure::Unknown(Fault::Undecided),
+                RuleMeaning::Unknown => CallFailure::Unknown(reply.status_fault()),
                 meaning => return Ok((meaning, response)),
             });
         }
         // 403 and 429 get no default: they can follow a booking, and the retry would book again.
         if status == 401 && self.mapping.has_default_for_401() {
-            transcript::note("default rule for 401: misconfigured");
-            return Err(Unanswered::NoEffect(Fault::NotAccepted { status }));
+            transcript::print_note("default rule for 401: misconfigured");
+            return Err(CallFailure::NoEffect(Fault::NotAccepted { status }));
         }
-        transcript::note(format_args!("no rule matches status {status} with this body"));
-        Err(Unanswered::Unknown(reply.inconclusive()))
+        transcript::print_note(format_args!("no rule matches status {status} with this body"));
+        Err(CallFailure::Unknown(reply.status_fault()))
     }
 
     async fn book(
         &self,
         new: &NewBooking<'_>,
         &Context { extras, awaits_decision, .. }: &Context<'_>,
-    ) -> Result<Sent<Created>, Unanswered> {
-        self.accepts(new.details, Some(extras))?;
+    ) -> Result<WriteReply<Created>, CallFailure> {
+        self.check_item_accepts(new.details, Some(extras))?;
         let context = Context {
             details: Some(new.details),
             extras,
@@ -362,33 +381,34 @@ impl RestBookingSystem {
             lease_lasts: new.lease_lasts,
             ..Context::new(new.reference)
         };
-        let scope =
-            self.scope(&context, context.details).and(&Scope::of(&json!({"key": new.reference})));
+        let scope = self
+            .scope(&context, context.details)
+            .union(&VariableScope::of(&json!({"key": new.reference})));
         let (meaning, response) =
-            self.call(Purpose::Book, &self.mapping.create, &scope, &context).await?;
+            self.send_with_login(CallPurpose::Book, &self.mapping.create, &scope, &context).await?;
         let booking = match meaning {
-            Meaning::BookedAs(id) => Booking {
+            RuleMeaning::BookedAs(id) => Booking {
                 booking_id: rows::booking_id(id, &response.scope)
-                    .map_err(|mistake| response.blame(mistake))?,
+                    .map_err(|error| response.report_expression_failure(error))?,
                 shown: Shown::default(),
             },
-            _ => match self.only_row(
+            _ => match self.read_single_booking(
                 meaning,
                 &response,
                 &self.form_of(new.reference),
                 &scope,
-                &SHOWN,
+                &COMPARED_FIELDS,
             )? {
-                Row { state: State::Booked, booking, .. } => booking,
-                Row { state: State::Pending, booking, .. } => {
-                    return Ok(Sent::pending(response.status, booking, &context));
+                BookingRow { state: State::Booked, booking, .. } => booking,
+                BookingRow { state: State::Pending, booking, .. } => {
+                    return Ok(WriteReply::pending(response.status, booking, &context));
                 }
-                Row { .. } => {
-                    return Err(Unanswered::Refused(Refusal::with_status(response.status)));
+                BookingRow { .. } => {
+                    return Err(CallFailure::Refused(Refusal::with_status(response.status)));
                 }
             },
         };
-        Ok(Sent::Done { status: response.status, result: Created::Booked(booking) })
+        Ok(WriteReply::Done { status: response.status, result: Created::Booked(booking) })
     }
 }
 
@@ -396,87 +416,92 @@ impl RestBookingSystem {
 impl Adapter for RestBookingSystem {
     /// Looks up a reference that nobody has used.
     async fn check(&self) -> Result<(), CheckError> {
-        for mistake in &self.tolerated {
-            if !transcript::doubt(mistake) {
-                tracing::warn!("BOOKING_MAPPING: {mistake}");
+        for error in &self.tolerated {
+            if !transcript::record_problem(error) {
+                tracing::warn!("BOOKING_MAPPING: {error}");
             }
         }
         let Some(&item_code) = self.mapping.items_to_probe().first() else { return Ok(()) };
         let reference = uuid::Uuid::now_v7().to_string();
-        let sample = crate::booking::sample(item_code);
+        let sample = crate::booking::probe_details(item_code);
         let wrong_credentials = |status: u16| {
             Err(CheckError::Unavailable(format!("it answers {status}; {CHECK_CREDENTIALS}")))
         };
-        let mistake = |what: String| Err(CheckError::Mistakes(vec![what]));
+        let error = |what: String| Err(CheckError::Mistakes(vec![what]));
         match self
-            .find(&Context { details: sample.as_ref(), ..Context::new(&reference) }, &SHOWN)
+            .find(
+                &Context { details: sample.as_ref(), ..Context::new(&reference) },
+                &COMPARED_FIELDS,
+            )
             .await
         {
             Ok(None) => Ok(()),
             Ok(Some(_)) => {
-                mistake("[find] in BOOKING_MAPPING finds a booking that was never made".into())
+                error("[find] in BOOKING_MAPPING finds a booking that was never made".into())
             }
-            Err(Unanswered::NoEffect(why @ Fault::LoginRefused { .. })) => mistake(format!(
+            Err(CallFailure::NoEffect(why @ Fault::LoginRefused { .. })) => error(format!(
                 "{why}; check [login] and its secrets. `reservation-ctl booking check` shows the \
                  provider's explanation"
             )),
             Err(
-                Unanswered::NoEffect(Fault::NotAccepted { status: 407 })
-                | Unanswered::Unknown(Fault::Status { status: 407, .. }),
+                CallFailure::NoEffect(Fault::NotAccepted { status: 407 })
+                | CallFailure::Unknown(Fault::Status { status: 407, .. }),
             ) => Err(CheckError::Unavailable(
                 "the proxy answers 407; check the user and the password in BOOKING_PROXY".into(),
             )),
             // Only a rule of the file stops the start. Without one, replays go on.
-            Err(Unanswered::NoEffect(Fault::NotAccepted { status: 401 }))
+            Err(CallFailure::NoEffect(Fault::NotAccepted { status: 401 }))
                 if self.mapping.has_default_for_401() =>
             {
                 wrong_credentials(401)
             }
-            Err(Unanswered::Unknown(Fault::Status { status: status @ (401 | 403), .. })) => {
+            Err(CallFailure::Unknown(Fault::Status { status: status @ (401 | 403), .. })) => {
                 wrong_credentials(status)
             }
-            Err(Unanswered::NoEffect(Fault::NotAccepted { status })) => mistake(format!(
+            Err(CallFailure::NoEffect(Fault::NotAccepted { status })) => error(format!(
                 "the booking system answers {status}: check BOOKING_URL, the secrets, and that \
                      the common `headers` stand above the first table"
             )),
-            Err(Unanswered::Unknown(Fault::Status { status, .. })) => {
+            Err(CallFailure::Unknown(Fault::Status { status, .. })) => {
                 Err(CheckError::Unavailable(format!(
                     "no rule of [find] explains status {status}; check the path of BOOKING_URL"
                 )))
             }
-            Err(why) => Err(CheckError::Unavailable(inconclusive(why).to_string())),
+            Err(why) => Err(CheckError::Unavailable(lookup_fault(why).to_string())),
         }
     }
 
-    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> Sent<Created> {
+    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> WriteReply<Created> {
         let sent = self.book(new, context).await.unwrap_or_else(Into::into);
-        self.distrust_late_refusal(sent, context)
+        self.ignore_refusal_of_retry(sent, context)
     }
 
-    async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> Sent {
+    async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> WriteReply {
         self.send_change(&Context { changed_to: Some(details), ..*context }, key, details)
             .await
             .unwrap_or_else(Into::into)
     }
 
-    async fn cancel(&self, context: &Context<'_>, key: &str) -> Sent {
+    async fn cancel(&self, context: &Context<'_>, key: &str) -> WriteReply {
         let sent = self.send_cancellation(context, key).await.unwrap_or_else(Into::into);
-        // No earlier attempt has sent anything either: `continuity.rs` keeps a file without `[find]`
-        // from losing its `[cancel]` while a key is unsettled.
+        // No earlier attempt has sent anything either: `continuity.rs` keeps a file without
+        // `[find]` from losing its `[cancel]` while a key is unsettled.
         if !self.mapping.has_cancel() {
             return sent;
         }
-        self.distrust_late_refusal(sent, context)
+        self.ignore_refusal_of_retry(sent, context)
     }
 
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
         // After a refused cancellation, only the state of the booking matters.
         let is_cancellation = context.has_reservation && context.changed_to.is_none();
-        let find = self.find(context, if is_cancellation { &[] } else { &SHOWN });
-        let (found, stamp) = stamped(context.now_ms, find).await;
-        match found.map(|row| row.filter(|row| row.tells_of(context.booking_id))) {
+        let find = self.find(context, if is_cancellation { &[] } else { &COMPARED_FIELDS });
+        let (found, stamp) = with_lookup_stamp(context.now_ms, find).await;
+        match found.map(|row| row.filter(|row| row.is_relevant_to(context.booking_id))) {
             // This system would show the booking if our withdrawal had arrived.
-            Ok(None) if context.writes.doubt_withdrawal() && self.must_show(context) => {
+            Ok(None)
+                if context.writes.is_withdrawal_in_doubt() && self.is_absence_an_error(context) =>
+            {
                 Lookup::Unknown(Fault::Missing)
             }
             // The engine knows whether we may have deleted it.
@@ -486,15 +511,15 @@ impl Adapter for RestBookingSystem {
             Ok(None) if context.as_of(stamp).is_recent && context.booking_id.is_some() => {
                 Lookup::Unknown(Fault::NotListedYet)
             }
-            Ok(None) if self.must_show(context) => Lookup::Unknown(Fault::Missing),
+            Ok(None) if self.is_absence_an_error(context) => Lookup::Unknown(Fault::Missing),
             Ok(None) => Lookup::NotFound,
             Ok(Some(row)) => row.into_lookup(context),
-            Err(why) => Lookup::Unknown(inconclusive(why)),
+            Err(why) => Lookup::Unknown(lookup_fault(why)),
         }
     }
 
     async fn standing(&self, context: &Context<'_>) -> Result<Standing, Fault> {
-        let Some(row) = self.find(context, &SHOWN).await.map_err(inconclusive)? else {
+        let Some(row) = self.find(context, &COMPARED_FIELDS).await.map_err(lookup_fault)? else {
             return Ok(Standing::NotFound);
         };
         Ok(match row.state {
@@ -507,9 +532,10 @@ impl Adapter for RestBookingSystem {
         })
     }
 
-    async fn inspect(&self, context: &Context<'_>) -> Result<Option<Inspected>, Fault> {
-        let (found, stamp) = stamped(context.now_ms, self.find(context, &SHOWN)).await;
-        let found = found.map_err(inconclusive)?;
+    async fn inspect(&self, context: &Context<'_>) -> Result<Option<InspectedBooking>, Fault> {
+        let (found, stamp) =
+            with_lookup_stamp(context.now_ms, self.find(context, &COMPARED_FIELDS)).await;
+        let found = found.map_err(lookup_fault)?;
         // The predecessor of a changed booking has void tickets.
         if self.may_be_outdated(found.as_slice(), &context.as_of(stamp)) {
             return Err(Fault::NotListedYet);
@@ -518,25 +544,26 @@ impl Adapter for RestBookingSystem {
         let mut details = None;
         if let Some(template) = self.mapping.details.as_ref().filter(|_| row.state == State::Booked)
         {
-            let scope =
-                self.scope(context, context.details).and(&Scope::of(&json!({"row": row.json})));
-            let table = template.typed(&scope, "a table", |value| value.as_object().cloned());
-            details = Some(table.map_err(|mistake| inconclusive(mistake.into()))?);
+            let scope = self
+                .scope(context, context.details)
+                .union(&VariableScope::of(&json!({"row": row.json})));
+            let table = template.evaluate_as(&scope, "a table", |value| value.as_object().cloned());
+            details = Some(table.map_err(|error| lookup_fault(error.into()))?);
         }
         let details = details.filter(|details| !details.is_empty());
-        Ok(Some(Inspected { details, ..Inspected::new(row.booking, row.state) }))
+        Ok(Some(InspectedBooking { details, ..InspectedBooking::new(row.booking, row.state) }))
     }
 
     fn form_of(&self, reference: &str) -> String {
         match &self.mapping.reference {
             // An operator may have adopted a booking under the reference that the system shows.
-            Some(form) if reference.contains('-') => form.of(reference),
+            Some(form) if reference.contains('-') => form.hash_uuid(reference),
             _ => reference.to_owned(),
         }
     }
 
-    fn habits(&self) -> Habits {
-        Habits {
+    fn properties(&self) -> AdapterProperties {
+        AdapterProperties {
             is_mapping: true,
             delays_lookups: false,
             holds: false,
@@ -550,9 +577,9 @@ impl Adapter for RestBookingSystem {
 }
 
 /// Why a lookup tells nothing.
-fn inconclusive(why: Unanswered) -> Fault {
+fn lookup_fault(why: CallFailure) -> Fault {
     match why {
-        Unanswered::Unknown(why) | Unanswered::NoEffect(why) => why,
-        Unanswered::Refused(_) => Fault::Unreadable(None),
+        CallFailure::Unknown(why) | CallFailure::NoEffect(why) => why,
+        CallFailure::Refused(_) => Fault::Unreadable(None),
     }
 }

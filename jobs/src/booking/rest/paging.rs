@@ -1,11 +1,11 @@
-//! Guards a literal `complete = true`. If the list has pages after all, a booking on the second page
-//! counts as absent, and the service books it again.
+//! Guards a literal `complete = true`. If the list has pages after all, a booking on the second
+//! page counts as absent, and the service books it again.
 
 use serde_json::Value;
 
-use super::rules::{Meaning, Response};
+use super::rules::{Response, RuleMeaning};
 use super::template::Template;
-use super::{Mapping, Mistake, warnings};
+use super::{Mapping, MappingError, warnings};
 use crate::booking::transcript;
 
 impl Mapping {
@@ -15,11 +15,11 @@ impl Mapping {
 
     /// Names a literal `complete = true` for a list that grows with the bookings of others. No
     /// response can show this mistake while the system is almost empty.
-    pub(crate) fn unproven_complete(&self) -> Option<Mistake> {
+    pub(crate) fn pagination_warning(&self) -> Option<MappingError> {
         let find = self.find.as_ref().filter(|_| !self.searches_by_reference())?;
         find.rules.iter().find_map(|rule| match &rule.meaning {
-            Meaning::List { complete, .. } if complete.is_literal_true() => {
-                Some(complete.place.mistake(
+            RuleMeaning::List { complete, .. } if complete.is_literal_true() => {
+                Some(complete.place.error(
                     "is always true, but [find] does not search by `reference`, so a second page \
                      would book twice. If this list can have pages, let `complete` test for the \
                      last one",
@@ -36,14 +36,18 @@ pub(super) fn report_ignored_filter(complete: &Template) {
          ignores the filter of [find]";
     if complete.is_literal_true() {
         let what = format!("is always true, but {IGNORED}; a second page would book twice");
-        warnings::doubt_of_kind("ignored filter", complete.place.mistake(what));
+        warnings::report_mapping_problem("ignored filter", complete.place.error(what));
     } else {
-        transcript::doubt(IGNORED);
+        transcript::record_problem(IGNORED);
     }
 }
 
 /// Whether a response with this many rows disproves a literal `complete = true`. It reports that.
-pub(super) fn disproves(complete: &Template, response: &Response, row_count: usize) -> bool {
+pub(super) fn detect_unexpected_next_page(
+    complete: &Template,
+    response: &Response,
+    row_count: usize,
+) -> bool {
     if !complete.is_literal_true() {
         return false;
     }
@@ -54,7 +58,7 @@ pub(super) fn disproves(complete: &Template, response: &Response, row_count: usi
         "is always true, but `{sign}` in the response shows a further page, so this list proves no \
          booking absent. Make the search fit one page, and let `complete` test for that"
     );
-    warnings::doubt_of_kind("further page", complete.place.mistake(what));
+    warnings::report_mapping_problem("further page", complete.place.error(what));
     true
 }
 

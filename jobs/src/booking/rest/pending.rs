@@ -1,24 +1,24 @@
-//! Reads a row of a system that decides later. With a mapping, `pending` may also mean unpaid, for
-//! good. So a change waits only if it is what the system has to decide about.
+//! Reads a row of a system that decides later. With a mapping, `pending` may also mean unpaid,
+//! permanently. So a change waits only if it is what the system has to decide about.
 
 use entity::key::BeforeChange;
 
-use super::rows::{Row, State};
+use super::rows::{BookingRow, State};
 use crate::booking::adapter::{Fault, Lookup};
 use crate::booking::shown::Shown;
 use crate::booking::{Context, Refusal};
 
-/// Whether the change under way waits while a row that shows this is pending: it sets times, or a
+/// Whether the change in progress waits while a row that shows this is pending: it sets times, or a
 /// quantity that is not shown yet.
-pub(super) fn change_waits(context: &Context<'_>, shown: &Shown) -> bool {
+pub(super) fn change_needs_approval(context: &Context<'_>, shown: &Shown) -> bool {
     let Some(after) = context.changed_to.filter(|_| context.awaits_decision) else { return false };
-    context.members_to_set(after).into_iter().any(|member| match member {
+    context.fields_to_set(after).into_iter().any(|field| match field {
         "quantity" => shown.quantity_and_period().0 != Some(after.quantity.into()),
         other => other != "note",
     })
 }
 
-impl Row {
+impl BookingRow {
     /// What the row says about the request of this context.
     pub(super) fn into_lookup(self, context: &Context<'_>) -> Lookup {
         let is_ours = self.has_id(context.booking_id);
@@ -30,11 +30,11 @@ impl Row {
             }
             State::Pending
                 if context.before_change != BeforeChange::Pending
-                    && change_waits(context, shown) =>
+                    && change_needs_approval(context, shown) =>
             {
                 Lookup::Pending(self.booking)
             }
-            // It was confirmed once, and it may stay pending for good, as an unpaid order does.
+            // It was confirmed once, and it may stay pending permanently, as an unpaid order does.
             State::Pending if context.has_reservation && (is_ours || context.is_waiting) => {
                 Lookup::Found(self.booking)
             }

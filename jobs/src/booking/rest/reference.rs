@@ -2,7 +2,7 @@
 
 use sha2::{Digest as _, Sha256};
 
-use super::document::{Mistake, Node};
+use super::document::{MappingError, TomlNode};
 
 /// With fewer, two reservations could get the same reference, and one would take the other's
 /// booking for its own.
@@ -12,14 +12,14 @@ const LEAST_BITS: f64 = 64.0;
 ///
 /// Stored bookings are found by it, so the way in which it is computed must never change.
 #[derive(Debug)]
-pub(super) struct ReferenceForm {
+pub(super) struct ReferenceFormat {
     alphabet: Vec<u8>,
     length: u16,
 }
 
-impl ReferenceForm {
-    pub(super) fn read(node: Node) -> Result<Self, Mistake> {
-        let mut table = node.table(&["alphabet", "length"])?;
+impl ReferenceFormat {
+    pub(super) fn read(node: TomlNode) -> Result<Self, MappingError> {
+        let mut table = node.into_strict_table(&["alphabet", "length"])?;
         let node = table.required("alphabet", "the characters that the system accepts")?;
         let alphabet = node.text()?.as_bytes().to_vec();
         // References are compared without regard to case.
@@ -27,7 +27,7 @@ impl ReferenceForm {
             !alphabet[..at].iter().any(|earlier| earlier.eq_ignore_ascii_case(&alphabet[at]))
         };
         if !(0..alphabet.len()).all(|at| alphabet[at].is_ascii_alphanumeric() && is_new(at)) {
-            return Err(node.place.mistake(
+            return Err(node.place.error(
                 "must have ASCII letters and digits, each once, and no letter in both cases",
             ));
         }
@@ -35,7 +35,7 @@ impl ReferenceForm {
         let bits =
             f64::from(length) * f64::from(u8::try_from(alphabet.len().max(1)).unwrap_or(1)).log2();
         if bits < LEAST_BITS {
-            return Err(table.place.mistake(format!(
+            return Err(table.place.error(format!(
                 "has only {} bits; it needs {LEAST_BITS}, so that no two are the same",
                 bits.floor()
             )));
@@ -44,7 +44,7 @@ impl ReferenceForm {
     }
 
     /// The digits of the SHA-256 in the base of the alphabet, the lowest first.
-    pub(super) fn of(&self, uuid: &str) -> String {
+    pub(super) fn hash_uuid(&self, uuid: &str) -> String {
         let mut number = Sha256::digest(uuid);
         let base = self.alphabet.len();
         let mut next_digit = || {

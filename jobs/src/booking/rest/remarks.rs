@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::booking::shown::Day;
 
 #[derive(Default)]
-pub(super) struct Remarks {
+pub(super) struct EvaluationNotes {
     /// The values that were made of secrets.
     pub(super) secrets: Vec<Value>,
     /// Why the system cannot be told what the caller asked for.
@@ -16,32 +16,32 @@ pub(super) struct Remarks {
 }
 
 tokio::task_local! {
-    static REMARKS: RefCell<Remarks>;
+    static REMARKS: RefCell<EvaluationNotes>;
     static DAY: Cell<Option<Day>>;
 }
 
-pub(super) fn collect<T>(build: impl FnOnce() -> T) -> (T, Remarks) {
+pub(super) fn collect<T>(build: impl FnOnce() -> T) -> (T, EvaluationNotes) {
     REMARKS.sync_scope(RefCell::default(), || (build(), REMARKS.with(RefCell::take)))
 }
 
-pub(super) fn secret(value: &Value) {
+pub(super) fn record_secret(value: &Value) {
     let _ = REMARKS.try_with(|remarks| remarks.borrow_mut().secrets.push(value.clone()));
 }
 
 /// `why` is a sentence for the caller.
-pub(super) fn unfit(why: &'static str) {
+pub(super) fn record_invalid_input(why: &'static str) {
     let _ = REMARKS.try_with(|remarks| remarks.borrow_mut().unfit = Some(why));
 }
 
-pub(super) fn is_building() -> bool {
+pub(super) fn is_building_request() -> bool {
     REMARKS.try_with(|_| ()).is_ok()
 }
 
 /// Returns the latest day that `read_time` has read.
-pub(super) fn with_day<T>(read: impl FnOnce() -> T) -> (T, Option<Day>) {
+pub(super) fn capture_parsed_day<T>(read: impl FnOnce() -> T) -> (T, Option<Day>) {
     DAY.sync_scope(Cell::default(), || (read(), DAY.with(Cell::take)))
 }
 
-pub(super) fn day(day: Day) {
+pub(super) fn record_day(day: Day) {
     let _ = DAY.try_with(|latest| latest.set(Some(day)));
 }

@@ -1,19 +1,19 @@
 //! Reads the bookings in a response, by the table `[booking]`. The mapping only says where the
-//! reference stands. This file compares it, because systems ignore a misspelt filter and return
+//! reference appears. This file compares it, because systems ignore a misspelt filter and return
 //! other people's bookings.
 
 use serde_json::{Map, Value, json};
 
-use super::document::{Content, Mistake, Node};
+use super::document::{MappingError, NodeContent, TomlNode};
 use super::remarks;
-use super::template::{Scope, Template, as_text};
-use super::uses::Uses;
+use super::template::{Template, VariableScope, as_text};
+use super::uses::UsedVariables;
 pub(super) use crate::booking::adapter::BookingState as State;
 use crate::booking::shown::Shown;
 use crate::booking::{Booking, is_booking_id, is_same_id};
 
-/// The members of a reservation that [`Shown`] compares.
-pub(super) const SHOWN: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
+/// The fields of a reservation that [`Shown`] compares.
+pub(super) const COMPARED_FIELDS: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
 
 const STATES: [(&str, State); 5] = [
     ("booked", State::Booked),
@@ -25,23 +25,23 @@ const STATES: [(&str, State); 5] = [
 
 /// A booking under our reference.
 #[derive(Debug, Clone)]
-pub(super) struct Row {
+pub(super) struct BookingRow {
     pub(super) booking: Booking,
     pub(super) state: State,
     /// As the system sent it. A change may need its version.
     pub(super) json: Value,
 }
 
-impl Row {
+impl BookingRow {
     /// Whether it takes a place, or may still get one.
-    pub(super) const fn stands(&self) -> bool {
+    pub(super) const fn is_active(&self) -> bool {
         matches!(self.state, State::Booked | State::Pending)
     }
 
     /// A booking that has ended under another id may be a predecessor. It says nothing about the
     /// booking with this `id`.
-    pub(super) fn tells_of(&self, id: Option<&str>) -> bool {
-        self.stands() || id.is_none() || self.has_id(id)
+    pub(super) fn is_relevant_to(&self, id: Option<&str>) -> bool {
+        self.is_active() || id.is_none() || self.has_id(id)
     }
 
     pub(super) fn has_id(&self, id: Option<&str>) -> bool {
@@ -50,14 +50,14 @@ impl Row {
 }
 
 /// The reference in a row names its owner.
-pub(super) enum Owner {
-    We(Box<Row>),
+pub(super) enum RowOwner {
+    We(Box<BookingRow>),
     /// It has another reference.
     Other,
     /// It has no reference.
     Nobody,
     /// It has our reference, but not where the mapping says. The mistake says so.
-    Doubtful(Mistake),
+    Doubtful(MappingError),
 }
 
 #[derive(Debug)]
@@ -72,19 +72,26 @@ pub(super) struct RowReader {
 }
 
 impl RowReader {
-    pub(super) fn read(node: Node, has_find: bool, uses: &mut Uses) -> Result<Self, Mistake> {
+    pub(super) fn read(
+        node: TomlNode,
+        has_find: bool,
+        uses: &mut UsedVariables,
+    ) -> Result<Self, MappingError> {
         // Without `reference`: an expression that returned it would make every booking ours.
         const NAMES: [&str; 2] = ["row", "item"];
-        let mut table = node.table(&[&["reference", "id", "state"][..], &SHOWN].concat())?;
+        let mut table = node
+            .into_strict_table(&[&["reference", "id", "state"][..], &COMPARED_FIELDS].concat())?;
         let mut reference = None;
-        if has_find || table.members.contains_key("reference") {
+        if has_find || table.fields.contains_key("reference") {
             let node = table.required("reference", "such as \"= row.reference\"")?;
             reference = Some(Template::read_computed(node, &NAMES, uses)?);
         }
         if !has_find {
-            let booked =
-                Node { place: table.place.clone(), content: Content::Scalar("booked".into()) };
-            table.members.entry("state".into()).or_insert(booked);
+            let booked = TomlNode {
+                place: table.place.clone(),
+                content: NodeContent::Scalar("booked".into()),
+            };
+            table.fields.entry("state".into()).or_insert(booked);
         }
         let id =
             Template::read_computed(table.required("id", "such as \"= row.id\"")?, &NAMES, uses)?;
@@ -97,37 +104,41 @@ impl RowReader {
         }
         let may_be_pending = state.text()?.contains("pending") || !state.text()?.contains("booked");
         let state = Template::read(state, &NAMES, uses)?;
-        let shown = SHOWN.into_iter().filter_map(|name| {
+        let shown = COMPARED_FIELDS.into_iter().filter_map(|name| {
             Some(Template::read_computed(table.optional(name)?, &NAMES, uses).map(|t| (name, t)))
         });
         Ok(Self { reference, id, state, shown: shown.collect::<Result<_, _>>()?, may_be_pending })
     }
 
-    pub(super) fn shows(&self, member: &str) -> bool {
-        self.shown.iter().any(|(name, _)| *name == member)
+    pub(super) fn maps_field(&self, field: &str) -> bool {
+        self.shown.iter().any(|(name, _)| *name == field)
     }
 
-    pub(super) fn id_of(&self, row: &Value, booking: &Scope) -> Result<String, Mistake> {
-        booking_id(&self.id, &booking.and(&Scope::of(&json!({"row": row}))))
+    pub(super) fn id_of(
+        &self,
+        row: &Value,
+        booking: &VariableScope,
+    ) -> Result<String, MappingError> {
+        booking_id(&self.id, &booking.union(&VariableScope::of(&json!({"row": row}))))
     }
 
-    /// Reads one row. `reference` is ours, in the form of the system. A member of [`SHOWN`] that is
-    /// not `needed` may be unreadable.
-    pub(super) fn owner(
+    /// Reads one row. `reference` is ours, in the form of the system. A field of
+    /// [`COMPARED_FIELDS`] that is not `needed` may be unreadable.
+    pub(super) fn classify_row(
         &self,
         row: Value,
         reference: &str,
-        booking: &Scope,
+        booking: &VariableScope,
         needed: &[&str],
-    ) -> Result<Owner, Mistake> {
+    ) -> Result<RowOwner, MappingError> {
         let mut names = json!({"row": row});
-        let scope = booking.and(&Scope::of(&names));
+        let scope = booking.union(&VariableScope::of(&names));
         if let Some(template) = &self.reference
-            && let Some(owner) = other_owner(template, &names["row"], reference, &scope)?
+            && let Some(owner) = owner_unless_ours(template, &names["row"], reference, &scope)?
         {
             return Ok(owner);
         }
-        let state = self.state.typed(
+        let state = self.state.evaluate_as(
             &scope,
             "booked, pending, cancelled, expired or refused",
             |value| STATES.iter().find(|(name, _)| value == *name).map(|(_, state)| *state),
@@ -140,8 +151,8 @@ impl RowReader {
                 "note" => ("a text or none", |value| value.is_string() || value.is_null()),
                 _ => ("a time with an offset, or none; see `read_time`", is_time),
             };
-            let (value, day) = remarks::with_day(|| {
-                template.typed(&scope, expected, |value| fits(&value).then_some(value))
+            let (value, day) = remarks::capture_parsed_day(|| {
+                template.evaluate_as(&scope, expected, |value| fits(&value).then_some(value))
             });
             if value.is_err() && !needed.contains(name) {
                 continue;
@@ -150,40 +161,40 @@ impl RowReader {
             days.extend(day.map(|day| (*name, day)));
         }
         let mut shown = Shown::read(Value::from(shown).to_string().as_bytes());
-        days.into_iter().for_each(|(name, day)| shown.widen(name, day));
+        days.into_iter().for_each(|(name, day)| shown.widen_to_day(name, day));
         let booking = Booking { booking_id: booking_id(&self.id, &scope)?, shown };
-        Ok(Owner::We(Box::new(Row { booking, state, json: names["row"].take() })))
+        Ok(RowOwner::We(Box::new(BookingRow { booking, state, json: names["row"].take() })))
     }
 }
 
 /// Compares our `reference` with the one that the `template` reads. `None`: the row is ours.
-fn other_owner(
+fn owner_unless_ours(
     template: &Template,
     row: &Value,
     reference: &str,
-    scope: &Scope,
-) -> Result<Option<Owner>, Mistake> {
+    scope: &VariableScope,
+) -> Result<Option<RowOwner>, MappingError> {
     // With a default, a list of bare ids would look like the bookings of other channels.
     if !row.is_object() && !row.is_array() {
-        return Err(template.place.mistake("got a booking that is neither an object nor a list"));
+        return Err(template.place.error("got a booking that is neither an object nor a list"));
     }
     // A number is not accepted: it would have lost the zeros at its beginning.
-    let named = template.typed(scope, "a text or none", |value| {
+    let named = template.evaluate_as(scope, "a text or none", |value| {
         serde_json::from_value::<Option<String>>(value).ok()
     })?;
     let named = named.as_deref().unwrap_or_default().trim();
     if named.eq_ignore_ascii_case(reference) {
         return Ok(None);
     }
-    // With a misspelt member and a default, every booking would be somebody else's, and the
-    // service would book again.
+    // With a misspelt field and a default, every booking would be somebody else's, and the service
+    // would book again.
     if mentions(row, &reference.to_ascii_lowercase()) {
-        return Ok(Some(Owner::Doubtful(template.place.mistake(
+        return Ok(Some(RowOwner::Doubtful(template.place.error(
             "does not give our reference, although the booking contains it; compare it with where \
              [create] puts `reference`, and with the `row` of the rule",
         ))));
     }
-    Ok(Some(if named.is_empty() { Owner::Nobody } else { Owner::Other }))
+    Ok(Some(if named.is_empty() { RowOwner::Nobody } else { RowOwner::Other }))
 }
 
 /// Whether any text in the value contains this one, which is in small letters.
@@ -193,7 +204,7 @@ pub(super) fn mentions(value: &Value, reference: &str) -> bool {
             text.len() >= reference.len() && text.to_ascii_lowercase().contains(reference)
         }
         Value::Array(list) => list.iter().any(|one| mentions(one, reference)),
-        Value::Object(members) => members.values().any(|one| mentions(one, reference)),
+        Value::Object(fields) => fields.values().any(|one| mentions(one, reference)),
         Value::Null | Value::Bool(_) | Value::Number(_) => false,
     }
 }
@@ -203,8 +214,8 @@ fn is_time(value: &Value) -> bool {
         || value.as_str().is_some_and(|text| entity::timestamp::Timestamp::parse(text).is_ok())
 }
 
-pub(super) fn booking_id(id: &Template, scope: &Scope) -> Result<String, Mistake> {
-    id.typed(scope, "an id, which is a text or an integer", |value| {
+pub(super) fn booking_id(id: &Template, scope: &VariableScope) -> Result<String, MappingError> {
+    id.evaluate_as(scope, "an id, which is a text or an integer", |value| {
         Some(value)
             .filter(|value| !value.is_boolean())
             .and_then(as_text)

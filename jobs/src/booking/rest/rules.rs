@@ -4,18 +4,18 @@
 use reqwest::header::{HeaderMap, HeaderName, SET_COOKIE};
 use serde_json::{Map, Value, json};
 
-use super::Unanswered;
-use super::document::{Mistake, Node, Place};
-use super::template::{Scope, Template};
-use super::uses::Uses;
+use super::CallFailure;
+use super::document::{MappingError, SourceLocation, TomlNode};
+use super::template::{Template, VariableScope};
+use super::uses::UsedVariables;
 use crate::booking::adapter::Fault;
-use crate::booking::client::Reply;
+use crate::booking::client::HttpReply;
 use crate::booking::secrets::Secrets;
 use crate::booking::{Reason, Refusal, transcript};
 use crate::process::log_limiter::LogLimiter;
 
 /// The names that rules have besides those of the booking.
-const RESPONSE: [&str; 4] = ["status", "headers", "body", "text"];
+const RESPONSE_VARIABLES: [&str; 4] = ["status", "headers", "body", "text"];
 const REASONS: [(&str, Reason); 4] = [
     ("sold_out", Reason::SoldOut),
     ("not_available", Reason::NotAvailable),
@@ -23,14 +23,14 @@ const REASONS: [(&str, Reason); 4] = [
     ("other", Reason::Other),
 ];
 
-/// The meanings that the rules of each call can give. All calls have [`ANY_CALL`].
-pub(super) const CREATE: &[&str] = &["booked", "exists", "undecided", "refused"];
-pub(super) const FIND: &[&str] = &["found", "list", "absent"];
-pub(super) const CHANGE: &[&str] = &["done", "undecided", "refused"];
-const ANY_CALL: [&str; 3] = ["busy", "misconfigured", "unknown"];
+/// The meanings that the rules of each call can give. All calls have [`COMMON_MEANINGS`].
+pub(super) const CREATE_MEANINGS: &[&str] = &["booked", "exists", "undecided", "refused"];
+pub(super) const FIND_MEANINGS: &[&str] = &["found", "list", "absent"];
+pub(super) const CHANGE_MEANINGS: &[&str] = &["done", "undecided", "refused"];
+const COMMON_MEANINGS: [&str; 3] = ["busy", "misconfigured", "unknown"];
 
 #[derive(Debug)]
-pub(super) enum Meaning {
+pub(super) enum RuleMeaning {
     /// The response has only the id of the new booking.
     BookedAs(Template),
     /// The response has one booking: `row`, or else its whole body.
@@ -58,9 +58,9 @@ pub(super) enum Meaning {
 
 #[derive(Debug)]
 pub(super) struct Rule {
-    pub(super) place: Place,
+    pub(super) place: SourceLocation,
     pub(super) word: &'static str,
-    pub(super) meaning: Meaning,
+    pub(super) meaning: RuleMeaning,
     pub(super) statuses: Vec<u16>,
     when: Option<Template>,
     pub(super) when_text: Option<String>,
@@ -70,24 +70,26 @@ pub(super) struct Rule {
 impl Rule {
     /// Reads a rule of a call that has these `meanings`.
     pub(super) fn read(
-        node: Node,
+        node: TomlNode,
         meanings: &[&'static str],
         names: &[&str],
-        uses: &mut Uses,
-    ) -> Result<Self, Mistake> {
-        let names = [&RESPONSE, names].concat();
-        let mut table = node
-            .table(&["status", "when", "is", "id", "row", "rows", "complete", "reason", "text"])?;
-        let words: Vec<_> = meanings.iter().chain(&ANY_CALL).map(|word| (*word, *word)).collect();
+        uses: &mut UsedVariables,
+    ) -> Result<Self, MappingError> {
+        let names = [&RESPONSE_VARIABLES, names].concat();
+        let mut table = node.into_strict_table(&[
+            "status", "when", "is", "id", "row", "rows", "complete", "reason", "text",
+        ])?;
+        let words: Vec<_> =
+            meanings.iter().chain(&COMMON_MEANINGS).map(|word| (*word, *word)).collect();
         let word = table.required("is", "what the response means")?.choice(&words)?;
         let statuses = table.required("status", "such as [200, 201]")?.list();
         let statuses =
             statuses.iter().map(|node| node.number(200, 599)).collect::<Result<Vec<_>, _>>()?;
-        let mut read = Uses::default();
+        let mut read = UsedVariables::default();
         let when = table.optional("when");
         let when_text = when.as_ref().and_then(|node| node.text().ok()).map(str::to_owned);
         let when = when
-            .map(|node| match meanings == FIND {
+            .map(|node| match meanings == FIND_MEANINGS {
                 true => Template::read_condition(node, &names, &mut read, false),
                 false => Template::read_computed(node, &names, &mut read),
             })
@@ -95,36 +97,36 @@ impl Rule {
         if let Some(when) =
             when.as_ref().filter(|_| !["headers", "body", "text"].iter().any(|name| read.has(name)))
         {
-            return Err(when.place.mistake("must read `body`, `text` or `headers`"));
+            return Err(when.place.error("must read `body`, `text` or `headers`"));
         }
         uses.add(&read);
-        let mut computed = |node: Node| Template::read_computed(node, &names, uses);
+        let mut computed = |node: TomlNode| Template::read_computed(node, &names, uses);
         if let Some(status) =
-            statuses.iter().find(|status| when.is_none() && !proves(**status, word))
+            statuses.iter().find(|status| when.is_none() && !status_implies_meaning(**status, word))
         {
             let what = format!(
                 "says that {status} is `{word}`, which this status alone does not prove; add a \
                  `when` that reads the response"
             );
-            return Err(table.place.mistake(what));
+            return Err(table.place.error(what));
         }
         if let Some(status) = statuses.iter().find(|status| {
-            **status >= 500 && meanings != FIND && matches!(word, "busy" | "misconfigured")
+            **status >= 500 && meanings != FIND_MEANINGS && matches!(word, "busy" | "misconfigured")
         }) {
             let what = format!(
                 "says that {status} is `{word}`, but a booking may precede this status; remove the \
                  rule, so that a lookup decides"
             );
-            return Err(table.place.mistake(what));
+            return Err(table.place.error(what));
         }
         let meaning = match word {
-            "booked" if table.members.contains_key("id") => {
-                Meaning::BookedAs(computed(table.required("id", "")?)?)
+            "booked" if table.fields.contains_key("id") => {
+                RuleMeaning::BookedAs(computed(table.required("id", "")?)?)
             }
             "booked" | "found" => {
-                Meaning::Booking { row: table.optional("row").map(computed).transpose()? }
+                RuleMeaning::Booking { row: table.optional("row").map(computed).transpose()? }
             }
-            "list" => Meaning::List {
+            "list" => RuleMeaning::List {
                 rows: computed(
                     table.required("rows", "the list of bookings, such as \"= body.results\"")?,
                 )?,
@@ -138,24 +140,24 @@ impl Rule {
                     true,
                 )?,
             },
-            "absent" => Meaning::Absent,
-            "done" => Meaning::Done,
-            "exists" => Meaning::Exists,
-            "undecided" => Meaning::Undecided,
-            "refused" => Meaning::Refused {
+            "absent" => RuleMeaning::Absent,
+            "done" => RuleMeaning::Done,
+            "exists" => RuleMeaning::Exists,
+            "undecided" => RuleMeaning::Undecided,
+            "refused" => RuleMeaning::Refused {
                 reason: table.optional("reason").map(|node| node.choice(&REASONS)).transpose()?,
                 text: table
                     .optional("text")
                     .map(|node| Template::read(node, &names, uses))
                     .transpose()?,
             },
-            "busy" => Meaning::Busy,
-            "misconfigured" => Meaning::Misconfigured,
-            _ => Meaning::Unknown,
+            "busy" => RuleMeaning::Busy,
+            "misconfigured" => RuleMeaning::Misconfigured,
+            _ => RuleMeaning::Unknown,
         };
-        match table.members.values().next() {
+        match table.fields.values().next() {
             Some(left) => {
-                Err(left.place.mistake(format!("does not belong to this rule for `{word}`")))
+                Err(left.place.error(format!("does not belong to this rule for `{word}`")))
             }
             None => Ok(Self {
                 place: table.place,
@@ -169,7 +171,7 @@ impl Rule {
         }
     }
 
-    pub(super) fn matches(&self, response: &Response) -> Result<bool, Mistake> {
+    pub(super) fn matches(&self, response: &Response) -> Result<bool, MappingError> {
         if !self.statuses.contains(&response.status) {
             return Ok(false);
         }
@@ -188,7 +190,7 @@ impl Rule {
 
 /// Whether a status usually has this meaning. For example, a 409 may answer a copy of a request
 /// that is still booking, and a 500 may follow a booking.
-fn proves(status: u16, word: &str) -> bool {
+fn status_implies_meaning(status: u16, word: &str) -> bool {
     match word {
         "booked" | "done" | "found" | "list" => matches!(status, 200 | 201 | 204),
         "absent" => matches!(status, 204 | 404 | 410),
@@ -202,7 +204,7 @@ fn proves(status: u16, word: &str) -> bool {
 }
 
 /// All lines of a header (RFC 9110, section 5.3): any of them may name a further page.
-fn joined(headers: &HeaderMap, name: &HeaderName) -> String {
+fn joined_header(headers: &HeaderMap, name: &HeaderName) -> String {
     let lines = headers.get_all(name).iter().map(|line| String::from_utf8_lossy(line.as_bytes()));
     let mut lines: Vec<_> = lines.collect();
     // A proxy may repeat a line, such as that with the id. Cookies cannot be joined.
@@ -218,16 +220,16 @@ pub(super) struct Response {
     pub(super) body: Option<Value>,
     /// The body is neither empty nor JSON.
     pub(super) is_page: bool,
-    pub(super) scope: Scope,
+    pub(super) scope: VariableScope,
 }
 
 impl Response {
     /// `booking` has the names of the booking that the request was about.
-    pub(super) fn of(reply: &Reply, booking: &Scope) -> Self {
+    pub(super) fn of(reply: &HttpReply, booking: &VariableScope) -> Self {
         let headers: Map<_, _> = reply
             .headers
             .keys()
-            .map(|name| (name.to_string(), joined(&reply.headers, name).into()))
+            .map(|name| (name.to_string(), joined_header(&reply.headers, name).into()))
             .collect();
         let mut names = json!({
             "status": reply.status,
@@ -237,7 +239,7 @@ impl Response {
         if let Ok(body) = serde_json::from_slice(&reply.body) {
             names["body"] = body;
         }
-        let scope = booking.and(&Scope::of(&names));
+        let scope = booking.union(&VariableScope::of(&names));
         let body = names.get_mut("body").map(Value::take);
         let is_page = body.is_none() && !reply.body.trim_ascii().is_empty();
         Self { status: reply.status, retry_after_s: reply.retry_after_s, body, is_page, scope }
@@ -245,16 +247,18 @@ impl Response {
 
     /// An expression has failed on this response. If it is a page, such as JSON after a warning of
     /// PHP, the system is the likelier cause.
-    pub(super) fn blame(&self, mistake: Mistake) -> Unanswered {
+    pub(super) fn report_expression_failure(&self, error: MappingError) -> CallFailure {
         if !self.is_page {
-            return mistake.into();
+            return error.into();
         }
         let status = self.status;
-        let line = mistake.line;
-        if !transcript::doubt(format_args!("the response is not JSON, so line {line} fails")) {
+        let line = error.line;
+        if !transcript::record_problem(format_args!(
+            "the response is not JSON, so line {line} fails"
+        )) {
             tracing::error!(status, line, "the response of the booking system is not JSON");
         }
-        Unanswered::Unknown(Fault::unreadable("the body is not JSON"))
+        CallFailure::Unknown(Fault::unreadable("the body is not JSON"))
     }
 
     /// Callers see the text, and a system may quote the request in it.
@@ -263,11 +267,11 @@ impl Response {
         reason: Option<Reason>,
         text: Option<&Template>,
         secrets: &Secrets,
-    ) -> Result<Refusal, Mistake> {
+    ) -> Result<Refusal, MappingError> {
         let text = text
             .map(|text| {
-                text.typed(&self.scope, "a text", |value| {
-                    value.as_str().map(|text| secrets.hidden_in(text))
+                text.evaluate_as(&self.scope, "a text", |value| {
+                    value.as_str().map(|text| secrets.redact(text))
                 })
             })
             .transpose()?;

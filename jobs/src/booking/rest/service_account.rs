@@ -11,12 +11,12 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::sign::Signer;
 use serde_json::{Value, json};
 
-use super::document::{Mistake, Node};
-use super::template::{Scope, Template, as_text};
-use super::uses::Uses;
+use super::document::{MappingError, TomlNode};
+use super::template::{Template, VariableScope, as_text};
+use super::uses::UsedVariables;
 use crate::booking::client::wall_clock;
 use crate::process::text_file;
-use crate::process::values::{base_address, is_loopback};
+use crate::process::values::{base_url, is_loopback};
 
 /// Google's own library names this audience, whatever `token_uri` says.
 const AUDIENCE: &str = "https://oauth2.googleapis.com/token";
@@ -25,7 +25,7 @@ const VALID_FOR_S: u64 = 3600;
 
 /// What `[login]` says.
 #[derive(Debug)]
-pub(super) struct Members {
+pub(super) struct ServiceAccountConfig {
     key_file: Template,
     scope: Template,
     subject: Option<Template>,
@@ -39,9 +39,9 @@ pub(super) struct ServiceAccount {
     signer: Box<dyn Signer>,
 }
 
-impl Members {
-    pub(super) fn read(node: Node, uses: &mut Uses) -> Result<Self, Mistake> {
-        let mut table = node.table(&["service_account", "scope", "subject"])?;
+impl ServiceAccountConfig {
+    pub(super) fn read(node: TomlNode, uses: &mut UsedVariables) -> Result<Self, MappingError> {
+        let mut table = node.into_strict_table(&["service_account", "scope", "subject"])?;
         let mut read = |node| Template::read(node, &["secret"], uses);
         Ok(Self {
             key_file: read(table.required("service_account", "the path of the key file")?)?,
@@ -51,9 +51,12 @@ impl Members {
     }
 
     /// Reads the key file. A mistake repeats neither the file nor its path, which may be the key.
-    pub(super) fn open(&self, secrets: &Scope) -> Result<ServiceAccount, Mistake> {
-        let text_of = |template: &Template| template.typed(secrets, "a text", as_text);
-        let wrong = |what: &str| self.key_file.place.mistake(format!("names a key file {what}"));
+    pub(super) fn load_key_file(
+        &self,
+        secrets: &VariableScope,
+    ) -> Result<ServiceAccount, MappingError> {
+        let text_of = |template: &Template| template.evaluate_as(secrets, "a text", as_text);
+        let wrong = |what: &str| self.key_file.place.error(format!("names a key file {what}"));
         let bytes = std::fs::read(text_of(&self.key_file)?)
             .map_err(|error| wrong(&format!("that cannot be read: {error}")))?;
         let file: Value = text_file::decode(&bytes, encoding_rs::UTF_8)
@@ -63,25 +66,25 @@ impl Members {
         if file["type"] != "service_account" {
             return Err(wrong("whose `type` is not \"service_account\""));
         }
-        let member = |name: &str| {
+        let field = |name: &str| {
             let text = file[name].as_str().filter(|text| !text.is_empty());
             text.ok_or_else(|| wrong(&format!("that lacks `{name}`")))
         };
-        let signer = PrivateKeyDer::from_pem_slice(member("private_key")?.as_bytes())
+        let signer = PrivateKeyDer::from_pem_slice(field("private_key")?.as_bytes())
             .ok()
             .and_then(|key| rustls::crypto::ring::sign::any_supported_type(&key).ok())
             .and_then(|key| key.choose_scheme(&[SignatureScheme::RSA_PKCS1_SHA256]))
             .ok_or_else(|| wrong("whose `private_key` is no RSA key of 2048 to 4096 bits"))?;
         // Whoever reads the JWT can log in for an hour.
-        let token_uri = base_address(member("token_uri")?)
+        let token_uri = base_url(field("token_uri")?)
             .ok()
             .filter(|url| url.scheme() == "https" || is_loopback(url))
             .ok_or_else(|| wrong("whose `token_uri` is no https address"))?;
         let mut header = json!({"alg": "RS256", "typ": "JWT"});
-        if let Ok(id) = member("private_key_id") {
+        if let Ok(id) = field("private_key_id") {
             header["kid"] = id.into();
         }
-        let email = member("client_email")?;
+        let email = field("client_email")?;
         let scope = text_of(&self.scope)?;
         let mut claims = json!({"iss": email, "scope": scope, "aud": AUDIENCE});
         if let Some(subject) = &self.subject {

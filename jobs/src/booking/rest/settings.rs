@@ -14,10 +14,10 @@ use super::Mapping;
 
 /// A mapping says these things itself. A setting beside it would be ignored, although somebody
 /// relies on it.
-const REPLACED: [&str; 4] =
+const REPLACED_SETTINGS: [&str; 4] =
     ["booking_idempotent", "booking_lookup", "booking_key_retention", "absent_after"];
 
-/// It must stand before the other settings of the booking system, because reading them removes
+/// It must appear before the other settings of the booking system, because reading them removes
 /// their values.
 #[derive(Debug, Clone, Default)]
 pub struct RestArgs {
@@ -71,7 +71,7 @@ impl FromArgMatches for RestArgs {
             }
             (true, Some(path)) => path,
         };
-        if let Some(name) = REPLACED.iter().find(|name| {
+        if let Some(name) = REPLACED_SETTINGS.iter().find(|name| {
             matches.value_source(name).is_some_and(|from| from != ValueSource::DefaultValue)
         }) {
             return Err(wrong(format!(
@@ -80,9 +80,9 @@ impl FromArgMatches for RestArgs {
             )));
         }
         let mut mapping = Mapping::read(path)
-            .map_err(|mistake| wrong(format!("BOOKING_MAPPING ({}): {mistake}", path.display())))?;
+            .map_err(|error| wrong(format!("BOOKING_MAPPING ({}): {error}", path.display())))?;
         if let Ok(Some(url)) = matches.try_get_one::<reqwest::Url>("booking_url") {
-            mapping = mapping.used_at(url);
+            mapping = mapping.with_url_hash(url);
         }
         Ok(Self { mapping: Some(Arc::new(mapping)) })
     }

@@ -4,13 +4,19 @@
 use serde_json::Value;
 
 use super::RestBookingSystem;
-use super::template::Scope;
+use super::template::VariableScope;
 use crate::booking::{Context, is_same_id};
 
 impl RestBookingSystem {
     /// Whether the row certainly is another booking than the stored one. Without a stored id, any
-    /// row may be the result of a lost response. The id that an operator asks to adopt is not stored.
-    pub(super) fn has_other_id(&self, row: &Value, scope: &Scope, context: &Context<'_>) -> bool {
+    /// row may be the result of a lost response. The id that an operator asks to adopt is not
+    /// stored.
+    pub(super) fn has_other_id(
+        &self,
+        row: &Value,
+        scope: &VariableScope,
+        context: &Context<'_>,
+    ) -> bool {
         let stored = context.booking_id.filter(|_| context.has_reservation || context.is_waiting);
         stored.filter(|_| self.mapping.stable_ids).is_some_and(|stored| {
             self.mapping.booking.id_of(row, scope).is_ok_and(|id| !is_same_id(stored, &id))

@@ -6,12 +6,13 @@ use minijinja::value::{Serde, ValueKind, merge_maps};
 use serde_json::Value;
 
 use super::ambiguity::Ambiguity;
-use super::document::{Content, Mistake, Node, Place};
+use super::document::{MappingError, NodeContent, SourceLocation, TomlNode};
 use super::language::{self, Omit};
-use super::uses::{Names, Uses};
+use super::uses::{UsedVariables, VariableNames};
 use crate::booking::transcript;
 
-const CALLERS_TEXTS: [&str; 5] = ["reserved_by", "note", "client_reference", "contact", "metadata"];
+const CALLER_INPUT_FIELDS: [&str; 5] =
+    ["reserved_by", "note", "client_reference", "contact", "metadata"];
 /// The scope has the `item_code` under this name too if `[items."*"]` has taken it.
 pub(super) const UNLISTED_CODE: &str = "unlisted item_code";
 /// The most values in the result of an expression.
@@ -19,15 +20,15 @@ const VALUE_LIMIT: usize = 200_000;
 
 /// The names that an expression can use, with their values.
 #[derive(Clone)]
-pub(super) struct Scope(minijinja::Value);
+pub(super) struct VariableScope(minijinja::Value);
 
-impl Scope {
-    /// The members of the object are the names.
+impl VariableScope {
+    /// The fields of the object are the names.
     pub(super) fn of(object: &Value) -> Self {
         Self(Serde(object).into())
     }
 
-    pub(super) fn and(&self, other: &Self) -> Self {
+    pub(super) fn union(&self, other: &Self) -> Self {
         Self(merge_maps([self.0.clone(), other.0.clone()]))
     }
 
@@ -43,8 +44,8 @@ impl Scope {
     }
 
     /// Whether the text is a part of one that the caller has sent.
-    fn is_callers(&self, text: &str) -> bool {
-        let sent = CALLERS_TEXTS.iter().filter_map(|name| self.0.get_attr(name).ok());
+    fn has_caller_input(&self, text: &str) -> bool {
+        let sent = CALLER_INPUT_FIELDS.iter().filter_map(|name| self.0.get_attr(name).ok());
         let sent = sent.filter_map(|value| serde_json::to_value(value).ok());
         sent.into_iter().any(|value| super::rows::mentions(&value, &text.to_ascii_lowercase()))
     }
@@ -52,12 +53,12 @@ impl Scope {
 
 #[derive(Debug)]
 pub(super) struct Template {
-    pub(super) place: Place,
-    form: Form,
+    pub(super) place: SourceLocation,
+    form: TemplateForm,
 }
 
 #[derive(Debug)]
-enum Form {
+enum TemplateForm {
     Literal(Value),
     Expression {
         compiled: Box<minijinja::Expression<'static, 'static>>,
@@ -74,70 +75,76 @@ enum Form {
 impl Template {
     /// Compiles a value whose expressions may use these `names`, and adds to `uses` what they do
     /// use.
-    pub(super) fn read(node: Node, names: &[&str], uses: &mut Uses) -> Result<Self, Mistake> {
+    pub(super) fn read(
+        node: TomlNode,
+        names: &[&str],
+        uses: &mut UsedVariables,
+    ) -> Result<Self, MappingError> {
         let form = match node.content {
-            Content::Scalar(value) => {
+            NodeContent::Scalar(value) => {
                 match value.as_str().and_then(|text| text.trim_start().strip_prefix('=')) {
                     Some(source) => return Self::expression(source, node.place, names, uses),
                     None if value.as_str().is_some_and(|text| has_placeholder(text, names)) => {
-                        return Err(node.place.mistake(
+                        return Err(node.place.error(
                             "has a placeholder, which would be sent as it is; write an expression, \
                          such as \"= 'No. ' ~ reference\"",
                         ));
                     }
                     // Every guest would have the name "reserved_by".
-                    None if let Some(text) = value.as_str().filter(|text| is_name(text, names)) => {
-                        return Err(node.place.mistake(format!(
+                    None if let Some(text) =
+                        value.as_str().filter(|text| is_variable_path(text, names)) =>
+                    {
+                        return Err(node.place.error(format!(
                             "must be an expression: write \"= {text}\", or \"= '{text}'\" for \
                                  this very text"
                         )));
                     }
-                    None => Form::Literal(value),
+                    None => TemplateForm::Literal(value),
                 }
             }
-            Content::List(list) => Form::List(
+            NodeContent::List(list) => TemplateForm::List(
                 list.into_iter()
                     .map(|node| Self::read(node, names, uses))
                     .collect::<Result<_, _>>()?,
             ),
-            Content::Table(members) => {
-                let members = members
+            NodeContent::Table(fields) => {
+                let fields = fields
                     .into_iter()
                     .map(|(name, node)| Ok((name, Self::read(node, names, uses)?)));
-                Form::Table(members.collect::<Result<_, Mistake>>()?)
+                TemplateForm::Table(fields.collect::<Result<_, MappingError>>()?)
             }
         };
         Ok(Self { place: node.place, form })
     }
 
-    /// As [`Template::read`], for a value that makes no sense as a plain text. A forgotten `=`
+    /// Like [`Template::read`], for a value that makes no sense as a plain text. A forgotten `=`
     /// would make every booking somebody else's.
     pub(super) fn read_computed(
-        node: Node,
+        node: TomlNode,
         names: &[&str],
-        uses: &mut Uses,
-    ) -> Result<Self, Mistake> {
+        uses: &mut UsedVariables,
+    ) -> Result<Self, MappingError> {
         let template = Self::read(node, names, uses)?;
         match template.form {
-            Form::Literal(Value::String(_)) => {
-                Err(template.place.mistake("must be an expression, which begins with ="))
+            TemplateForm::Literal(Value::String(_)) => {
+                Err(template.place.error("must be an expression, which begins with ="))
             }
             _ => Ok(template),
         }
     }
 
-    /// As [`Template::read_computed`], for a condition that may prove a booking absent. See
+    /// Like [`Template::read_computed`], for a condition that may prove a booking absent. See
     /// [`super::comparisons::compare`].
     pub(super) fn read_condition(
-        node: Node,
+        node: TomlNode,
         names: &[&str],
-        uses: &mut Uses,
+        uses: &mut UsedVariables,
         is_strict: bool,
-    ) -> Result<Self, Mistake> {
+    ) -> Result<Self, MappingError> {
         let source = node.text().unwrap_or_default().replacen('=', "", 1);
         let mut template = Self::read_computed(node, names, uses)?;
-        if let Form::Expression { compiled, ambiguities, .. } = &mut template.form {
-            let code = language::without_texts(&source);
+        if let TemplateForm::Expression { compiled, ambiguities, .. } = &mut template.form {
+            let code = language::strip_string_literals(&source);
             if code.contains(['+', '*']) {
                 ambiguities.push(Ambiguity::ArithmeticOnTexts);
             }
@@ -145,18 +152,18 @@ impl Template {
                 ambiguities.push(Ambiguity::LengthOfObject);
             }
             **compiled = language::compile_condition(&source, is_strict)
-                .map_err(|_| template.place.mistake("has a comparison that cannot be read"))?;
+                .map_err(|_| template.place.error("has a comparison that cannot be read"))?;
         }
         Ok(template)
     }
 
     pub(super) fn expression(
         source: &str,
-        place: Place,
+        place: SourceLocation,
         names: &[&str],
-        uses: &mut Uses,
-    ) -> Result<Self, Mistake> {
-        let compiled = language::compile(source).map_err(|what| place.mistake(what))?;
+        uses: &mut UsedVariables,
+    ) -> Result<Self, MappingError> {
+        let compiled = language::compile(source).map_err(|what| place.error(what))?;
         let mut used = Vec::from_iter(compiled.undeclared_variables(true));
         if used.iter().any(|name| name == "login")
             && let Some(fields) = login_fields(source)
@@ -165,26 +172,25 @@ impl Template {
             used.extend(fields);
         }
         let placed = |used: &[String]| {
-            Names(used.iter().map(|name| (name.clone(), place.clone())).collect())
+            VariableNames(used.iter().map(|name| (name.clone(), place.clone())).collect())
         };
         let unsliced = placed(&used);
-        used.extend(language::names_in(source));
-        let own = Uses { all: placed(&used), unsliced, tolerated: Vec::new() };
-        own.check(&mut uses.tolerated, |used| {
+        used.extend(language::variables_in(source));
+        let own = UsedVariables { all: placed(&used), unsliced, tolerated: Vec::new() };
+        own.check_tolerating_slices(&mut uses.tolerated, |used| {
             let mut wholes = used.0.keys().filter_map(|name| name.split('.').next());
             match wholes.find(|whole| *whole != "omit" && !names.contains(whole)) {
                 Some(whole) => {
-                    Err(place
-                        .mistake(format!("uses `{whole}`; this place has {}", names.join(", "))))
+                    Err(place.error(format!("uses `{whole}`; this place has {}", names.join(", "))))
                 }
                 None => Ok(()),
             }
         })?;
         uses.add(&own);
-        let form = Form::Expression {
+        let form = TemplateForm::Expression {
             compiled: Box::new(compiled),
             is_secret: own.has("secret") || own.has("login"),
-            is_callers: CALLERS_TEXTS.iter().any(|name| own.has(name)),
+            is_callers: CALLER_INPUT_FIELDS.iter().any(|name| own.has(name)),
             uses_item_code: own.has("item_code"),
             ambiguities: Vec::new(),
         };
@@ -192,84 +198,93 @@ impl Template {
     }
 
     pub(super) const fn is_literal_true(&self) -> bool {
-        matches!(self.form, Form::Literal(Value::Bool(true)))
+        matches!(self.form, TemplateForm::Literal(Value::Bool(true)))
     }
 
-    pub(super) fn literal(text: &str, place: Place) -> Self {
-        Self { place, form: Form::Literal(text.into()) }
+    pub(super) fn literal(text: &str, place: SourceLocation) -> Self {
+        Self { place, form: TemplateForm::Literal(text.into()) }
     }
 
     /// Whether it is an expression that uses a text of the caller.
-    pub(super) const fn is_callers(&self) -> bool {
-        matches!(self.form, Form::Expression { is_callers: true, .. })
+    pub(super) const fn has_caller_input(&self) -> bool {
+        matches!(self.form, TemplateForm::Expression { is_callers: true, .. })
     }
 
     /// `None`: the value is `omit`.
-    pub(super) fn optional(&self, scope: &Scope) -> Result<Option<Value>, Mistake> {
+    pub(super) fn evaluate_optional(
+        &self,
+        scope: &VariableScope,
+    ) -> Result<Option<Value>, MappingError> {
         Ok(Some(match &self.form {
-            Form::Literal(value) => value.clone(),
-            Form::List(list) => list
+            TemplateForm::Literal(value) => value.clone(),
+            TemplateForm::List(list) => list
                 .iter()
-                .filter_map(|one| one.optional(scope).transpose())
+                .filter_map(|one| one.evaluate_optional(scope).transpose())
                 .collect::<Result<_, _>>()?,
-            Form::Table(members) => {
-                let member = |(name, one): &(String, Self)| {
-                    one.optional(scope).map(|value| Some((name.clone(), value?))).transpose()
+            TemplateForm::Table(fields) => {
+                let field = |(name, one): &(String, Self)| {
+                    one.evaluate_optional(scope)
+                        .map(|value| Some((name.clone(), value?)))
+                        .transpose()
                 };
-                members.iter().filter_map(member).collect::<Result<_, _>>()?
+                fields.iter().filter_map(field).collect::<Result<_, _>>()?
             }
-            Form::Expression { compiled, is_secret, is_callers, uses_item_code, .. } => {
+            TemplateForm::Expression {
+                compiled, is_secret, is_callers, uses_item_code, ..
+            } => {
                 let value = compiled.eval(scope.0.clone()).map_err(|error| {
                     let is_from_caller = |text| {
-                        (*is_callers && scope.is_callers(text))
+                        (*is_callers && scope.has_caller_input(text))
                             || (*uses_item_code && scope.is_in_unlisted_code(text))
                     };
-                    if language::unread_text(&error).is_some_and(is_from_caller) {
-                        super::remarks::unfit(
+                    if language::unparsable_input(&error).is_some_and(is_from_caller) {
+                        super::remarks::record_invalid_input(
                             "A text of this request is not the number or the time that the booking \
                              system needs.",
                         );
                     }
-                    language::cause(&error)
+                    language::redacted_cause(&error)
                 });
                 let value = value
                     .and_then(|value| json(&value, &mut { VALUE_LIMIT }).map_err(str::to_owned));
                 let Some(value) =
-                    value.map_err(|cause| self.place.mistake(format!("failed: {cause}")))?
+                    value.map_err(|cause| self.place.error(format!("failed: {cause}")))?
                 else {
                     return Ok(None);
                 };
                 if *is_secret {
-                    transcript::hide(&value);
-                    super::remarks::secret(&value);
+                    transcript::register_secrets(&value);
+                    super::remarks::record_secret(&value);
                 }
                 value
             }
         }))
     }
 
-    pub(super) fn value(&self, scope: &Scope) -> Result<Value, Mistake> {
-        self.optional(scope)?.ok_or_else(|| self.place.mistake("cannot be omitted"))
+    pub(super) fn evaluate(&self, scope: &VariableScope) -> Result<Value, MappingError> {
+        self.evaluate_optional(scope)?.ok_or_else(|| self.place.error("cannot be omitted"))
     }
 
     /// The value, if `convert` accepts it. `expected` says what it accepts.
-    pub(super) fn typed<T>(
+    pub(super) fn evaluate_as<T>(
         &self,
-        scope: &Scope,
+        scope: &VariableScope,
         expected: &str,
         convert: impl FnOnce(Value) -> Option<T>,
-    ) -> Result<T, Mistake> {
-        convert(self.value(scope)?)
-            .ok_or_else(|| self.place.mistake(format!("did not give {expected}")))
+    ) -> Result<T, MappingError> {
+        convert(self.evaluate(scope)?)
+            .ok_or_else(|| self.place.error(format!("did not give {expected}")))
     }
 
-    pub(super) fn is_true(&self, scope: &Scope) -> Result<bool, Mistake> {
-        let evaluate = |scope: &Scope| self.typed(scope, "true or false", |value| value.as_bool());
+    pub(super) fn is_true(&self, scope: &VariableScope) -> Result<bool, MappingError> {
+        let evaluate = |scope: &VariableScope| {
+            self.evaluate_as(scope, "true or false", |value| value.as_bool())
+        };
         let result = evaluate(scope)?;
-        if let Form::Expression { ambiguities, .. } = &self.form {
+        if let TemplateForm::Expression { ambiguities, .. } = &self.form {
             for ambiguity in ambiguities {
-                if evaluate(&ambiguity.other_scope(scope)) == Ok(!result) {
-                    return Err(self.place.mistake(ambiguity.advice()));
+                if evaluate(&ambiguity.alternative_scope(scope)) == Ok(!result) {
+                    return Err(self.place.error(ambiguity.advice()));
                 }
             }
         }
@@ -297,13 +312,13 @@ fn has_placeholder(text: &str, names: &[&str]) -> bool {
     })
 }
 
-/// Whether the text is one of these names, or a member of one.
-fn is_name(text: &str, names: &[&str]) -> bool {
+/// Whether the text is one of these names, or a field of one.
+fn is_variable_path(text: &str, names: &[&str]) -> bool {
     text.chars().all(|c| c.is_alphanumeric() || "_.".contains(c))
         && text.split('.').next().is_some_and(|whole| names.contains(&whole))
 }
 
-/// A text, an integer or a truth value as it stands in an address or a header.
+/// A text, an integer or a truth value as it appears in a URL or a header.
 pub(super) fn as_text(value: Value) -> Option<String> {
     match value {
         Value::String(text) => Some(text),
@@ -332,13 +347,13 @@ fn json(value: &minijinja::Value, left: &mut usize) -> Result<Option<Value>, &'s
             .filter_map(|one| json(&one, left).transpose())
             .collect::<Result<_, _>>()?,
         ValueKind::Map => {
-            let mut members = serde_json::Map::new();
+            let mut fields = serde_json::Map::new();
             for name in value.try_iter().map_err(|_| no_json)? {
-                if let Some(member) = json(&value.get_item(&name).map_err(|_| no_json)?, left)? {
-                    members.insert(name.as_str().ok_or(no_json)?.to_owned(), member);
+                if let Some(field) = json(&value.get_item(&name).map_err(|_| no_json)?, left)? {
+                    fields.insert(name.as_str().ok_or(no_json)?.to_owned(), field);
                 }
             }
-            Value::Object(members)
+            Value::Object(fields)
         }
         _ => return Err(no_json),
     }))

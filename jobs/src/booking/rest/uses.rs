@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use super::comparisons::next_token;
-use super::document::{Mistake, Place};
+use super::document::{MappingError, SourceLocation};
 
 /// Names such as `item.room`, each with one of its places.
 #[derive(Debug, Default)]
-pub(super) struct Names(pub(super) BTreeMap<String, Place>);
+pub(super) struct VariableNames(pub(super) BTreeMap<String, SourceLocation>);
 
-impl Names {
+impl VariableNames {
     /// Whether an expression uses this name, a field of it, or the whole of which it is a field.
     pub(super) fn has(&self, name: &str) -> bool {
         let is_within = |part: &str, whole: &str| {
@@ -22,7 +22,7 @@ impl Names {
     pub(super) fn fields<'a>(
         &'a self,
         whole: &'a str,
-    ) -> impl Iterator<Item = (&'a str, &'a Place)> {
+    ) -> impl Iterator<Item = (&'a str, &'a SourceLocation)> {
         self.0.iter().filter_map(move |(used, place)| {
             Some((used.strip_prefix(whole)?.strip_prefix('.')?.split('.').next()?, place))
         })
@@ -31,15 +31,15 @@ impl Names {
 
 /// The names that a part of the file uses.
 #[derive(Debug, Default)]
-pub(super) struct Uses {
-    pub(super) all: Names,
+pub(super) struct UsedVariables {
+    pub(super) all: VariableNames,
     /// The names that are used outside a slice, so their values are not cut.
-    pub(super) unsliced: Names,
-    /// The mistakes in these expressions that [`Uses::check`] has tolerated.
-    pub(super) tolerated: Vec<Mistake>,
+    pub(super) unsliced: VariableNames,
+    /// The mistakes in these expressions that [`UsedVariables::check`] has tolerated.
+    pub(super) tolerated: Vec<MappingError>,
 }
 
-impl Uses {
+impl UsedVariables {
     pub(super) fn has(&self, name: &str) -> bool {
         self.all.has(name)
     }
@@ -52,11 +52,11 @@ impl Uses {
 
     /// Runs a check that may object to a name. An objection to a sliced name only goes into
     /// `tolerated`, because 0.8.0 did not see such names, and its files must still start.
-    pub(super) fn check(
+    pub(super) fn check_tolerating_slices(
         &self,
-        tolerated: &mut Vec<Mistake>,
-        check: impl Fn(&Names) -> Result<(), Mistake>,
-    ) -> Result<(), Mistake> {
+        tolerated: &mut Vec<MappingError>,
+        check: impl Fn(&VariableNames) -> Result<(), MappingError>,
+    ) -> Result<(), MappingError> {
         check(&self.unsliced)?;
         tolerated.extend(check(&self.all).err());
         Ok(())

@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use super::Mapping;
-use super::rules::{Meaning, Rule};
+use super::rules::{Rule, RuleMeaning};
 use crate::booking::transcript;
 use crate::process::boot_clock::BootInstant;
 use crate::process::log_limiter::LogLimiter;
@@ -29,27 +29,29 @@ impl Mapping {
         let retention = self
             .deduplicates
             .and_then(|it| retention_warning("`deduplicates` in BOOKING_MAPPING", it));
-        let paging = self.unproven_complete().map(|doubt| format!("BOOKING_MAPPING: {doubt}"));
+        let paging = self.pagination_warning().map(|doubt| format!("BOOKING_MAPPING: {doubt}"));
         quoted.chain(months).chain(retention).chain(paging).collect()
     }
 }
 
 /// Fails `booking check`. A running service only warns.
-pub(super) fn doubt(what: &'static str) {
-    doubt_of_kind(what, what);
+pub(super) fn warn_or_fail_check(what: &'static str) {
+    report_mapping_problem(what, what);
 }
 
-/// As [`doubt`], for a text that varies. The log gets one line per minute of each `kind`.
-pub(super) fn doubt_of_kind(kind: &'static str, what: impl std::fmt::Display) {
-    if !transcript::doubt(&what) && LOGS.pass(kind, BootInstant::now()).is_some() {
+/// Like [`warn_or_fail_check`], for a text that varies. The log gets one line per minute of each
+/// `kind`.
+pub(super) fn report_mapping_problem(kind: &'static str, what: impl std::fmt::Display) {
+    if !transcript::record_problem(&what) && LOGS.pass(kind, BootInstant::now()).is_some() {
         tracing::warn!("BOOKING_MAPPING: {what}");
     }
 }
 
 /// The log must not quote a response. But the condition that it has met names the cause, such as
 /// `quotaExceeded`.
-pub(super) fn log_cause(rule: &Rule, status: u16) {
-    if let (Meaning::Busy | Meaning::Misconfigured, Some(when)) = (&rule.meaning, &rule.when_text)
+pub(super) fn log_matched_failure_rule(rule: &Rule, status: u16) {
+    if let (RuleMeaning::Busy | RuleMeaning::Misconfigured, Some(when)) =
+        (&rule.meaning, &rule.when_text)
         && let Some(left_out) = rule.logs.pass(rule.word, BootInstant::now())
     {
         let line = rule.place.line;

@@ -4,14 +4,14 @@
 
 use std::time::Duration;
 
-use entity::lifecycle::Origin;
+use entity::lifecycle::LeaseOrigin;
 
-use super::policy::{Situation, Step, Timing, Trigger};
+use super::policy::{KeySituation, Step, Timing, Trigger};
 use crate::booking::adapter::{Fault, FaultClass};
 
 /// What the calls under a key may have done.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Effects {
+pub enum PossibleEffects {
     /// No call has had an effect, so the key may be marked as not sent.
     None,
     /// Only the last call may have had an effect.
@@ -20,7 +20,7 @@ pub enum Effects {
     Any,
 }
 
-impl Effects {
+impl PossibleEffects {
     /// Returns the state after another call has begun.
     pub(super) const fn with_send(self) -> Self {
         match self {
@@ -48,7 +48,7 @@ pub struct SendConditions {
     pub is_marked: bool,
     /// The booking may be sent although no caller waits. That holds for the first attempt, and for
     /// an accepted request that is marked as not sent or within `RETRY_ACCEPTED_FOR`.
-    pub is_promised: bool,
+    pub may_send_unattended: bool,
     /// The shop has cancelled the order since the claim.
     pub is_closed: bool,
     /// It is the key of an order that has a reservation.
@@ -57,7 +57,7 @@ pub struct SendConditions {
 
 /// Whether to make a booking call or a confirmation, and what to do instead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum SendVerdict {
     Go,
     /// Release the key, because nothing is booked and nobody wants the booking any more.
     Release,
@@ -72,37 +72,39 @@ impl SendConditions {
     /// Decides whether the booking is still wanted for `step`. `policy.rs` has already decided that
     /// the step is safe.
     #[must_use]
-    pub fn verdict(&self, step: Step, situation: &Situation, timing: &Timing) -> Verdict {
+    pub fn verdict(&self, step: Step, situation: &KeySituation, timing: &Timing) -> SendVerdict {
         let is_unwanted = self.is_closed || self.order_has_reservation;
-        // With lookups, `policy.rs` proposes a call only after a trusted "not found", so nothing is
-        // booked.
-        let is_absent = situation.capabilities.lookup || situation.may_unclaim();
+        // With lookups, `policy.rs` proposes a call only after a trusted "not found". With
+        // deduplication, an earlier call may still book. The final check finds that booking.
+        let is_absent = situation.capabilities.lookup || situation.no_call_in_doubt();
         match (step, self.trigger) {
-            (Step::LookUp | Step::Release | Step::Stop, _) => Verdict::Go,
-            (Step::Send, _) if self.is_marked && self.is_closed => Verdict::Withdraw,
-            (_, Trigger::Request) => Verdict::Go,
-            (Step::Confirm, _) if !is_unwanted => Verdict::Go,
+            (Step::LookUp | Step::Release | Step::Stop, _) => SendVerdict::Go,
+            (Step::Send, _) if self.is_marked && self.is_closed => SendVerdict::Withdraw,
+            (_, Trigger::Request) => SendVerdict::Go,
+            (Step::Confirm, _) if !is_unwanted => SendVerdict::Go,
             // Cancel the hold only after the in-flight window. A delayed confirmation could
             // otherwise revive it.
-            (Step::Confirm, _) if situation.refusal_is_trusted(timing) => Verdict::CancelHold,
-            (Step::Confirm, _) => Verdict::Stop,
-            (_, Trigger::Recovery { rebook }) if !is_unwanted && (rebook || self.is_promised) => {
-                Verdict::Go
+            (Step::Confirm, _) if situation.refusal_is_trusted(timing) => SendVerdict::CancelHold,
+            (Step::Confirm, _) => SendVerdict::Stop,
+            (_, Trigger::Recovery { rebook })
+                if !is_unwanted && (rebook || self.may_send_unattended) =>
+            {
+                SendVerdict::Go
             }
-            _ if is_absent => Verdict::Release,
+            _ if is_absent => SendVerdict::Release,
             // Only repeating the call can reveal the outcome. That is fine for a closed order,
             // whose booking is cancelled afterwards. But stop if the order has a reservation,
             // because it would then have two bookings.
-            _ if self.order_has_reservation => Verdict::Stop,
-            _ => Verdict::Go,
+            _ if self.order_has_reservation => SendVerdict::Stop,
+            _ => SendVerdict::Go,
         }
     }
 }
 
 /// Returns how long an accepted request waits after an error such as 401 or 404. No circuit breaker
 /// opens for these errors, because other requests should fail immediately.
-pub(super) fn pause_after(fault: &Fault, failing_for: Duration) -> Option<Duration> {
-    (fault.is_not_accepted()
+pub(super) fn misconfiguration_backoff(fault: &Fault, failing_for: Duration) -> Option<Duration> {
+    (fault.is_access_denied()
         || matches!(fault, Fault::Status { status: 401 | 403..=405 | 407, .. }))
     .then(|| (failing_for / 2).clamp(Duration::from_secs(1), Duration::from_secs(15)))
 }
@@ -110,9 +112,9 @@ pub(super) fn pause_after(fault: &Fault, failing_for: Duration) -> Option<Durati
 /// The facts that decide whether a worker retries an accepted request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RetryContext {
-    pub origin: Origin,
+    pub origin: LeaseOrigin,
     pub trigger: Trigger,
-    pub effects: Effects,
+    pub effects: PossibleEffects,
     pub has_202: bool,
     /// The last call failed, and `RETRY_ACCEPTED_FOR` is over.
     pub is_overdue: bool,
@@ -120,21 +122,21 @@ pub struct RetryContext {
     pub may_wait: bool,
 }
 
-/// The step after a send without an effect.
+/// The step after a call without an effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AfterNoEffect {
     Unclaim,
-    /// End the attempt, as [`RetryContext::stop`] says.
+    /// End the attempt, as [`RetryContext::stop_action`] says.
     Stop,
-    /// Mark the key as not sent, and wait for another turn.
-    MarkAndLineUp,
-    /// Wait for another turn. A hold may exist, so the mark would be untrue.
-    LineUp,
+    /// Mark the key as not sent, and wait for another slot.
+    MarkAndEnqueue,
+    /// Wait for another slot. A hold may exist, so the mark would be untrue.
+    Enqueue,
 }
 
 /// How an attempt without an outcome ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Stop {
+pub enum StopAction {
     /// End the attempt by the usual rules, as for a request without a 202.
     AsUsual,
     Unclaim,
@@ -148,46 +150,46 @@ impl RetryContext {
     #[must_use]
     pub fn after_no_effect(&self, why: &Fault) -> AfterNoEffect {
         // Only a key in progress can be unclaimed.
-        if self.origin == Origin::Recheck {
+        if self.origin == LeaseOrigin::Recheck {
             return AfterNoEffect::Stop;
         }
         // Retry after a rejected token or a missing route, which somebody may soon fix. Do not
         // retry a request that the mapping cannot build.
-        let may_pass = why.class() != FaultClass::Misconfigured || why.is_not_accepted();
+        let may_pass = why.class() != FaultClass::Misconfigured || why.is_access_denied();
         if !self.has_202 || self.is_overdue || !may_pass {
             return AfterNoEffect::Unclaim;
         }
-        match (self.trigger, self.effects == Effects::None) {
-            (Trigger::Request, true) => AfterNoEffect::MarkAndLineUp,
-            (Trigger::Request, false) => AfterNoEffect::LineUp,
-            (Trigger::Recovery { .. }, true) if self.may_wait => AfterNoEffect::MarkAndLineUp,
+        match (self.trigger, self.effects == PossibleEffects::None) {
+            (Trigger::Request, true) => AfterNoEffect::MarkAndEnqueue,
+            (Trigger::Request, false) => AfterNoEffect::Enqueue,
+            (Trigger::Recovery { .. }, true) if self.may_wait => AfterNoEffect::MarkAndEnqueue,
             (Trigger::Recovery { .. }, _) => AfterNoEffect::Stop,
         }
     }
 
     /// Whether the release job waits out a 429 for the lookup of an unsent request, instead of
     /// leaving it to a later run.
-    pub(super) fn looks_up_again(&self) -> bool {
-        self.may_wait && self.stop() == Stop::HandOver
+    pub(super) fn should_retry_lookup(&self) -> bool {
+        self.may_wait && self.stop_action() == StopAction::HandOver
     }
 
     /// Whether a recheck waits out a 429 and repeats its booking call. The next recheck would begin
     /// with a lookup, which could use up the rate limit again.
-    pub(super) const fn sends_again(&self) -> bool {
+    pub(super) const fn should_retry_booking(&self) -> bool {
         self.has_202 && self.may_wait && !self.is_overdue
     }
 
     #[must_use]
-    pub fn stop(&self) -> Stop {
-        if !self.has_202 || self.effects != Effects::None {
-            return Stop::AsUsual;
+    pub fn stop_action(&self) -> StopAction {
+        if !self.has_202 || self.effects != PossibleEffects::None {
+            return StopAction::AsUsual;
         }
         match self.is_overdue {
-            false => Stop::HandOver,
-            true if self.origin == Origin::First => Stop::Unclaim,
+            false => StopAction::HandOver,
+            true if self.origin == LeaseOrigin::First => StopAction::Unclaim,
             // Do not unclaim: the lookups have failed, and the mark *not sent* may come from a
             // restored backup. A booking may therefore exist.
-            true => Stop::AsUsual,
+            true => StopAction::AsUsual,
         }
     }
 }
@@ -198,35 +200,41 @@ mod tests {
     use crate::engine::settle::policy::Capabilities;
 
     const REQUEST: RetryContext = RetryContext {
-        origin: Origin::First,
+        origin: LeaseOrigin::First,
         trigger: Trigger::Request,
-        effects: Effects::None,
+        effects: PossibleEffects::None,
         has_202: true,
         is_overdue: false,
         may_wait: false,
     };
     const JOB: RetryContext = RetryContext {
-        origin: Origin::TakeOver,
+        origin: LeaseOrigin::TakeOver,
         trigger: Trigger::Recovery { rebook: true },
         ..REQUEST
     };
 
     #[test]
-    fn a_send_without_an_effect_is_repeated_only_for_a_202_within_its_time() {
-        use AfterNoEffect::{LineUp, MarkAndLineUp, Stop, Unclaim};
+    fn a_call_without_an_effect_is_repeated_only_for_a_202_within_its_time() {
+        use AfterNoEffect::{Enqueue, MarkAndEnqueue, Stop, Unclaim};
         // Each row expects three results: for a busy system, for a rejected call, and for a wrong
         // mapping.
         for (facts, expected) in [
-            (REQUEST, [MarkAndLineUp, MarkAndLineUp, Unclaim]),
-            (RetryContext { effects: Effects::Any, ..REQUEST }, [LineUp, LineUp, Unclaim]),
+            (REQUEST, [MarkAndEnqueue, MarkAndEnqueue, Unclaim]),
+            (
+                RetryContext { effects: PossibleEffects::Any, ..REQUEST },
+                [Enqueue, Enqueue, Unclaim],
+            ),
             (RetryContext { has_202: false, ..REQUEST }, [Unclaim; 3]),
             (RetryContext { is_overdue: true, ..REQUEST }, [Unclaim; 3]),
             (JOB, [Stop, Stop, Unclaim]),
-            (RetryContext { may_wait: true, ..JOB }, [MarkAndLineUp, MarkAndLineUp, Unclaim]),
-            (RetryContext { effects: Effects::Any, may_wait: true, ..JOB }, [Stop, Stop, Unclaim]),
-            (RetryContext { effects: Effects::Any, has_202: false, ..JOB }, [Unclaim; 3]),
+            (RetryContext { may_wait: true, ..JOB }, [MarkAndEnqueue, MarkAndEnqueue, Unclaim]),
+            (
+                RetryContext { effects: PossibleEffects::Any, may_wait: true, ..JOB },
+                [Stop, Stop, Unclaim],
+            ),
+            (RetryContext { effects: PossibleEffects::Any, has_202: false, ..JOB }, [Unclaim; 3]),
             (RetryContext { is_overdue: true, ..JOB }, [Unclaim; 3]),
-            (RetryContext { origin: Origin::Recheck, has_202: false, ..JOB }, [Stop; 3]),
+            (RetryContext { origin: LeaseOrigin::Recheck, has_202: false, ..JOB }, [Stop; 3]),
         ] {
             let faults = [
                 Fault::Busy { retry_after_s: 1 },
@@ -240,25 +248,25 @@ mod tests {
     #[test]
     fn only_a_202_without_any_effect_is_handed_over() {
         for (facts, expected) in [
-            (REQUEST, Stop::HandOver),
-            (JOB, Stop::HandOver),
-            (RetryContext { has_202: false, ..REQUEST }, Stop::AsUsual),
-            (RetryContext { effects: Effects::OfLastSend, ..REQUEST }, Stop::AsUsual),
-            (RetryContext { effects: Effects::Any, ..JOB }, Stop::AsUsual),
-            (RetryContext { is_overdue: true, ..REQUEST }, Stop::Unclaim),
-            (RetryContext { is_overdue: true, ..JOB }, Stop::AsUsual),
+            (REQUEST, StopAction::HandOver),
+            (JOB, StopAction::HandOver),
+            (RetryContext { has_202: false, ..REQUEST }, StopAction::AsUsual),
+            (RetryContext { effects: PossibleEffects::OfLastSend, ..REQUEST }, StopAction::AsUsual),
+            (RetryContext { effects: PossibleEffects::Any, ..JOB }, StopAction::AsUsual),
+            (RetryContext { is_overdue: true, ..REQUEST }, StopAction::Unclaim),
+            (RetryContext { is_overdue: true, ..JOB }, StopAction::AsUsual),
         ] {
-            assert_eq!(facts.stop(), expected, "{facts:?}");
+            assert_eq!(facts.stop_action(), expected, "{facts:?}");
         }
     }
 
     #[test]
     fn the_job_sends_and_confirms_only_what_is_wanted() {
-        use Verdict::{CancelHold, Go, Release, Stop, Withdraw};
+        use SendVerdict::{CancelHold, Go, Release, Stop, Withdraw};
         let timing =
             Timing { booking_timeout_ms: 10, absent_after_ms: 60, booking_key_retention_ms: 1000 };
         let seen = |lookup, age| {
-            Situation::new(Capabilities { idempotent: true, lookup }, &timing, 0, age)
+            KeySituation::new(Capabilities { idempotent: true, lookup }, &timing, 0, age)
         };
         let asked = [
             (Step::Send, seen(true, Some(0))),
@@ -271,21 +279,21 @@ mod tests {
         let nobody = SendConditions {
             trigger: Trigger::Recovery { rebook: false },
             is_marked: false,
-            is_promised: false,
+            may_send_unattended: false,
             is_closed: false,
             order_has_reservation: false,
         };
-        let promised = SendConditions { is_promised: true, ..nobody };
+        let accepted = SendConditions { may_send_unattended: true, ..nobody };
         let rebook = SendConditions { trigger: JOB.trigger, ..nobody };
-        let closed = SendConditions { is_closed: true, is_promised: true, ..rebook };
+        let closed = SendConditions { is_closed: true, may_send_unattended: true, ..rebook };
         let request = SendConditions { trigger: Trigger::Request, ..closed };
         for (demand, expected) in [
             (nobody, [Release, Release, Release, Go, Go, Go]),
-            (promised, [Go; 6]),
+            (accepted, [Go; 6]),
             (rebook, [Go; 6]),
             (closed, [Release, Release, Release, Go, Stop, CancelHold]),
             (
-                SendConditions { order_has_reservation: true, is_promised: true, ..rebook },
+                SendConditions { order_has_reservation: true, may_send_unattended: true, ..rebook },
                 [Release, Release, Release, Stop, Stop, CancelHold],
             ),
             (request, [Go; 6]),
@@ -301,15 +309,20 @@ mod tests {
 
     #[test]
     fn the_pauses_after_a_wrong_token_grow() {
-        let after = |fault, s| pause_after(&fault, Duration::from_secs(s)).map(|it| it.as_secs());
+        let after = |fault, s| {
+            misconfiguration_backoff(&fault, Duration::from_secs(s)).map(|it| it.as_secs())
+        };
         let pauses = [0, 8, 300].map(|s| after(Fault::NotAccepted { status: 401 }, s));
         assert_eq!(pauses, [Some(1), Some(4), Some(15)]);
         assert_eq!(after(Fault::Busy { retry_after_s: 1 }, 8), None);
     }
 
     #[test]
-    fn a_send_without_an_effect_does_not_excuse_the_one_before() {
-        assert_eq!(Effects::None.with_send().without_last_send(), Effects::None);
-        assert_eq!(Effects::None.with_send().with_send().without_last_send(), Effects::Any);
+    fn a_call_without_an_effect_does_not_excuse_the_one_before() {
+        assert_eq!(PossibleEffects::None.with_send().without_last_send(), PossibleEffects::None);
+        assert_eq!(
+            PossibleEffects::None.with_send().with_send().without_last_send(),
+            PossibleEffects::Any
+        );
     }
 }

@@ -3,29 +3,29 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use entity::key::{Marks, Operation, Record};
-use entity::lifecycle::{Lease, LeasedKey, Origin};
+use entity::key::{KeyMarks, Operation, Record};
+use entity::lifecycle::{Lease, LeaseOrigin, LeasedKey};
 use entity::tables::call_log_words::EntryKind;
 use entity::tables::reservation::Reservation;
 use entity::tables::waiting_key;
 use tokio::time::{Instant, timeout};
 
-use super::accepted::{AcceptedRequest, LEAVE_FOR, Promise};
+use super::accepted::{AcceptedRequest, AttemptSetup, RETAKE_DELAY};
 use super::heartbeat::LiveLease;
 use super::outcome::Outcome;
-use super::policy::{self, Leave, Situation, Timing, Trigger};
+use super::policy::{self, KeySituation, LeaveAction, Timing, Trigger};
+use super::recovery_permits::AccountItem;
 use super::settler::{SettleSettings, Settler};
-use super::slots::Item;
 use crate::booking::adapter::Fault;
 use crate::engine::representation::{self, UnreadableRequest};
-use crate::gate::{Kind, Lane, Place, Turn};
+use crate::gate::{CallKind, Lane, QueuePlace, Slot};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// The state that creations, changes and approvals share. Each of them borrows it.
 pub(super) struct Attempt<'a> {
     pub(super) settler: &'a Settler,
     pub(super) record: Arc<Record>,
-    pub(super) origin: Origin,
+    pub(super) origin: LeaseOrigin,
     pub(super) lease: Lease,
     pub(super) trigger: Trigger,
     pub(super) live_lease: &'a LiveLease,
@@ -36,18 +36,18 @@ pub(super) struct Attempt<'a> {
     /// The start of `ANSWER_WITHIN`: the claim, or the moment at which `place` got its slot.
     answer_from: BootInstant,
     /// The place in the limiter's queue that the request took before its claim.
-    pub(super) place: Option<Place>,
+    pub(super) place: Option<QueuePlace>,
     /// When the request first queued. It keeps this position if it has to queue again.
     pub(super) arrived: Instant,
     pub(super) accepted: AcceptedRequest,
     /// When this attempt began its last call that may have had an effect. It guards against a
-    /// second booking, so only [`Attempt::record_call`] sets it.
+    /// second booking, so only [`Attempt::record_call_in_doubt`] sets it.
     last_sent: Option<BootInstant>,
     /// The booking's current reference, if the original one was replaced, for example after its
     /// hold expired.
     pub(super) replacement_reference: Option<String>,
     /// The marks of the key, as the attempt found them or has written them since.
-    pub(super) marks: Marks,
+    pub(super) marks: KeyMarks,
     /// The key's row in `waiting_key`, if it waits for approval. It is boxed because most attempts
     /// have none.
     pub(super) waiting: Option<Box<waiting_key::Model>>,
@@ -65,8 +65,8 @@ impl<'a> Attempt<'a> {
         leased: LeasedKey,
         trigger: Trigger,
         live_lease: &'a LiveLease,
-        place: Option<Place>,
-        promise: Promise,
+        place: Option<QueuePlace>,
+        setup: AttemptSetup,
     ) -> Self {
         let LeasedKey { lease, origin, record, before } = leased;
         // Start the clock after the claim has returned. `situation` then underestimates ages, and
@@ -82,12 +82,12 @@ impl<'a> Attempt<'a> {
             before,
             started,
             answer_from: started,
-            arrived: place.as_ref().map_or_else(Instant::now, Place::since),
-            accepted: AcceptedRequest::new(promise, origin),
+            arrived: place.as_ref().map_or_else(Instant::now, QueuePlace::enqueued_at),
+            accepted: AcceptedRequest::new(setup, origin),
             place,
             last_sent: None,
             replacement_reference: None,
-            marks: Marks::default(),
+            marks: KeyMarks::default(),
             waiting: None,
             unclaimed_for: None,
             lookup_failed: false,
@@ -98,13 +98,13 @@ impl<'a> Attempt<'a> {
     /// Records a call that may have had an effect, or may still have one. The statement that ends
     /// the attempt stores its time. After a crash, the next worker uses the end of the lease
     /// instead.
-    pub(super) fn record_call(&mut self, latest_start: Option<BootInstant>) {
+    pub(super) fn record_call_in_doubt(&mut self, latest_start: Option<BootInstant>) {
         self.last_sent = self.last_sent.max(latest_start);
     }
 
     /// Records that the time of the last call is stored, so that it is not stored again. A second
     /// write would shift it, and it would no longer match `answered_until_ms`.
-    pub(super) fn call_was_stored(&mut self, maybe_sent_until_ms: Option<i64>) {
+    pub(super) fn mark_call_time_stored(&mut self, maybe_sent_until_ms: Option<i64>) {
         Arc::make_mut(&mut self.record).maybe_sent_until_ms = maybe_sent_until_ms;
         self.last_sent.take();
     }
@@ -115,7 +115,7 @@ impl<'a> Attempt<'a> {
 
     /// Whether every call got a response that named the pending booking, so that none is still in
     /// flight.
-    pub(super) fn is_answered(&self) -> bool {
+    pub(super) fn all_calls_answered(&self) -> bool {
         let answered_until_ms = self.waiting.as_ref().and_then(|row| row.answered_until_ms);
         self.last_sent.is_none()
             && answered_until_ms.is_some_and(|at| Some(at) == self.record.maybe_sent_until_ms)
@@ -123,12 +123,12 @@ impl<'a> Attempt<'a> {
 
     /// Whether this attempt can wait for approval. That needs lookups, and never applies to a
     /// cancellation.
-    pub(super) fn awaits_decisions(&self) -> bool {
+    pub(super) fn can_await_approval(&self) -> bool {
         self.record.operation != Operation::Cancel
             && (self.settings().capabilities.lookup || self.waiting.is_some())
     }
 
-    pub(super) fn goes_on_waiting(&self, outcome: &Outcome) -> bool {
+    pub(super) fn still_awaits_approval(&self, outcome: &Outcome) -> bool {
         self.waiting.is_some() && *outcome == Outcome::Pending
     }
 
@@ -147,38 +147,38 @@ impl<'a> Attempt<'a> {
 
     /// What is known at this moment. Ages are measured by the database's clock up to the claim, and
     /// by our own since.
-    pub(super) fn situation(&self) -> Situation {
+    pub(super) fn situation(&self) -> KeySituation {
         let mut capabilities = self.settings().capabilities;
         // Do not rely on deduplication after the reference was replaced. The booking system would
         // not recognise a call under the old reference as the same request.
         capabilities.idempotent &= self.replacement_reference.is_none();
         let recorded =
-            Situation::of(&self.record, self.started.elapsed_ms(), capabilities, self.timing());
-        Situation {
+            KeySituation::of(&self.record, self.started.elapsed_ms(), capabilities, self.timing());
+        KeySituation {
             unknown_send_age_ms: self.last_sent_ms_ago().or(recorded.unknown_send_age_ms),
             ..recorded
         }
     }
 
-    /// Waits for a slot from the concurrency limiter. Minutes may pass, so check the lease and the
-    /// in-flight window afterwards.
-    pub(super) async fn turn(&mut self, kind: Kind) -> Option<Turn> {
+    /// Waits for a slot from the concurrency limiter. Minutes may pass, so check the lease, the
+    /// in-flight window and whether the system still deduplicates afterwards.
+    pub(super) async fn wait_for_slot(&mut self, kind: CallKind) -> Option<Slot> {
         if let Some(place) = self.place.take() {
-            let turn = self.turn_of(place, kind).await;
+            let slot = self.wait_in_queue(place, kind).await;
             self.answer_from = BootInstant::now();
-            return turn;
+            return slot;
         }
         // Only a write must start within `ANSWER_WITHIN`. A lookup may wait longer, because a
         // refusal cannot be stored without it.
-        let left_ms = if kind == Kind::Send { self.answer_left_ms() } else { None };
+        let left_ms = if kind == CallKind::Send { self.response_time_left_ms() } else { None };
         let left = left_ms.map(|ms| Duration::from_millis(ms.try_into().unwrap_or(0)));
-        let place = self.line_up(kind);
-        timeout(left.unwrap_or(self.settings().answer_within), self.turn_of(place, kind))
+        let place = self.enqueue(kind);
+        timeout(left.unwrap_or(self.settings().answer_within), self.wait_in_queue(place, kind))
             .await
             .ok()?
     }
 
-    pub(super) fn item(&self) -> Item {
+    pub(super) fn item(&self) -> AccountItem {
         // Prefer the reservation's item, because the stored request of a cancellation has none.
         let code = match &self.before {
             Some(before) => before.details.item_code.clone(),
@@ -189,20 +189,20 @@ impl<'a> Attempt<'a> {
         (self.record.account.clone(), code)
     }
 
-    pub(super) fn lane(&self, kind: Kind) -> Lane {
+    pub(super) fn lane(&self, kind: CallKind) -> Lane {
         let (account, code) = self.item();
         Lane::new(&account, &code, kind)
     }
 
-    pub(super) async fn turn_to_send(&mut self) -> Option<Turn> {
-        let turn = self.turn(Kind::Send).await?;
-        self.begin_send().await.then_some(turn)
+    pub(super) async fn acquire_write_slot(&mut self) -> Option<Slot> {
+        let slot = self.wait_for_slot(CallKind::Send).await?;
+        self.begin_send().await.then_some(slot)
     }
 
     /// Removes the mark *not sent* and checks the lease. Call it before every write, once the slot
     /// is granted. Returns false if nothing may be sent.
     pub(super) async fn begin_send(&mut self) -> bool {
-        let may_send = self.remove_mark().await && self.has_time_to_send().await;
+        let may_send = self.remove_unsent_mark().await && self.has_time_to_send().await;
         if may_send {
             self.accepted.effects = self.accepted.effects.with_send();
         }
@@ -212,12 +212,12 @@ impl<'a> Attempt<'a> {
     /// Checks that the lease lasts longer than it takes to connect, and that a request is still
     /// within `ANSWER_WITHIN`.
     async fn has_time_to_send(&self) -> bool {
-        self.answer_left_ms().is_none_or(|left| left > 0)
-            && self.live_lease.has_left(self.settings().connect_timeout).await
+        self.response_time_left_ms().is_none_or(|left| left > 0)
+            && self.live_lease.wait_for_remaining(self.settings().connect_timeout).await
     }
 
     /// What is left of `ANSWER_WITHIN`. `None`: nobody waits for this attempt.
-    fn answer_left_ms(&self) -> Option<i64> {
+    fn response_time_left_ms(&self) -> Option<i64> {
         (self.trigger == Trigger::Request)
             .then(|| millis(self.settings().answer_within) - self.answer_from.elapsed_ms())
     }
@@ -225,8 +225,8 @@ impl<'a> Attempt<'a> {
     /// Pauses before the next call, longer each time. Returns false if the attempt should stop
     /// instead: `ANSWER_WITHIN` would be over by then, or this is the release job, which comes
     /// again later.
-    pub(super) async fn pause(&mut self) -> bool {
-        let Some(left_ms) = self.answer_left_ms() else { return false };
+    pub(super) async fn try_back_off(&mut self) -> bool {
+        let Some(left_ms) = self.response_time_left_ms() else { return false };
         let full_ms = policy::pause_ms(self.record.attempt, self.pauses);
         self.pauses += 1;
         let pause_ms = rand::random_range(full_ms / 2..=full_ms);
@@ -237,7 +237,7 @@ impl<'a> Attempt<'a> {
         true
     }
 
-    pub(super) fn log_unknown(&self, call: EntryKind, why: &Fault) {
+    pub(super) fn log_inconclusive(&self, call: EntryKind, why: &Fault) {
         tracing::warn!(
             reference = %self.record.reference,
             call = call.as_str(),
@@ -249,19 +249,19 @@ impl<'a> Attempt<'a> {
     /// Ends the attempt without an outcome.
     pub(super) async fn stop(&mut self) -> Outcome {
         if self.waiting.is_none()
-            && let Some(outcome) = self.stop_unsent().await
+            && let Some(outcome) = self.hand_over_or_unclaim().await
         {
             return outcome;
         }
         // Only end the lease if the circuit breaker will soon allow a probe. Marking the key
         // unknown would delay it far longer, and send a webhook event.
-        if self.origin == Origin::TakeOver && self.accepted.has_left_short_pause {
-            return self.end_lease_in(LEAVE_FOR).await;
+        if self.origin == LeaseOrigin::TakeOver && self.accepted.left_before_probe {
+            return self.end_lease_in(RETAKE_DELAY).await;
         }
         let repeatable = self.record.operation != Operation::Create;
         match self.situation().leave(self.trigger, self.last_sent.is_some(), repeatable) {
-            Leave::MarkUnknown => self.mark_unknown(0).await,
-            Leave::EndLease => self.end_lease().await,
+            LeaveAction::MarkUnknown => self.mark_unknown(0).await,
+            LeaveAction::EndLease => self.end_lease().await,
         }
     }
 

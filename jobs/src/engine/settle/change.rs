@@ -9,43 +9,43 @@ use std::sync::Arc;
 use entity::database::Database;
 use entity::extras::Extras;
 use entity::key::{BeforeChange, Operation};
-use entity::lifecycle::{Effect, Transition};
+use entity::lifecycle::{ReservationEffect, Transition};
 use entity::tables::call_log_words::EntryKind;
 use entity::tables::change_history::{self, CHANGEABLE};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
-use entity::tables::reservation_versions::{self, Version};
+use entity::tables::reservation_versions::{self, ReservationVersion};
 use serde_json::Value;
 
-use super::approval::{Approval, ApprovalOutcome, PendingSource};
-use super::approval_policy::Seen;
+use super::approval::{ApprovalOutcome, ApprovalWorker, PendingSource};
+use super::approval_policy::ObservedBooking;
 use super::attempt::Attempt;
-use super::calls::{Request, Write};
+use super::calls::{FinishedWrite, KeyRequest};
 use super::outcome::Outcome;
 use super::policy::Trigger;
-use super::refusal::{self, Inherited};
+use super::refusal::{self, InheritedCheck};
 use super::{counts, store};
-use crate::booking::adapter::{Applied, Fault, Lookup, Sent};
+use crate::booking::adapter::{AppliedChange, Fault, Lookup, WriteReply};
 use crate::booking::shown::{self, Shown};
-use crate::booking::{Booking, Context, Refusal, Shows, is_same_id};
+use crate::booking::{Booking, Context, Refusal, ValuesComparison, is_same_id};
 use crate::engine::representation;
-use crate::gate::{CallResult as _, Kind};
+use crate::gate::{CallKind, CallResult as _};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// How long a refused cancellation is kept for the next `DELETE`, if the release job verified it.
 /// Without this, each retry would start a new cancellation and never see the refusal.
-const UNHEARD_REFUSAL_MS: i64 = 300_000;
+const UNDELIVERED_REFUSAL_RETENTION_MS: i64 = 300_000;
 
-struct Change<'a, 'b> {
+struct ChangeWorker<'a, 'b> {
     attempt: &'b mut Attempt<'a>,
-    request: Request<'b>,
+    request: KeyRequest<'b>,
     /// `None` for a cancellation.
-    update: Option<Update<'b>>,
+    update: Option<ChangeValues<'b>>,
 }
 
 /// The values that a `PATCH` changes.
 #[derive(Clone, Copy)]
-struct Update<'a> {
+struct ChangeValues<'a> {
     /// The reservation without this change. The claim saw it confirmed, and no other change is
     /// possible until this key is settled.
     before: &'a Reservation,
@@ -53,13 +53,13 @@ struct Update<'a> {
     details: &'a Details,
 }
 
-impl Update<'_> {
+impl ChangeValues<'_> {
     /// Whether the change may return to the values of an earlier version. It assumes so if the
     /// history is incomplete.
-    async fn may_go_back(self, db: &Database) -> bool {
+    async fn may_restore_earlier_version(self, db: &Database) -> bool {
         let old = &self.before.details;
         let new = self.details;
-        let has_values = |version: &Version| {
+        let has_values = |version: &ReservationVersion| {
             (old.quantity == new.quantity || version.quantity == new.quantity)
                 && (old.starts_at == new.starts_at || version.starts_at == new.starts_at)
                 && (old.ends_at == new.ends_at || version.ends_at == new.ends_at)
@@ -71,14 +71,14 @@ impl Update<'_> {
 }
 
 /// Result of sending the change once.
-enum Round {
-    Applied(Applied),
+enum SendOutcome {
+    Applied(AppliedChange),
     Refused(Refusal),
     Ended(Outcome),
     /// Nothing more can be done now.
     Stop,
     /// The call had no effect. The worker sends it again with its next slot.
-    LinedUp,
+    Requeued,
     /// The outcome is unknown, and repeating the call may reveal it.
     Inconclusive,
     /// No lookup can settle this key, so an operator may have to.
@@ -87,7 +87,7 @@ enum Round {
 
 /// Why the booking of a refused change is gone.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum LossCause {
+enum BookingLossCause {
     /// The booking system declined the change, and dropped the old booking with it.
     Declined,
     /// We cancelled the booking while the change waited for approval.
@@ -109,161 +109,190 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
         // A cancellation goes on even if the reservation could not be read. Adapters that need it
         // send nothing then.
         _ if record.operation == Operation::Cancel => None,
-        (Some(before), Ok(details)) => Some(Update { before, details }),
+        (Some(before), Ok(details)) => Some(ChangeValues { before, details }),
         (_, Err(error)) => return attempt.stop_unreadable(error).await,
         (None, Ok(_)) => return attempt.stop().await,
     };
-    let habits = attempt.settler.booking().habits();
+    let properties = attempt.settler.raw_adapter().properties();
     let mut history = None;
-    if habits.asks_first {
-        history = attempt.repeat(|| change_history::of(db, &record.reservation_id)).await;
+    if properties.asks_first {
+        history = attempt.retry_statement(|| change_history::of(db, &record.reservation_id)).await;
         if history.is_none() {
             return attempt.stop().await;
         }
     }
     let goes_back = match update.filter(|update| update.before.version > 1) {
-        Some(_) if history.is_some_and(|history| history.overwrote_edit()) => true,
+        Some(_) if history.is_some_and(|history| history.overwrote_staff_edit()) => true,
         // If lookups do not lag, assume that the change goes back and skip the read. That delays it
         // by a second at most.
-        Some(update) => habits.lags_for.is_zero() || update.may_go_back(db).await,
+        Some(update) => {
+            properties.lags_for.is_zero() || update.may_restore_earlier_version(db).await
+        }
         None => false,
     };
     let patch = serde_json::from_slice::<Value>(&record.request).unwrap_or_default();
     let named = Vec::from_iter(CHANGEABLE.into_iter().filter(|name| patch.get(name).is_some()));
     let details = update.map(|update| update.details);
     let extras = Extras::NONE;
-    let request =
-        Request { details, extras: &extras, named: &named, history: history.as_ref(), goes_back };
-    Change { attempt, request, update }.run().await
+    let request = KeyRequest {
+        details,
+        extras: &extras,
+        named: &named,
+        history: history.as_ref(),
+        goes_back,
+    };
+    ChangeWorker { attempt, request, update }.run().await
 }
 
-impl Change<'_, '_> {
+impl ChangeWorker<'_, '_> {
     async fn run(&mut self) -> Outcome {
-        let mut unchecked = refusal::take_over(self.attempt);
+        let mut unchecked = refusal::inherited_check(self.attempt);
         let is_unheard = unchecked.is_some() && self.attempt.trigger != Trigger::Request;
         loop {
-            let round = if let Some(Inherited::Refusal(refusal, write)) = unchecked.take() {
-                self.refused_or_applied(refusal, &write).await
-            } else if let Some(round) = self.instead_of_send().await {
+            let round = if let Some(InheritedCheck::Refusal(refusal, write)) = unchecked.take() {
+                self.verify_refusal(refusal, &write).await
+            } else if let Some(round) = self.check_earlier_call().await {
                 round
             } else {
                 self.send_once().await
             };
             return match (round, self.update) {
-                (Round::Applied(applied), Some(update)) => self.store_change(update, applied).await,
-                (Round::Applied(applied), None) => self.store_cancellation(&applied).await,
-                (Round::Refused(refusal), _) => self.store_refusal(refusal, is_unheard).await,
-                (Round::Ended(outcome), _) => outcome,
-                (Round::Undecidable, _) => self.attempt.mark_unknown(0).await,
-                (Round::LinedUp, _) => continue,
-                (Round::Inconclusive, _) if self.attempt.pause().await => continue,
-                (Round::Inconclusive | Round::Stop, _) => self.attempt.stop().await,
+                (SendOutcome::Applied(applied), Some(update)) => {
+                    self.store_change(update, applied).await
+                }
+                (SendOutcome::Applied(applied), None) => self.store_cancellation(&applied).await,
+                (SendOutcome::Refused(refusal), _) => self.store_refusal(refusal, is_unheard).await,
+                (SendOutcome::Ended(outcome), _) => outcome,
+                (SendOutcome::Undecidable, _) => self.attempt.mark_unknown(0).await,
+                (SendOutcome::Requeued, _) => continue,
+                (SendOutcome::Inconclusive, _) if self.attempt.try_back_off().await => continue,
+                (SendOutcome::Inconclusive | SendOutcome::Stop, _) => self.attempt.stop().await,
             };
         }
     }
 
     /// In a system with approvals, looks up the result of an earlier call before repeating it.
     /// Returns `None` if the change may be sent.
-    async fn instead_of_send(&mut self) -> Option<Round> {
+    async fn check_earlier_call(&mut self) -> Option<SendOutcome> {
         let update = self.update?;
         let attempt = &mut *self.attempt;
         if attempt.waiting.is_some() {
-            return Some(self.wait(update, PendingSource::EarlierAttempt).await);
+            return Some(self.wait_for_approval(update, PendingSource::EarlierAttempt).await);
         }
-        let habits = attempt.settler.booking().habits();
-        if habits.asks_first {
+        let properties = attempt.settler.raw_adapter().properties();
+        if properties.asks_first {
             // The next call is a lookup, either below or in the adapter.
-            let written_at_ms = attempt.writes(self.request).last_ms();
+            let written_at_ms = attempt.write_history(self.request).last_write_ms();
             attempt.delay_lookup_after(written_at_ms).await;
         }
-        if !habits.decides_later || !attempt.awaits_decisions() || attempt.situation().may_unclaim()
+        if !properties.decides_later
+            || !attempt.can_await_approval()
+            || attempt.situation().no_call_in_doubt()
         {
             return None;
         }
-        let Some(turn) = attempt.turn(Kind::Lookup).await else { return Some(Round::Stop) };
-        let (found, stamp) = attempt.look_up(turn, self.request).await;
+        let Some(slot) = attempt.wait_for_slot(CallKind::Lookup).await else {
+            return Some(SendOutcome::Stop);
+        };
+        let (found, stamp) = attempt.look_up(slot, self.request).await;
         // Go on to the call. The adapter makes its own lookup before it sends, and reports why the
         // booking is missing.
         if matches!(found, Lookup::Unknown(Fault::Missing | Fault::NotListedYet)) {
             return None;
         }
-        let writes = attempt.writes(self.request);
-        match Approval::new(attempt, self.request, update.details).read(found, stamp) {
+        let writes = attempt.write_history(self.request);
+        match ApprovalWorker::new(attempt, self.request, update.details)
+            .classify_lookup(found, stamp)
+        {
             // Wait only if the pending booking shows our change. One with the old values may have
             // been pending before.
-            Some((Seen::Pending, Some(booking))) if self.shows_change(&booking) => {
-                Some(self.wait(update, PendingSource::Lookup(booking)).await)
+            Some((ObservedBooking::Pending, Some(booking))) if self.shows_change(&booking) => {
+                Some(self.wait_for_approval(update, PendingSource::Lookup(booking)).await)
             }
-            Some((Seen::Booked, Some(booking)))
+            Some((ObservedBooking::Booked, Some(booking)))
                 if booking.shown.differences(update.details).is_empty()
                     && stamp.may_confirm_approval(writes.window_ms) =>
             {
                 Some(applied(booking))
             }
-            Some((Seen::Declined, _)) => Some(self.lose_slot(update, LossCause::Declined).await),
-            Some((Seen::Lost, _)) if writes.have_arrived(stamp) => {
-                Some(self.lose_slot(update, LossCause::Declined).await)
+            Some((ObservedBooking::Declined, _)) => {
+                Some(self.refuse_and_cancel(update, BookingLossCause::Declined).await)
+            }
+            Some((ObservedBooking::Lost, _)) if writes.is_past_call_window(stamp) => {
+                Some(self.refuse_and_cancel(update, BookingLossCause::Declined).await)
             }
             Some(_) if stamp.may_repeat_change(&writes) => None,
-            Some(_) | None => Some(Round::Inconclusive),
+            Some(_) | None => Some(SendOutcome::Inconclusive),
         }
     }
 
     fn shows_change(&self, booking: &Booking) -> bool {
-        self.attempt.context(self.request).compare(&booking.shown) == Shows::Requested
+        self.attempt.context(self.request).compare(&booking.shown) == ValuesComparison::Requested
     }
 
-    async fn wait(&mut self, update: Update<'_>, source: PendingSource<'_>) -> Round {
-        let approval = Approval::new(self.attempt, self.request, update.details);
-        match Box::pin(approval.wait(source)).await {
+    async fn wait_for_approval(
+        &mut self,
+        update: ChangeValues<'_>,
+        source: PendingSource<'_>,
+    ) -> SendOutcome {
+        let approval = ApprovalWorker::new(self.attempt, self.request, update.details);
+        match Box::pin(approval.poll_for_decision(source)).await {
             ApprovalOutcome::Approved(booking) => applied(booking),
             ApprovalOutcome::Refused => {
-                Round::Ended(self.attempt.reject(&Refusal::default()).await)
+                SendOutcome::Ended(self.attempt.reject(&Refusal::default()).await)
             }
-            ApprovalOutcome::Lost => self.lose_slot(update, LossCause::Declined).await,
-            ApprovalOutcome::Withdrawn => self.lose_slot(update, LossCause::Withdrawn).await,
-            ApprovalOutcome::Held | ApprovalOutcome::Waits => Round::Stop,
-            ApprovalOutcome::NotStored(outcome) => Round::Ended(outcome),
+            ApprovalOutcome::Lost => {
+                self.refuse_and_cancel(update, BookingLossCause::Declined).await
+            }
+            ApprovalOutcome::Withdrawn => {
+                self.refuse_and_cancel(update, BookingLossCause::Withdrawn).await
+            }
+            ApprovalOutcome::Held | ApprovalOutcome::Waits => SendOutcome::Stop,
+            ApprovalOutcome::NotStored(outcome) => SendOutcome::Ended(outcome),
         }
     }
 
-    async fn send_once(&mut self) -> Round {
+    async fn send_once(&mut self) -> SendOutcome {
         let attempt = &mut *self.attempt;
         let request = self.request;
-        let Some(turn) = attempt.turn_to_send().await else { return Round::Stop };
-        let system = attempt.settler.booking();
+        let Some(slot) = attempt.acquire_write_slot().await else { return SendOutcome::Stop };
+        let system = attempt.settler.raw_adapter();
         let key = attempt.record.reference.clone();
         let (reply, write) = match request.details {
-            None => attempt.cancel(turn, request, &key).await,
+            None => attempt.cancel(slot, request, &key).await,
             Some(details) => {
                 let began = (BootInstant::now(), attempt.situation());
-                let context =
-                    Context { lease_lasts: &|| attempt.lease_lasts(), ..attempt.context(request) };
-                let reply = turn.call(system.change(&context, &key, details)).await;
-                attempt.end_write(EntryKind::Change, began, reply)
+                let context = Context {
+                    lease_lasts: &|| attempt.lease_outlasts_connect(),
+                    ..attempt.context(request)
+                };
+                let reply = slot.call(system.change(&context, &key, details)).await;
+                attempt.record_and_classify_write(EntryKind::Change, began, reply)
             }
         };
         if let Some(fault) = reply.fault() {
-            attempt.store_obstacle_of(Some(fault)).await;
+            attempt.update_obstacle_from_fault(Some(fault)).await;
         }
         match (reply, self.update) {
-            (Sent::Done { result, .. }, _) => Round::Applied(result),
-            (Sent::Pending { booking, is_shown, .. }, Some(update)) => {
+            (WriteReply::Done { result, .. }, _) => SendOutcome::Applied(result),
+            (WriteReply::Pending { booking, is_shown, .. }, Some(update)) => {
                 let source = PendingSource::Response { booking, write: &write, is_shown };
-                self.wait(update, source).await
+                self.wait_for_approval(update, source).await
             }
-            (Sent::Declined, Some(update)) => self.lose_slot(update, LossCause::Declined).await,
+            (WriteReply::Declined, Some(update)) => {
+                self.refuse_and_cancel(update, BookingLossCause::Declined).await
+            }
             // The pending change must come from our earlier call, because the adapter sends no
             // change to a pending booking. Wait for its approval.
-            (Sent::NoEffect(Fault::EarlierChangeUndecided), Some(update))
-                if attempt.awaits_decisions() && !write.is_conclusive =>
+            (WriteReply::NoEffect(Fault::EarlierChangeUndecided), Some(update))
+                if attempt.can_await_approval() && !write.is_conclusive =>
             {
                 let booking_id = update.before.booking_id.clone();
                 let booking = Booking { booking_id, shown: Shown::default() };
-                self.wait(update, PendingSource::Lookup(booking)).await
+                self.wait_for_approval(update, PendingSource::Lookup(booking)).await
             }
-            (Sent::NoEffect(Fault::StoreFirst(before)), _) => {
-                attempt.accepted.sent_nothing();
+            (WriteReply::NoEffect(Fault::StoreFirst(before)), _) => {
+                attempt.accepted.record_no_effect();
                 // Pause to avoid a busy loop, because a lagging replica may make the booking
                 // alternate between pending and approved.
                 if attempt.marks.before_change == BeforeChange::Pending {
@@ -278,72 +307,78 @@ impl Change<'_, '_> {
                     }
                     keys.store_before_change(&attempt.lease, before).await
                 };
-                match attempt.repeat(store).await {
-                    Some(Transition::Applied) => Round::LinedUp,
-                    stored => Round::Ended(store::ended(stored, Outcome::Pending)),
+                match attempt.retry_statement(store).await {
+                    Some(Transition::Applied) => SendOutcome::Requeued,
+                    stored => {
+                        SendOutcome::Ended(store::outcome_if_stored(stored, Outcome::Pending))
+                    }
                 }
             }
-            (Sent::Refused(refusal), _) if write.is_conclusive => {
-                self.refused_or_applied(refusal, &write).await
+            (WriteReply::Refused(refusal), _) if write.is_conclusive => {
+                self.verify_refusal(refusal, &write).await
             }
-            (Sent::NoEffect(why), _) if write.is_conclusive => {
-                if why == Fault::Outdated && attempt.pause().await {
-                    attempt.accepted.sent_nothing();
-                    return Round::LinedUp;
+            (WriteReply::NoEffect(why), _) if write.is_conclusive => {
+                if why == Fault::Outdated && attempt.try_back_off().await {
+                    attempt.accepted.record_no_effect();
+                    return SendOutcome::Requeued;
                 }
-                attempt.after_no_effect(why).await.map_or(Round::LinedUp, Round::Ended)
+                attempt.after_no_effect(why).await.map_or(SendOutcome::Requeued, SendOutcome::Ended)
             }
-            (Sent::NoEffect(why @ (Fault::OtherBooking | Fault::Missing)), _) => {
-                attempt.log_unknown(EntryKind::Change, &why);
-                Round::Undecidable
+            (WriteReply::NoEffect(why @ (Fault::OtherBooking | Fault::Missing)), _) => {
+                attempt.log_inconclusive(EntryKind::Change, &why);
+                SendOutcome::Undecidable
             }
             // Wait out the in-flight window instead of repeating the call. A repetition would
             // change nothing and restart that window.
-            (Sent::Unknown(Fault::NotShown), _) if attempt.settings().capabilities.lookup => {
-                Round::Ended(attempt.mark_unknown(attempt.timing().settles_after_ms()).await)
+            (WriteReply::Unknown(Fault::NotShown), _) if attempt.settings().capabilities.lookup => {
+                SendOutcome::Ended(
+                    attempt.mark_unknown(attempt.timing().in_flight_window_ms()).await,
+                )
             }
-            (Sent::Unknown(Fault::NotShown), _) => Round::Undecidable,
-            _ => Round::Inconclusive,
+            (WriteReply::Unknown(Fault::NotShown), _) => SendOutcome::Undecidable,
+            _ => SendOutcome::Inconclusive,
         }
     }
 
     /// Verifies a refusal with a lookup. The system may have applied the change, and refused only a
     /// duplicate of our call.
-    async fn refused_or_applied(&mut self, refusal: Refusal, write: &Write) -> Round {
-        let is_first = write.before.may_unclaim();
+    async fn verify_refusal(&mut self, refusal: Refusal, write: &FinishedWrite) -> SendOutcome {
+        let is_first = write.before.no_call_in_doubt();
         // The adapter refused without a call, and there was no earlier one, so no lookup is needed.
         if refusal.status.is_none() && is_first {
-            return Round::Refused(refusal);
+            return SendOutcome::Refused(refusal);
         }
-        let Some(found) = refusal::check(self.attempt, self.request, write).await else {
-            return Round::Refused(refusal);
+        let Some(found) = refusal::verify_by_lookup(self.attempt, self.request, write).await else {
+            return SendOutcome::Refused(refusal);
         };
         let is_outdated = found == Lookup::Unknown(Fault::Outdated);
-        let decides_later = self.attempt.settler.booking().habits().decides_later;
+        let decides_later = self.attempt.settler.raw_adapter().properties().decides_later;
         match (found, self.update) {
             // The booking is gone, perhaps because an earlier call of ours was declined. The next
             // iteration finds that out.
-            (Lookup::Lost, _) if decides_later && !is_first => Round::Inconclusive,
+            (Lookup::Lost, _) if decides_later && !is_first => SendOutcome::Inconclusive,
             // Wait for approval. The system may have refused a duplicate because our first call is
             // still pending.
             (Lookup::Pending(booking), Some(update))
                 if self.shows_change(&booking) || (!is_first && refusal.status.is_some()) =>
             {
-                self.attempt.record_call(write.latest_start);
-                self.wait(update, PendingSource::Lookup(booking)).await
+                self.attempt.record_call_in_doubt(write.latest_start);
+                self.wait_for_approval(update, PendingSource::Lookup(booking)).await
             }
-            (Lookup::Declined, Some(update)) => self.lose_slot(update, LossCause::Declined).await,
+            (Lookup::Declined, Some(update)) => {
+                self.refuse_and_cancel(update, BookingLossCause::Declined).await
+            }
             (Lookup::Found(booking) | Lookup::Pending(booking), Some(update)) => {
                 match booking.shown.compare(&update.before.details, update.details) {
                     shown::Change::Applied => applied(booking),
-                    shown::Change::Undecidable if !is_first => Round::Undecidable,
+                    shown::Change::Undecidable if !is_first => SendOutcome::Undecidable,
                     // Nothing else was sent that could have had an effect, so the refusal holds.
                     shown::Change::Undecidable | shown::Change::NotApplied => {
-                        Round::Refused(refusal)
+                        SendOutcome::Refused(refusal)
                     }
                 }
             }
-            (Lookup::Found(_), None) => Round::Refused(refusal),
+            (Lookup::Found(_), None) => SendOutcome::Refused(refusal),
             (
                 Lookup::NotFound
                 | Lookup::Lost
@@ -352,62 +387,66 @@ impl Change<'_, '_> {
                 | Lookup::Refused(_),
                 update,
             ) => match update {
-                Some(_) => Round::Refused(refusal),
+                Some(_) => SendOutcome::Refused(refusal),
                 // The booking is gone, which is all that a cancellation asks for.
-                None => Round::Applied(Applied::default()),
+                None => SendOutcome::Applied(AppliedChange::default()),
             },
             (Lookup::Unknown(_) | Lookup::Held | Lookup::Pending(_) | Lookup::Declined, _) => {
                 if is_first {
-                    self.attempt.record_call(write.latest_start);
+                    self.attempt.record_call_in_doubt(write.latest_start);
                 }
                 if is_outdated {
-                    refusal::hand_over(self.attempt, refusal, write).await;
-                    return Round::Stop;
+                    refusal::store_for_next_attempt(self.attempt, refusal, write).await;
+                    return SendOutcome::Stop;
                 }
-                Round::Inconclusive
+                SendOutcome::Inconclusive
             }
         }
     }
 
-    async fn store_cancellation(&mut self, applied: &Applied) -> Outcome {
+    async fn store_cancellation(&mut self, applied: &AppliedChange) -> Outcome {
         let attempt = &mut *self.attempt;
         // Write an audit entry if the booking was missing before we sent any cancellation. After an
         // earlier call of ours, a missing booking is expected.
-        if applied.was_absent && attempt.situation().may_unclaim() && !audit_absence(attempt).await
+        if applied.was_absent
+            && attempt.situation().no_call_in_doubt()
+            && !audit_missing_booking(attempt).await
         {
             return attempt.stop().await;
         }
         let id = attempt.record.reservation_id.clone();
         let at_ms = attempt.record.created_at_ms;
-        attempt.finalize(representation::cancelled(), Effect::Cancel { id, at_ms }).await
+        attempt.finalize(representation::cancelled(), ReservationEffect::Cancel { id, at_ms }).await
     }
 
-    /// Clears the mark of an overwritten edit once no search can show that edit. Otherwise every later
-    /// change of the reservation would wait like a change back.
-    async fn forget_old_edit(&self) {
+    /// Clears the mark of an overwritten edit once no search can show that edit. Otherwise every
+    /// later change of the reservation would wait like a change back.
+    async fn clear_overwritten_edit_mark(&self) {
         let Attempt { settler, record, lease, marks, .. } = &*self.attempt;
-        let Some(history) = self.request.history.filter(|it| it.overwrote_edit()) else { return };
+        let Some(history) = self.request.history.filter(|it| it.overwrote_staff_edit()) else {
+            return;
+        };
         let quiet_for_ms = record.created_at_ms - history.stored_at_ms;
-        let may_still_show = quiet_for_ms < self.attempt.timing().settles_after_ms();
+        let may_still_show = quiet_for_ms < self.attempt.timing().in_flight_window_ms();
         let may_overwrite_another = marks.before_change != BeforeChange::Booked;
         if may_still_show || may_overwrite_another {
             return;
         }
         let db = settler.keys().db();
         let cleared =
-            change_history::forget_overwritten_edit(db, &record.reservation_id, lease).await;
+            change_history::clear_overwritten_edit(db, &record.reservation_id, lease).await;
         if let Err(error) = cleared {
             tracing::warn!(%error, "cannot clear the mark of an old edit; the next change may wait");
         }
     }
 
-    async fn store_change(&mut self, update: Update<'_>, applied: Applied) -> Outcome {
-        self.forget_old_edit().await;
+    async fn store_change(&mut self, update: ChangeValues<'_>, applied: AppliedChange) -> Outcome {
+        self.clear_overwritten_edit_mark().await;
         let attempt = &mut *self.attempt;
-        let Update { before, details } = update;
-        let repeats_changes = attempt.settler.booking().habits().repeats_changes;
+        let ChangeValues { before, details } = update;
+        let repeats_changes = attempt.settler.raw_adapter().properties().repeats_changes;
         let delay = attempt.situation().delays_next_change_ms(attempt.timing(), repeats_changes);
-        let busy_for_ms = if attempt.is_answered() { None } else { delay };
+        let busy_for_ms = if attempt.all_calls_answered() { None } else { delay };
         // Take the order number from the reservation, because a key that an earlier release claimed
         // may lack it.
         let client_reference = before.details.client_reference.clone();
@@ -421,14 +460,15 @@ impl Change<'_, '_> {
         };
         let response = representation::changed(&after);
         let version = after.version;
-        let outcome = attempt.finalize(response, Effect::Change { after, busy_for_ms }).await;
+        let outcome =
+            attempt.finalize(response, ReservationEffect::Change { after, busy_for_ms }).await;
         let db = attempt.settler.keys().db();
         let history = self.request.history;
         if applied.was_unsent
             && matches!(outcome, Outcome::Completed(_))
             && let Some(history) = history
             && let Err(error) =
-                change_history::forget_change(db, &before.id, version, history).await
+                change_history::clear_unsent_change(db, &before.id, version, history).await
         {
             tracing::warn!(%error, "cannot note that a change sent nothing; lookups may wait");
         }
@@ -436,28 +476,37 @@ impl Change<'_, '_> {
     }
 
     /// Stores a refusal. For a cancellation the key expires immediately, so that the next `DELETE`
-    /// is a new request. If no caller has seen the refusal (`is_unheard`), it is kept for a while.
+    /// is a new request. If the release job has verified it for an earlier attempt (`is_unheard`),
+    /// it is kept for a while.
     async fn store_refusal(&mut self, refusal: Refusal, is_unheard: bool) -> Outcome {
         let Attempt { settler, record, lease, .. } = &*self.attempt;
         let base = &settler.settings().public_base;
         let response = representation::rejected(base, &record.reservation_id, &refusal);
         if self.update.is_some() {
-            return self.attempt.finalize(response, Effect::Refused).await;
+            return self.attempt.finalize(response, ReservationEffect::Refused).await;
         }
-        let kept_ms = if is_unheard { UNHEARD_REFUSAL_MS } else { 0 };
-        let finalize = || settler.keys().finalize(lease, &response, &Effect::Refused, kept_ms);
-        store::ended(self.attempt.store(finalize).await, Outcome::CancellationRefused(refusal))
+        let kept_ms = if is_unheard { UNDELIVERED_REFUSAL_RETENTION_MS } else { 0 };
+        let finalize =
+            || settler.keys().finalize(lease, &response, &ReservationEffect::Refused, kept_ms);
+        store::outcome_if_stored(
+            self.attempt.store_outcome(finalize).await,
+            Outcome::CancellationRefused(refusal),
+        )
     }
 
     /// Stores the refusal of a change whose booking is gone, and cancels the reservation with it.
-    async fn lose_slot(&self, update: Update<'_>, cause: LossCause) -> Round {
+    async fn refuse_and_cancel(
+        &self,
+        update: ChangeValues<'_>,
+        cause: BookingLossCause,
+    ) -> SendOutcome {
         let (detail, operation) = match cause {
-            LossCause::Withdrawn => (
+            BookingLossCause::Withdrawn => (
                 "The reservation was cancelled while this change waited for approval.",
                 Operation::Cancel.as_str(),
             ),
             // Webhook receivers know `refreshReservation` as a cancellation by the booking system.
-            LossCause::Declined => (
+            BookingLossCause::Declined => (
                 "The booking system declined this change, and has given up the old booking with it. \
                  The reservation is cancelled.",
                 "refreshReservation",
@@ -471,22 +520,22 @@ impl Change<'_, '_> {
         let keys = settler.keys();
         let retention_ms = millis(settings.retention);
         let finalize = || keys.finalize_and_cancel(lease, &response, lost, operation, retention_ms);
-        let stored = self.attempt.store(finalize).await;
-        if cause == LossCause::Withdrawn && stored == Some(Transition::Applied) {
+        let stored = self.attempt.store_outcome(finalize).await;
+        if cause == BookingLossCause::Withdrawn && stored == Some(Transition::Applied) {
             settler.counts().add(counts::CANCELLATIONS);
         }
-        Round::Ended(store::ended(stored, Outcome::Completed(response)))
+        SendOutcome::Ended(store::outcome_if_stored(stored, Outcome::Completed(response)))
     }
 }
 
-fn applied(booking: Booking) -> Round {
-    Round::Applied(Applied::to(Some(booking.booking_id)))
+fn applied(booking: Booking) -> SendOutcome {
+    SendOutcome::Applied(AppliedChange::with_booking_id(Some(booking.booking_id)))
 }
 
 /// Writes an audit entry for the cancellation of a reservation whose booking was not found. Returns
 /// false if that fails. It precedes the cancellation, so a crash leaves two entries rather than
 /// none.
-async fn audit_absence(Attempt { settler, record, .. }: &Attempt<'_>) -> bool {
+async fn audit_missing_booking(Attempt { settler, record, .. }: &Attempt<'_>) -> bool {
     let reservation = &record.reservation_id;
     tracing::warn!(%reservation, "cancelling a reservation whose booking was not found");
     let action = OperatorAction {
@@ -494,6 +543,6 @@ async fn audit_absence(Attempt { settler, record, .. }: &Attempt<'_>) -> bool {
         reason: "no cancellation was sent; check that the booking is gone".into(),
         operator: format!("account {}", record.account),
     };
-    let stored = action.note(settler.keys().db(), reservation, &record.account).await;
+    let stored = action.write_and_commit(settler.keys().db(), reservation, &record.account).await;
     stored.inspect_err(|error| tracing::warn!(%error, "cannot write the audit")).is_ok()
 }

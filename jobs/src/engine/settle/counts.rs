@@ -15,7 +15,10 @@ use tokio_util::sync::CancellationToken;
 use super::outcome::Outcome;
 use crate::booking::Reason;
 
-const WRITE_EVERY: Duration = Duration::from_secs(1);
+// Programs written for earlier releases use this name.
+pub use self::DailyCounts as Counts;
+
+const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
 pub const BOOKINGS: &str = "bookings";
 pub const CHANGES: &str = "changes";
@@ -27,13 +30,13 @@ pub const UNKNOWN: &str = "unknown outcomes";
 /// Keys that left `outcome_unknown`, by result.
 pub const SETTLED: &str = "unknown outcomes settled";
 /// Requests with a 202 that were given up.
-pub(crate) const BROKEN_PROMISES: &str = "broken promises";
+pub(crate) const GIVEN_UP_REQUESTS: &str = "broken promises";
 
 /// The counters that are not stored yet. Clones share them.
 #[derive(Debug, Clone, Default)]
-pub struct Counts(Arc<Mutex<BTreeMap<String, i64>>>);
+pub struct DailyCounts(Arc<Mutex<BTreeMap<String, i64>>>);
 
-impl Counts {
+impl DailyCounts {
     pub fn add(&self, name: &str) {
         let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         match counts.get_mut(name) {
@@ -44,7 +47,7 @@ impl Counts {
 
     /// Counts the outcome of an attempt. `was_unknown` is true if the key was `outcome_unknown`
     /// before.
-    pub(crate) fn ended(&self, operation: Operation, outcome: &Outcome, was_unknown: bool) {
+    pub(crate) fn count_outcome(&self, operation: Operation, outcome: &Outcome, was_unknown: bool) {
         let (name, result) = match outcome {
             Outcome::Completed(response) if response.is_success() => match operation {
                 Operation::Create => (Some(BOOKINGS.into()), "booked"),
@@ -67,9 +70,9 @@ impl Counts {
     }
 
     /// Writes the numbers until `closing`, and then once more.
-    pub(super) async fn write(self, db: Database, closing: CancellationToken) {
+    pub(super) async fn run_flush_loop(self, db: Database, closing: CancellationToken) {
         loop {
-            let is_last = tokio::time::timeout(WRITE_EVERY, closing.cancelled()).await.is_ok();
+            let is_last = tokio::time::timeout(FLUSH_INTERVAL, closing.cancelled()).await.is_ok();
             let counts =
                 std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
             if let Err(error) = daily_count::add(&db, &counts).await {

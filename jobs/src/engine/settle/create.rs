@@ -5,32 +5,32 @@ use std::sync::Arc;
 
 use entity::extras::Extras;
 use entity::key::{Record, StoredResponse};
-use entity::lifecycle::{Effect, Origin};
+use entity::lifecycle::{LeaseOrigin, ReservationEffect};
 use entity::tables::booking_reference;
 use entity::tables::call_log_words::EntryKind;
 use entity::tables::reservation::{Details, Reservation};
 
-use super::accepted_policy::Verdict;
-use super::approval::{Approval, ApprovalOutcome, PendingSource};
+use super::accepted_policy::SendVerdict;
+use super::approval::{ApprovalOutcome, ApprovalWorker, PendingSource};
 use super::attempt::Attempt;
-use super::calls::{Request, Write};
+use super::calls::{FinishedWrite, KeyRequest};
 use super::outcome::Outcome;
-use super::policy::{Situation, Step, Timing, Trigger};
-use super::refusal::{self, Inherited};
+use super::policy::{KeySituation, Step, Timing, Trigger};
+use super::refusal::{self, InheritedCheck};
 use super::wanted;
-use crate::booking::adapter::{Fault, Lookup, Sent};
+use crate::booking::adapter::{Fault, Lookup, WriteReply};
 use crate::booking::{Booking, Context, Created, NewBooking, Refusal};
 use crate::engine::representation;
-use crate::gate::{Kind, Turn};
+use crate::gate::{CallKind, Slot};
 use crate::process::boot_clock::BootInstant;
 
 /// The outcome of the attempt, or its next step.
-type Next = ControlFlow<Outcome, Step>;
+type StepResult = ControlFlow<Outcome, Step>;
 
-struct Creation<'a, 'b> {
+struct CreationWorker<'a, 'b> {
     attempt: &'b mut Attempt<'a>,
     details: &'b Details,
-    request: Request<'b>,
+    request: KeyRequest<'b>,
     timing: &'a Timing,
     /// The trigger for `policy.rs`, which assumes that the booking is still wanted. `wanted.rs`
     /// checks that before each call.
@@ -50,9 +50,9 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
         Ok(creation) => creation,
         Err(error) => return attempt.stop_unreadable(&error).await,
     };
-    let mut creation = Creation {
+    let mut creation = CreationWorker {
         details: &details,
-        request: Request {
+        request: KeyRequest {
             details: Some(&details),
             extras: &extras,
             named: &[],
@@ -66,33 +66,35 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
         },
         absent: false,
         has_new_reference: false,
-        is_doubted: may_doubt(attempt)
+        is_doubted: may_reject_used_reference(attempt)
             && attempt.marks.doubted_reference.as_deref() == Some(attempt.booking_reference()),
         attempt,
     };
-    let mut next = match refusal::take_over(creation.attempt) {
-        Some(Inherited::Refusal(refusal, write)) => {
-            creation.refused_or_booked(refusal, write).await
+    let mut next = match refusal::inherited_check(creation.attempt) {
+        Some(InheritedCheck::Refusal(refusal, write)) => {
+            creation.verify_refusal(refusal, write).await
         }
-        Some(Inherited::HoldCancellation(refusal)) => creation.check_cancellation(&refusal).await,
-        None => creation.begin(),
+        Some(InheritedCheck::HoldCancellation(refusal)) => {
+            creation.resume_hold_cancellation(&refusal).await
+        }
+        None => creation.first_step(),
     };
     loop {
         match next {
             Break(outcome) => return outcome,
-            Continue(step) => next = creation.take(step).await,
+            Continue(step) => next = creation.run_step(step).await,
         }
     }
 }
 
 /// Whether a 5xx may mean that the reference cannot be used again. That happens only in systems
 /// with holds, and recovery from it needs lookups.
-fn may_doubt(attempt: &Attempt<'_>) -> bool {
-    attempt.settler.booking().habits().holds && attempt.settings().capabilities.lookup
+fn may_reject_used_reference(attempt: &Attempt<'_>) -> bool {
+    attempt.settler.raw_adapter().properties().holds && attempt.settings().capabilities.lookup
 }
 
-impl Creation<'_, '_> {
-    fn begin(&mut self) -> Next {
+impl CreationWorker<'_, '_> {
+    fn first_step(&mut self) -> StepResult {
         if self.attempt.waiting.is_some() {
             return Continue(Step::LookUp);
         }
@@ -104,65 +106,73 @@ impl Creation<'_, '_> {
         })
     }
 
-    async fn take(&mut self, step: Step) -> Next {
+    async fn run_step(&mut self, step: Step) -> StepResult {
         // A key that waits for approval is never sent again or released, whatever `step` says.
         if self.attempt.waiting.is_some() && !matches!(step, Step::Confirm | Step::Stop) {
-            return self.wait(PendingSource::EarlierAttempt).await;
+            return self.wait_for_approval(PendingSource::EarlierAttempt).await;
         }
-        match (wanted::verdict(self.attempt, step, self.details).await, step) {
-            (Verdict::Go, Step::LookUp) => self.look_up().await,
-            (Verdict::Go, Step::Send) => self.book().await,
-            (Verdict::Go, Step::Confirm) => self.confirm().await,
-            (Verdict::Go, Step::NewReference) => Continue(self.store_new_reference().await),
-            (Verdict::CancelHold, _) => self.cancel_hold(&Refusal::withdrawn()).await,
-            (Verdict::Withdraw, _) => self.reject(&Refusal::withdrawn()).await,
-            (Verdict::Release, _) | (_, Step::Release) => Break(self.attempt.release().await),
-            (Verdict::Stop, _) | (_, Step::Stop) => Break(self.attempt.stop().await),
+        match (wanted::check_still_wanted(self.attempt, step, self.details).await, step) {
+            (SendVerdict::Go, Step::LookUp) => self.look_up().await,
+            (SendVerdict::Go, Step::Send) => self.book().await,
+            (SendVerdict::Go, Step::Confirm) => self.confirm().await,
+            (SendVerdict::Go, Step::NewReference) => Continue(self.store_new_reference().await),
+            (SendVerdict::CancelHold, _) => self.cancel_hold(&Refusal::withdrawn()).await,
+            (SendVerdict::Withdraw, _) => self.reject(&Refusal::withdrawn()).await,
+            (SendVerdict::Release, _) | (_, Step::Release) => Break(self.attempt.release().await),
+            (SendVerdict::Stop, _) | (_, Step::Stop) => Break(self.attempt.stop().await),
         }
     }
 
-    async fn look_up(&mut self) -> Next {
-        let Some(turn) = self.attempt.turn(Kind::Lookup).await else { return Continue(Step::Stop) };
+    async fn look_up(&mut self) -> StepResult {
+        let Some(slot) = self.attempt.wait_for_slot(CallKind::Lookup).await else {
+            return Continue(Step::Stop);
+        };
         let began = self.attempt.situation();
-        let (mut found, stamp) = self.attempt.look_up(turn, self.request).await;
+        let (mut found, stamp) = self.attempt.look_up(slot, self.request).await;
         // Judge the result by the time of its data. A cached response may be older than our last
         // call.
         let began = began.as_of(stamp);
         // Distrust a cached "not found" even if we know of no call, because a restored database may
         // have lost one.
-        if found == Lookup::NotFound && began.may_unclaim() && !stamp.may_allow_first_call() {
+        if found == Lookup::NotFound && began.no_call_in_doubt() && !stamp.may_allow_first_call() {
             found = Lookup::Unknown(Fault::Cached);
         }
         match found {
             Lookup::NotFound => {
                 self.attempt.accepted.is_looked_up = true;
                 self.absent = began.absence_is_certain(self.timing);
-                Continue(began.after_absent(self.is_doubted, self.trigger_if_wanted, self.timing))
+                Continue(began.after_not_found_or_suspect(
+                    self.is_doubted,
+                    self.trigger_if_wanted,
+                    self.timing,
+                ))
             }
             Lookup::Unknown(why) => {
-                self.attempt.log_unknown(EntryKind::LookUp, &why);
+                self.attempt.log_inconclusive(EntryKind::LookUp, &why);
                 if why == Fault::Undecided {
-                    self.attempt.found_undecided().await;
+                    self.attempt.stop_give_up_timer().await;
                 }
-                self.attempt.call_failed(&why);
-                if self.attempt.retry_context().looks_up_again() {
+                self.attempt.record_failed_call(&why);
+                if self.attempt.retry_context().should_retry_lookup() {
                     Continue(Step::LookUp)
                 } else {
-                    self.next_step().await
+                    self.back_off_or_stop().await
                 }
             }
-            found => self.conclude(found, &began).await,
+            found => self.act_on_lookup(found, &began).await,
         }
     }
 
     /// Acts on a conclusive lookup.
-    async fn conclude(&mut self, found: Lookup, began: &Situation) -> Next {
-        self.attempt.accepted.saw_effect();
+    async fn act_on_lookup(&mut self, found: Lookup, began: &KeySituation) -> StepResult {
+        self.attempt.accepted.record_effect();
         match found {
             Lookup::Found(booking) => self.store_booking(booking).await,
-            Lookup::Pending(booking) => self.wait(PendingSource::Lookup(booking)).await,
+            Lookup::Pending(booking) => {
+                self.wait_for_approval(PendingSource::Lookup(booking)).await
+            }
             Lookup::Held => Continue(Step::Confirm),
-            Lookup::Spent => self.after_spent(began),
+            Lookup::Spent => self.after_hold_expired(began),
             // The supplier or one of our workers cancelled the hold. Wait out the in-flight window,
             // because a delayed confirmation may still book.
             Lookup::Refused(_) | Lookup::HoldCancelled
@@ -176,13 +186,13 @@ impl Creation<'_, '_> {
         }
     }
 
-    fn after_spent(&self, began: &Situation) -> Next {
+    fn after_hold_expired(&self, began: &KeySituation) -> StepResult {
         Continue(began.after_spent(self.trigger_if_wanted, self.timing))
     }
 
-    async fn wait(&mut self, source: PendingSource<'_>) -> Next {
-        let approval = Approval::new(self.attempt, self.request, self.details);
-        match Box::pin(approval.wait(source)).await {
+    async fn wait_for_approval(&mut self, source: PendingSource<'_>) -> StepResult {
+        let approval = ApprovalWorker::new(self.attempt, self.request, self.details);
+        match Box::pin(approval.poll_for_decision(source)).await {
             ApprovalOutcome::Approved(booking) => self.store_booking(booking).await,
             ApprovalOutcome::Refused | ApprovalOutcome::Lost => {
                 self.reject(&Refusal::default()).await
@@ -196,13 +206,13 @@ impl Creation<'_, '_> {
 
     /// Waits for a slot, and then checks again that the booking is wanted, because the order may
     /// have been cancelled meanwhile. If no call may be made, it returns the step to take instead.
-    async fn turn_if_wanted(&mut self, step: Step) -> Result<Turn, Step> {
-        let turn = self.attempt.turn(Kind::Send).await.ok_or(Step::Stop)?;
-        match wanted::verdict(self.attempt, step, self.details).await {
-            Verdict::Go if self.attempt.begin_send().await => Ok(turn),
-            Verdict::Go | Verdict::Stop => Err(Step::Stop),
+    async fn slot_if_wanted(&mut self, step: Step) -> Result<Slot, Step> {
+        let slot = self.attempt.wait_for_slot(CallKind::Send).await.ok_or(Step::Stop)?;
+        match wanted::check_still_wanted(self.attempt, step, self.details).await {
+            SendVerdict::Go if self.attempt.begin_send().await => Ok(slot),
+            SendVerdict::Go | SendVerdict::Stop => Err(Step::Stop),
             // Return the same step, so that `take` gets this verdict again and acts on it.
-            Verdict::Release | Verdict::Withdraw | Verdict::CancelHold => Err(step),
+            SendVerdict::Release | SendVerdict::Withdraw | SendVerdict::CancelHold => Err(step),
         }
     }
 
@@ -213,9 +223,9 @@ impl Creation<'_, '_> {
     }
 
     /// Sends the booking once.
-    async fn book(&mut self) -> Next {
-        let turn = match self.turn_if_wanted(Step::Send).await {
-            Ok(turn) => turn,
+    async fn book(&mut self) -> StepResult {
+        let slot = match self.slot_if_wanted(Step::Send).await {
+            Ok(slot) => slot,
             Err(next) => return Continue(next),
         };
         let began = BootInstant::now();
@@ -223,159 +233,190 @@ impl Creation<'_, '_> {
         if !before.may_send(self.absent) {
             return Continue(Step::Stop);
         }
-        // Tell the adapter whether the system may know this reference. `absent` suggests so, unless
-        // the reference is new.
+        // The system may know this reference if we have sent it, or had to look it up (`absent`).
+        // It cannot know one that we have just made.
         let was_sent = self.attempt.record.maybe_sent_until_ms.is_some();
         let used_before = (self.absent || was_sent) && !self.has_new_reference;
         let was_absent = std::mem::take(&mut self.absent);
         let attempt = &*self.attempt;
-        let context =
-            Context { lease_lasts: &|| attempt.lease_lasts(), ..attempt.context(self.request) };
+        let context = Context {
+            lease_lasts: &|| attempt.lease_outlasts_connect(),
+            ..attempt.context(self.request)
+        };
         let new = self.new_booking(&context, used_before);
-        let reply = turn.call(attempt.settler.booking().create(&new, &context)).await;
-        let (reply, write) = self.attempt.end_write(EntryKind::Book, (began, before), reply);
+        let reply = slot.call(attempt.settler.raw_adapter().create(&new, &context)).await;
+        let (reply, write) =
+            self.attempt.record_and_classify_write(EntryKind::Book, (began, before), reply);
         match reply {
-            Sent::Done { result: Created::Booked(booking), .. } => {
+            WriteReply::Done { result: Created::Booked(booking), .. } => {
                 self.store_booking(booking).await
             }
-            Sent::Done { result: Created::Held, .. } => Continue(Step::Confirm),
-            Sent::Pending { booking, .. } => {
-                self.wait(PendingSource::Response { booking, write: &write, is_shown: true }).await
+            WriteReply::Done { result: Created::Held, .. } => Continue(Step::Confirm),
+            WriteReply::Pending { booking, .. } => {
+                self.wait_for_approval(PendingSource::Response {
+                    booking,
+                    write: &write,
+                    is_shown: true,
+                })
+                .await
             }
-            Sent::Spent => self.after_spent(&before),
-            Sent::Refused(refusal) if write.is_conclusive => {
+            WriteReply::Spent => self.after_hold_expired(&before),
+            WriteReply::Refused(refusal) if write.is_conclusive => {
                 let reference = &self.attempt.record.reference;
                 let status = refusal.status;
                 tracing::info!(%reference, status, "the booking system refused");
-                self.refused_or_booked(refusal, write).await
+                self.verify_refusal(refusal, write).await
             }
-            Sent::NoEffect(why) if write.is_conclusive => {
+            WriteReply::NoEffect(why) if write.is_conclusive => {
                 match self.attempt.after_no_effect(why).await {
                     Some(outcome) => Break(outcome),
                     None => Continue(Step::Send),
                 }
             }
-            Sent::NoEffect(why) if self.attempt.origin == Origin::Recheck => {
-                // This send did nothing, so what the lookup showed still holds.
+            WriteReply::NoEffect(why) if self.attempt.origin == LeaseOrigin::Recheck => {
+                // This call did nothing, so what the lookup showed still holds.
                 self.absent = was_absent;
-                self.attempt.call_failed(&why);
-                let sends_again = self.attempt.retry_context().sends_again();
+                self.attempt.record_failed_call(&why);
+                let sends_again = self.attempt.retry_context().should_retry_booking();
                 Continue(if sends_again { Step::Send } else { Step::Stop })
             }
-            Sent::Refused(_) | Sent::Declined | Sent::NoEffect(_) => self.next_step().await,
-            Sent::Unknown(why) => {
-                self.attempt.call_failed(&why);
+            WriteReply::Refused(_) | WriteReply::Declined | WriteReply::NoEffect(_) => {
+                self.back_off_or_stop().await
+            }
+            WriteReply::Unknown(why) => {
+                self.attempt.record_failed_call(&why);
                 let is_5xx = matches!(why, Fault::Status { status: 500.., .. });
                 // The supplier may be rejecting a reference that it knows: it responded to a reuse
                 // with 5xx, or only a cached lookup says that the hold is gone.
                 if (used_before && is_5xx) || why == Fault::Outdated {
-                    self.doubt_reference().await;
+                    self.mark_reference_suspect().await;
                 }
-                self.next_step().await
+                self.back_off_or_stop().await
             }
         }
     }
 
-    /// Marks the current reference as doubted, so that no worker books under it again.
-    async fn doubt_reference(&mut self) {
+    /// In a system with holds and lookups, marks the current reference as doubted, so that no
+    /// worker books under it again.
+    async fn mark_reference_suspect(&mut self) {
         let attempt = &*self.attempt;
-        if may_doubt(attempt) {
+        if may_reject_used_reference(attempt) {
             self.is_doubted = true;
             let keys = attempt.settler.keys();
             let reference = attempt.booking_reference();
-            attempt.repeat(|| keys.doubt(&attempt.lease, reference)).await;
+            attempt
+                .retry_statement(|| keys.mark_reference_doubted(&attempt.lease, reference))
+                .await;
         }
     }
 
-    async fn refused_or_booked(&mut self, refusal: Refusal, write: Write) -> Next {
+    async fn verify_refusal(&mut self, refusal: Refusal, write: FinishedWrite) -> StepResult {
         // The adapter refused without a call, and there was no earlier one, so no lookup is needed.
-        if refusal.status.is_none() && write.before.may_unclaim() {
+        if refusal.status.is_none() && write.before.no_call_in_doubt() {
             return self.reject(&refusal).await;
         }
-        match refusal::check(self.attempt, self.request, &write).await {
+        match refusal::verify_by_lookup(self.attempt, self.request, &write).await {
             Some(Lookup::NotFound | Lookup::Spent) | None => self.reject(&refusal).await,
             Some(Lookup::Unknown(why)) => {
                 if why == Fault::Outdated {
-                    refusal::hand_over(self.attempt, refusal, &write).await;
+                    refusal::store_for_next_attempt(self.attempt, refusal, &write).await;
                 }
                 self.stop_in_doubt(&write)
             }
-            Some(found) => self.conclude(found, &write.before).await,
+            Some(found) => self.act_on_lookup(found, &write.before).await,
         }
     }
 
     /// Stops, and records the call as having an unknown outcome. Its response may belong to a
     /// duplicate of our call, and no lookup has ruled that out.
-    fn stop_in_doubt(&mut self, write: &Write) -> Next {
-        self.attempt.record_call(write.latest_start);
+    fn stop_in_doubt(&mut self, write: &FinishedWrite) -> StepResult {
+        self.attempt.record_call_in_doubt(write.latest_start);
         Continue(Step::Stop)
     }
 
     /// Confirms the hold. From here on a hold exists, so the key is never unclaimed.
-    async fn confirm(&mut self) -> Next {
-        let turn = match self.turn_if_wanted(Step::Confirm).await {
-            Ok(turn) => turn,
+    async fn confirm(&mut self) -> StepResult {
+        let slot = match self.slot_if_wanted(Step::Confirm).await {
+            Ok(slot) => slot,
             Err(next) => return Continue(next),
         };
         let attempt = &*self.attempt;
         let began = (BootInstant::now(), attempt.situation());
-        let context =
-            Context { lease_lasts: &|| attempt.lease_lasts(), ..attempt.context(self.request) };
+        let context = Context {
+            lease_lasts: &|| attempt.lease_outlasts_connect(),
+            ..attempt.context(self.request)
+        };
         let held = self.new_booking(&context, true);
-        let reply = turn.call(attempt.settler.booking().confirm(&held, &context)).await;
-        let (reply, write) = self.attempt.end_write(EntryKind::Confirm, began, reply);
+        let reply = slot.call(attempt.settler.raw_adapter().confirm(&held, &context)).await;
+        let (reply, write) =
+            self.attempt.record_and_classify_write(EntryKind::Confirm, began, reply);
         match reply {
-            Sent::Done { result: booking, .. } => self.store_booking(booking).await,
-            Sent::Pending { booking, .. } => {
-                self.wait(PendingSource::Response { booking, write: &write, is_shown: true }).await
+            WriteReply::Done { result: booking, .. } => self.store_booking(booking).await,
+            WriteReply::Pending { booking, .. } => {
+                self.wait_for_approval(PendingSource::Response {
+                    booking,
+                    write: &write,
+                    is_shown: true,
+                })
+                .await
             }
-            Sent::Unknown(why) => {
-                self.attempt.call_failed(&why);
-                self.next_step().await
+            WriteReply::Unknown(why) => {
+                self.attempt.record_failed_call(&why);
+                self.back_off_or_stop().await
             }
-            Sent::Refused(refusal) if write.is_conclusive => {
-                match refusal::check(self.attempt, self.request, &write).await {
+            WriteReply::Refused(refusal) if write.is_conclusive => {
+                match refusal::verify_by_lookup(self.attempt, self.request, &write).await {
                     Some(Lookup::Held) => self.cancel_hold(&refusal).await,
                     Some(Lookup::Unknown(_)) | None => self.stop_in_doubt(&write),
-                    Some(found) => self.conclude(found, &write.before).await,
+                    Some(found) => self.act_on_lookup(found, &write.before).await,
                 }
             }
-            Sent::Spent => match refusal::check(self.attempt, self.request, &write).await {
-                Some(Lookup::NotFound | Lookup::Spent) => self.after_spent(&write.before),
-                Some(Lookup::Unknown(_) | Lookup::Held) | None => self.stop_in_doubt(&write),
-                Some(found) => self.conclude(found, &write.before).await,
-            },
-            Sent::Refused(_) | Sent::Declined | Sent::NoEffect(_) => self.next_step().await,
+            WriteReply::Spent => {
+                match refusal::verify_by_lookup(self.attempt, self.request, &write).await {
+                    Some(Lookup::NotFound | Lookup::Spent) => {
+                        self.after_hold_expired(&write.before)
+                    }
+                    Some(Lookup::Unknown(_) | Lookup::Held) | None => self.stop_in_doubt(&write),
+                    Some(found) => self.act_on_lookup(found, &write.before).await,
+                }
+            }
+            WriteReply::Refused(_) | WriteReply::Declined | WriteReply::NoEffect(_) => {
+                self.back_off_or_stop().await
+            }
         }
     }
 
     /// Cancels a hold that will not be confirmed. Otherwise nobody else can book the place until
-    /// the hold expires. The mark is committed first, because a delayed cancellation would hit the
-    /// booking if the next worker confirmed the hold.
-    async fn cancel_hold(&mut self, refusal: &Refusal) -> Next {
+    /// the hold expires. It first commits that the hold may be cancelled, because a delayed
+    /// cancellation would hit the booking if the next worker confirmed the hold.
+    async fn cancel_hold(&mut self, refusal: &Refusal) -> StepResult {
         if !refusal::store_hold_cancellation(self.attempt, refusal).await {
             return Continue(Step::Stop);
         }
-        let Some(turn) = self.attempt.turn_to_send().await else { return Continue(Step::Stop) };
+        let Some(slot) = self.attempt.acquire_write_slot().await else {
+            return Continue(Step::Stop);
+        };
         let key = self.attempt.record.reference.clone();
-        match self.attempt.cancel(turn, Request { details: None, ..self.request }, &key).await {
-            (Sent::Done { .. }, _) => self.reject(refusal).await,
+        match self.attempt.cancel(slot, KeyRequest { details: None, ..self.request }, &key).await {
+            (WriteReply::Done { .. }, _) => self.reject(refusal).await,
             (_, write) => self.stop_in_doubt(&write),
         }
     }
 
     /// Finds out what an earlier cancellation of the hold has done, once it can no longer arrive.
-    async fn check_cancellation(&mut self, refusal: &Refusal) -> Next {
-        self.attempt.accepted.saw_effect();
+    async fn resume_hold_cancellation(&mut self, refusal: &Refusal) -> StepResult {
+        self.attempt.accepted.record_effect();
         if !self.attempt.situation().refusal_is_trusted(self.timing) {
             return Continue(Step::Stop);
         }
         if !self.attempt.settings().capabilities.lookup {
-            return self.begin();
+            return self.first_step();
         }
-        let Some(turn) = self.attempt.turn(Kind::Lookup).await else { return Continue(Step::Stop) };
-        let (found, stamp) = self.attempt.look_up(turn, self.request).await;
-        let writes = self.attempt.writes(self.request);
+        let Some(slot) = self.attempt.wait_for_slot(CallKind::Lookup).await else {
+            return Continue(Step::Stop);
+        };
+        let (found, stamp) = self.attempt.look_up(slot, self.request).await;
+        let writes = self.attempt.write_history(self.request);
         let why = match found {
             Lookup::Unknown(why) => why,
             _ if !stamp.may_settle_call(writes.called_at_ms, writes.window_ms) => Fault::Outdated,
@@ -384,7 +425,7 @@ impl Creation<'_, '_> {
             Lookup::Found(_) | Lookup::Pending(_) => return Continue(Step::LookUp),
             _ => return self.reject(refusal).await,
         };
-        self.attempt.log_unknown(EntryKind::LookUp, &why);
+        self.attempt.log_inconclusive(EntryKind::LookUp, &why);
         self.attempt.lookup_failed = true;
         Continue(Step::Stop)
     }
@@ -415,35 +456,40 @@ impl Creation<'_, '_> {
         }
     }
 
-    async fn next_step(&mut self) -> Next {
+    async fn back_off_or_stop(&mut self) -> StepResult {
         let next = self.attempt.situation().after_inconclusive(self.attempt.trigger);
-        Continue(if next == Step::Stop || self.attempt.pause().await { next } else { Step::Stop })
+        Continue(if next == Step::Stop || self.attempt.try_back_off().await {
+            next
+        } else {
+            Step::Stop
+        })
     }
 
-    async fn reject(&mut self, refusal: &Refusal) -> Next {
+    async fn reject(&mut self, refusal: &Refusal) -> StepResult {
         Break(self.attempt.reject(refusal).await)
     }
 
-    async fn store_booking(&mut self, booking: Booking) -> Next {
+    async fn store_booking(&mut self, booking: Booking) -> StepResult {
         let creation = (self.details.clone(), self.request.extras.clone());
         let base = &self.attempt.settings().public_base;
-        let (response, effect) = booked(base, &self.attempt.record, creation, booking);
+        let (response, effect) =
+            booking_response_and_effect(base, &self.attempt.record, creation, booking);
         Break(self.attempt.finalize(response, effect).await)
     }
 }
 
 /// The response and the reservation that follow from a booking. They are the same whoever finds the
 /// booking, and whenever.
-pub(crate) fn booked(
+pub(crate) fn booking_response_and_effect(
     public_base: &str,
     record: &Record,
     (details, extras): (Details, Extras),
     booking: Booking,
-) -> (Arc<StoredResponse>, Effect) {
+) -> (Arc<StoredResponse>, ReservationEffect) {
     // Warn if the booking differs from the request. Ignore the note, because booking systems
     // shorten texts.
     let mut others = booking.shown.differences(&details);
-    others.retain(|member| *member != "note");
+    others.retain(|field| *field != "note");
     if !others.is_empty() {
         let reference = &record.reference;
         let members = others.join(", ");
@@ -457,5 +503,5 @@ pub(crate) fn booked(
         record.created_at_ms,
     );
     let new = Reservation { extras, ..new };
-    (representation::created(public_base, &new), Effect::Create(new))
+    (representation::created(public_base, &new), ReservationEffect::Create(new))
 }

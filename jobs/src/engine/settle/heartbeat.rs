@@ -32,13 +32,13 @@ impl LiveLease {
     }
 
     /// Renews the lease each time that a third of it has passed. Returns once another worker has
-    /// it, and never after [`LiveLease::close`].
+    /// it, and never after [`LiveLease::stop_renewing`].
     pub(super) async fn renew_until_lost(&self, keys: &Keys) {
         let pause = (self.length / 12).max(Duration::from_millis(10));
         loop {
             // Sleep in short steps, because the clock of `sleep` stops while the machine is
             // suspended.
-            while self.closed.load(Ordering::Relaxed) || self.left() > self.length * 2 / 3 {
+            while self.closed.load(Ordering::Relaxed) || self.remaining() > self.length * 2 / 3 {
                 sleep(pause).await;
             }
             // Take the time before the statement, so that our deadline is never later than the
@@ -58,17 +58,17 @@ impl LiveLease {
         }
     }
 
-    pub(super) fn left(&self) -> Duration {
+    pub(super) fn remaining(&self) -> Duration {
         self.deadline.borrow().left()
     }
 
     /// Whether more than `least` of the lease is left. If not, as after a slow claim, it waits for
     /// a renewal until the lease ends.
-    pub(super) async fn has_left(&self, least: Duration) -> bool {
+    pub(super) async fn wait_for_remaining(&self, least: Duration) -> bool {
         // Listen first, so that no renewal is missed.
         let mut renewed = self.deadline.subscribe();
         loop {
-            let left = self.left();
+            let left = self.remaining();
             if left > least {
                 return true;
             }
@@ -79,7 +79,7 @@ impl LiveLease {
     }
 
     /// Ends the renewals, because the worker stores its outcome.
-    pub(super) fn close(&self) {
+    pub(super) fn stop_renewing(&self) {
         self.closed.store(true, Ordering::Relaxed);
     }
 }

@@ -11,14 +11,14 @@ use crate::process::boot_clock::skip_for_test;
 const LEASE: Duration = Duration::from_secs(3600);
 
 /// A leased key in a database of its own.
-struct Leased {
+struct LeaseFixture {
     keys: Keys,
     key: LeasedKey,
     claim_sent_at: BootInstant,
     _folder: tempfile::TempDir,
 }
 
-async fn leased() -> Leased {
+async fn leased() -> LeaseFixture {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("test.db").display().to_string();
     let settings = DatabaseSettings {
@@ -45,10 +45,10 @@ async fn leased() -> Leased {
     let claim_sent_at = BootInstant::now();
     let claimed = keys.claim(&Arc::new(new), ClaimMode::Insert).await.expect("a result");
     let ClaimResult::Leased(key) = claimed else { panic!("not leased: {claimed:?}") };
-    Leased { keys, key, claim_sent_at, _folder: folder }
+    LeaseFixture { keys, key, claim_sent_at, _folder: folder }
 }
 
-impl Leased {
+impl LeaseFixture {
     fn lease(&self) -> LiveLease {
         LiveLease::new(&self.key, self.claim_sent_at, LEASE)
     }
@@ -90,7 +90,11 @@ async fn a_renewal_counts_from_before_it_was_sent() {
         renewed(&lease).await;
     };
     leased.beside(&lease, work).await.expect("the lease is not lost");
-    assert!((LEASE / 2..=LEASE * 3 / 4).contains(&lease.left()), "{:?} left", lease.left());
+    assert!(
+        (LEASE / 2..=LEASE * 3 / 4).contains(&lease.remaining()),
+        "{:?} left",
+        lease.remaining()
+    );
 }
 
 /// The claim may have waited for the database, and the lease runs meanwhile.
@@ -99,7 +103,7 @@ async fn a_lease_counts_from_before_its_claim_was_sent() {
     let leased = leased().await;
     skip_for_test(LEASE / 4);
     let lease = leased.lease();
-    assert!(lease.left() <= LEASE * 3 / 4, "{:?} left", lease.left());
+    assert!(lease.remaining() <= LEASE * 3 / 4, "{:?} left", lease.remaining());
 }
 
 #[tokio::test]
@@ -132,7 +136,7 @@ async fn a_late_renewal_does_not_interrupt_a_worker_that_stores_its_outcome() {
     let lease = leased.lost_lease();
     skip_for_test(LEASE / 2);
     let work = async {
-        lease.close();
+        lease.stop_renewing();
         // The renewals use the same queue, so after this one the first has its result.
         leased.keys.renew(&leased.key.lease, 1000).await.expect("a result");
         tokio::task::yield_now().await;

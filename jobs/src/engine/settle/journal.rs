@@ -17,37 +17,40 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use uuid::Uuid;
 
-use super::counts::Counts;
+use super::counts::DailyCounts;
 use super::outcome::Outcome;
 use crate::booking::Unknown;
-use crate::booking::adapter::{Fault, FaultClass, Lookup, Sent};
+use crate::booking::adapter::{Fault, FaultClass, Lookup, WriteReply};
 use crate::process::boot_clock::BootInstant;
 use crate::process::telemetry::REQUEST_ID;
+
+// Programs written for earlier releases use this name.
+pub use self::CallLog as Journal;
 
 /// At most this many entries wait to be written.
 const CAPACITY: usize = 10_000;
 /// Entries are collected for this long.
-const COLLECT: Duration = Duration::from_millis(250);
+const BATCH_DELAY: Duration = Duration::from_millis(250);
 
-/// Accepts entries. Clones write to the same journal.
+/// Accepts entries. Clones write to the same call log.
 #[derive(Debug, Clone)]
-pub struct Journal {
+pub struct CallLog {
     entries: mpsc::Sender<(BootInstant, Entry)>,
-    counts: Counts,
+    counts: DailyCounts,
     closing: CancellationToken,
     writer: TaskTracker,
 }
 
-impl Journal {
-    /// Starts the writers of the entries and of the [`Counts`]. `worker` names this process.
+impl CallLog {
+    /// Starts the writers of the entries and of the [`DailyCounts`]. `worker` names this process.
     #[must_use]
     pub fn start(db: Database, worker: String) -> Self {
         let (entries, waiting) = mpsc::channel(CAPACITY);
         let closing = CancellationToken::new();
         let writer = TaskTracker::new();
-        let counts = Counts::default();
-        writer.spawn(counts.clone().write(db.clone(), closing.clone()));
-        writer.spawn(write(db, worker, waiting, closing.clone()));
+        let counts = DailyCounts::default();
+        writer.spawn(counts.clone().run_flush_loop(db.clone(), closing.clone()));
+        writer.spawn(run_flush_loop(db, worker, waiting, closing.clone()));
         writer.close();
         Self { entries, counts, closing, writer }
     }
@@ -58,13 +61,13 @@ impl Journal {
         self.writer.wait().await;
     }
 
-    pub(crate) const fn counts(&self) -> &Counts {
+    pub(crate) const fn counts(&self) -> &DailyCounts {
         &self.counts
     }
 
     /// Logs a creation that had no effect under its order number, if it has one. Its key is
     /// deleted, so operators can find it only by that number.
-    pub(super) fn log_order(&self, account: &str, request: &[u8], end: Entry) {
+    pub(super) fn log_unsent_order(&self, account: &str, request: &[u8], end: Entry) {
         if let Ok(Details { client_reference: Some(order), .. }) = serde_json::from_slice(request) {
             self.log(Entry { unclaimed: Some(KeyDigest::of_unsent_order(account, &order)), ..end });
         }
@@ -73,7 +76,7 @@ impl Journal {
     /// Logs a creation that got no slot. It made no attempt, but operators must find it, because
     /// most orders end this way during an outage.
     #[doc(hidden)]
-    pub fn log_no_turn(&self, account: &str, request: &[u8]) {
+    pub fn log_no_slot(&self, account: &str, request: &[u8]) {
         let end = Entry {
             reference: Uuid::now_v7().to_string(),
             attempt: 0,
@@ -85,7 +88,7 @@ impl Journal {
             request_id: REQUEST_ID.try_with(Clone::clone).ok(),
             unclaimed: None,
         };
-        self.log_order(account, request, end);
+        self.log_unsent_order(account, request, end);
     }
 
     pub(crate) fn log(&self, entry: Entry) {
@@ -95,7 +98,7 @@ impl Journal {
     }
 }
 
-async fn write(
+async fn run_flush_loop(
     db: Database,
     worker: String,
     mut waiting: mpsc::Receiver<(BootInstant, Entry)>,
@@ -108,7 +111,7 @@ async fn write(
             () = closing.cancelled() => waiting.close(),
             _ = waiting.recv_many(&mut collected, BATCH) => tokio::select! {
                 () = closing.cancelled() => {}
-                () = tokio::time::sleep(COLLECT) => {}
+                () = tokio::time::sleep(BATCH_DELAY) => {}
             },
         }
         while collected.len() < BATCH
@@ -123,7 +126,7 @@ async fn write(
             .drain(..)
             .map(|(ended, entry)| Entry { ended_ms_ago: ended.elapsed_ms(), ..entry })
             .collect();
-        let entries = without_plain_calls(entries);
+        let entries = merge_single_calls(entries);
         if let Err(error) = attempt_journal::write(&db, &worker, &entries).await {
             tracing::warn!(%error, lost = entries.len(), "cannot write the journal");
         }
@@ -132,7 +135,7 @@ async fn write(
 
 /// Saves a row for each first attempt that succeeded with one call. It drops the call's entry, and
 /// copies its status to the attempt's entry.
-fn without_plain_calls(entries: Vec<Entry>) -> Vec<Entry> {
+fn merge_single_calls(entries: Vec<Entry>) -> Vec<Entry> {
     let mut kept: Vec<Option<Entry>> = Vec::with_capacity(entries.len());
     // The positions in `kept` of the calls of each unfinished first attempt.
     let mut calls: HashMap<String, Vec<usize>> = HashMap::new();
@@ -154,9 +157,9 @@ fn without_plain_calls(entries: Vec<Entry>) -> Vec<Entry> {
 /// The result of a call that had its effect.
 const DONE: &str = "done";
 /// The adapter made only a lookup, and the worker will call it again. That is no failure.
-const ASKED_FIRST: &str = "asked first";
+const LOOKUP_ONLY: &str = "asked first";
 
-/// The result of a call, as the journal and the metrics show it.
+/// The result of a call, as the call log and the metrics show it.
 #[derive(Debug)]
 pub(super) struct CallEntry {
     /// The label for metrics, from a small fixed set.
@@ -187,7 +190,7 @@ impl CallEntry {
     fn no_effect(why: &Fault) -> Self {
         let class = match why.class() {
             // The system has answered the lookup, which only came too soon after a write.
-            _ if *why == Fault::Outdated => ASKED_FIRST,
+            _ if *why == Fault::Outdated => LOOKUP_ONLY,
             FaultClass::Unavailable => NoEffectCause::NoConnection.as_str(),
             FaultClass::Misconfigured => NoEffectCause::NotAccepted.as_str(),
             FaultClass::Busy { .. } => NoEffectCause::Busy.as_str(),
@@ -196,32 +199,32 @@ impl CallEntry {
             Fault::NoConnection(_) => Self::new(class, None),
             Fault::NotAccepted { status } => Self::new(class, Some(*status)),
             Fault::Busy { .. } => Self::new(class, Some(429)),
-            Fault::StoreFirst(_) => Self::new(ASKED_FIRST, None),
+            Fault::StoreFirst(_) => Self::new(LOOKUP_ONLY, None),
             _ => Self { class, result: format!("not sent: {why}"), status: None },
         }
     }
 }
 
-pub(super) fn send_entry<T>(result: &Sent<T>) -> CallEntry {
+pub(super) fn entry_for_write<T>(result: &WriteReply<T>) -> CallEntry {
     match result {
-        Sent::Done { status, .. } => CallEntry::new(DONE, Some(*status)),
-        Sent::Refused(refusal) => CallEntry::new("refused", refusal.status),
-        Sent::Pending { status, is_shown: false, .. } => {
+        WriteReply::Done { status, .. } => CallEntry::new(DONE, Some(*status)),
+        WriteReply::Refused(refusal) => CallEntry::new("refused", refusal.status),
+        WriteReply::Pending { status, is_shown: false, .. } => {
             CallEntry { class: SHOWN_PENDING, result: UNCONFIRMED.into(), status: Some(*status) }
         }
-        Sent::Pending { status, .. } => CallEntry::new(SHOWN_PENDING, Some(*status)),
-        Sent::Declined => CallEntry::new("refused", None),
-        Sent::Spent => CallEntry::new("hold expired", None),
+        WriteReply::Pending { status, .. } => CallEntry::new(SHOWN_PENDING, Some(*status)),
+        WriteReply::Declined => CallEntry::new("refused", None),
+        WriteReply::Spent => CallEntry::new("hold expired", None),
         // The call was answered, but "refused" would tell an operator that there is no booking.
-        Sent::NoEffect(why @ Fault::RefusedRepetition) => {
+        WriteReply::NoEffect(why @ Fault::RefusedRepetition) => {
             CallEntry { class: "refused", result: format!("unknown: {why}"), status: None }
         }
-        Sent::NoEffect(why) => CallEntry::no_effect(why),
-        Sent::Unknown(why) => CallEntry::unknown(why),
+        WriteReply::NoEffect(why) => CallEntry::no_effect(why),
+        WriteReply::Unknown(why) => CallEntry::unknown(why),
     }
 }
 
-pub(super) fn lookup_entry(result: &Lookup) -> CallEntry {
+pub(super) fn entry_for_lookup(result: &Lookup) -> CallEntry {
     match result {
         Lookup::Found(_) => CallEntry::new("found", Some(200)),
         Lookup::Held => CallEntry::new("on hold", None),
@@ -239,7 +242,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_booking_that_succeeds_at_once_leaves_one_entry() {
+    fn a_booking_that_succeeds_immediately_leaves_one_entry() {
         let entry = |reference: &str, attempt, what, result: &str, status| Entry {
             reference: reference.into(),
             attempt,
@@ -265,7 +268,7 @@ mod tests {
             entry("pending", 1, "attempt", "lease_lost", None),
             entry("pending", 2, "attempt", Outcome::COMPLETED, None),
         ];
-        let kept = without_plain_calls(entries);
+        let kept = merge_single_calls(entries);
         assert_eq!(kept.len(), 11);
         let plain: Vec<_> = kept
             .iter()

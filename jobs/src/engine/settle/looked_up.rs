@@ -15,9 +15,9 @@ const FORGET_AFTER_MS: i64 = 600_000;
 
 /// The time of each key's lookup, by reference.
 #[derive(Debug, Default)]
-pub(super) struct LookedUp(Mutex<HashMap<String, BootInstant>>);
+pub(super) struct LookedUpKeys(Mutex<HashMap<String, BootInstant>>);
 
-impl LookedUp {
+impl LookedUpKeys {
     pub(super) fn remember(&self, reference: &str) {
         let mut keys = self.lock();
         keys.retain(|_, since| since.elapsed_ms() < FORGET_AFTER_MS);

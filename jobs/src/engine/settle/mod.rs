@@ -1,13 +1,12 @@
 //! The engine: it works on one leased key until the key is settled, or until another worker has to
 //! go on.
 //!
-//! This is the only code path that books. The first attempt, a retry that takes over a lapsed
-//! lease, and the release job all use it. Start reading at `run.rs`; `policy.rs`
-//! decides each step.
+//! This is the only code path that books. The first attempt, a retry that takes over a stale lease,
+//! and the release job all use it. Start reading at `run.rs`; `policy.rs` decides each step.
 //!
 //! - The work runs in its own task, so a caller that hangs up changes nothing.
 //! - No transaction and no pooled connection stays open while the booking system works.
-//! - A crash at any point leaves the key `in_progress` under a lease that lapses. The next worker
+//! - A crash at any point leaves the key `in_progress` under a lease that expires. The next worker
 //!   first asks the booking system what happened.
 
 mod accepted;
@@ -26,21 +25,21 @@ pub mod journal;
 mod looked_up;
 mod outcome;
 pub mod policy;
+mod recovery_permits;
 mod refusal;
 mod report;
 mod run;
 mod settler;
-mod slots;
 mod store;
 mod unsent;
 mod wanted;
 
 #[doc(hidden)]
-pub use accepted::{Acceptance, Promise};
-pub(crate) use create::booked;
+pub use accepted::{AcceptanceDecision, AttemptSetup};
+pub(crate) use create::booking_response_and_effect;
 pub use outcome::Outcome;
 #[doc(hidden)]
-pub use outcome::{Cancelled, Ended};
-pub(crate) use refusal::cancels_hold;
+pub use outcome::{AttemptResult, CancellationOutcome};
+pub(crate) use recovery_permits::{MAX_PROBE_WAIT, RecoveryPermits};
+pub(crate) use refusal::may_have_cancelled_hold;
 pub use settler::{SettleSettings, Settler};
-pub(crate) use slots::{SHORT_PAUSE, Slots};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use entity::key::StoredResponse;
-use entity::tables::failed_cancellation::{Failure, REFUSED};
+use entity::tables::failed_cancellation::{CancellationFailure, REFUSED};
 
 use crate::booking::adapter::Fault;
 use crate::booking::{NoEffect, Reason, Refusal};
@@ -29,7 +29,7 @@ pub enum Outcome {
 /// An [`Outcome`] with further details. That enum is public, and cannot gain fields.
 #[doc(hidden)]
 #[derive(Debug)]
-pub struct Ended {
+pub struct AttemptResult {
     pub outcome: Outcome,
     pub unclaimed_for: Option<Fault>,
     /// The outcome is pending only because the request waits for approval.
@@ -66,7 +66,7 @@ impl Outcome {
 
 /// How a cancellation ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Cancelled {
+pub enum CancellationOutcome {
     Done,
     Refused(Refusal),
     /// No cancellation reached the booking system.
@@ -77,8 +77,8 @@ pub enum Cancelled {
     Pending,
 }
 
-impl Cancelled {
-    pub(crate) fn of(Ended { outcome, unclaimed_for, .. }: &Ended) -> Self {
+impl CancellationOutcome {
+    pub(crate) fn of(AttemptResult { outcome, unclaimed_for, .. }: &AttemptResult) -> Self {
         match outcome {
             Outcome::Completed(_) => Self::Done,
             Outcome::CancellationRefused(refusal) => Self::Refused(refusal.clone()),
@@ -90,7 +90,7 @@ impl Cancelled {
     }
 
     /// Returns why the cancellation failed, or `None` if it succeeded or may still succeed.
-    pub(crate) fn failure(&self) -> Option<Failure> {
+    pub(crate) fn failure(&self) -> Option<CancellationFailure> {
         let (cause, detail) = match self {
             Self::Done | Self::Pending => return None,
             Self::Refused(refusal) => {
@@ -106,6 +106,6 @@ impl Cancelled {
             }
             Self::NotSent(why) => ("other", Some(why.to_string())),
         };
-        Some(Failure { cause: cause.into(), detail })
+        Some(CancellationFailure { cause: cause.into(), detail })
     }
 }

@@ -1,15 +1,18 @@
 //! Decides what a worker may do next and what it may believe (`docs/reference/recovery.md`).
 //!
-//! These functions use no clock, no network and no database. The model check runs them over every
+//! These functions use no clock, no network and no database. The model checker runs them over every
 //! order of events.
 
 use std::time::Duration;
 
 use entity::key::Record;
-use entity::lifecycle::Origin;
+use entity::lifecycle::LeaseOrigin;
 
-use crate::booking::adapter::Sent;
-use crate::booking::freshness::Stamp;
+use crate::booking::adapter::WriteReply;
+use crate::booking::freshness::LookupStamp;
+
+// Programs written for earlier releases use these names.
+pub use self::{KeySituation as Situation, LeaveAction as Leave};
 
 /// What the booking system can do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -41,7 +44,7 @@ pub struct Timing {
 impl Timing {
     /// Returns the in-flight window: how long after its start a call can still take effect.
     #[must_use]
-    pub const fn settles_after_ms(&self) -> i64 {
+    pub const fn in_flight_window_ms(&self) -> i64 {
         self.booking_timeout_ms.saturating_add(self.absent_after_ms)
     }
 }
@@ -77,7 +80,7 @@ pub enum Step {
 
 /// How a worker leaves a key without an outcome.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Leave {
+pub enum LeaveAction {
     /// The key stays `in_progress`, and the release job takes it over.
     EndLease,
     /// The key becomes `outcome_unknown` until the next recheck.
@@ -87,7 +90,7 @@ pub enum Leave {
 /// What the reply to a write proves.
 #[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Reading {
+pub enum ReplyCertainty {
     /// The worker acts on the reply.
     Conclusive,
     /// This call did nothing, but an earlier one may still take effect.
@@ -96,24 +99,30 @@ pub enum Reading {
     InDoubt,
 }
 
-impl Reading {
-    /// Classifies the response to a write. Both flags come from the [`Situation`] in which the call
-    /// began.
+impl ReplyCertainty {
+    /// Classifies the response to a write. Both flags come from the [`KeySituation`] in which the
+    /// call began.
     #[must_use]
-    pub const fn of<T>(reply: &Sent<T>, refusal_is_trusted: bool, may_unclaim: bool) -> Self {
+    pub const fn of<T>(
+        reply: &WriteReply<T>,
+        refusal_is_trusted: bool,
+        no_call_in_doubt: bool,
+    ) -> Self {
         match reply {
-            Sent::Unknown(_) | Sent::Pending { .. } => Self::InDoubt,
-            Sent::Refused(_) if !refusal_is_trusted => Self::Inconclusive,
-            Sent::NoEffect(_) if !may_unclaim => Self::Inconclusive,
-            Sent::Done { .. } | Sent::Refused(_) | Sent::NoEffect(_) => Self::Conclusive,
-            Sent::Declined | Sent::Spent => Self::Conclusive,
+            WriteReply::Unknown(_) | WriteReply::Pending { .. } => Self::InDoubt,
+            WriteReply::Refused(_) if !refusal_is_trusted => Self::Inconclusive,
+            WriteReply::NoEffect(_) if !no_call_in_doubt => Self::Inconclusive,
+            WriteReply::Done { .. } | WriteReply::Refused(_) | WriteReply::NoEffect(_) => {
+                Self::Conclusive
+            }
+            WriteReply::Declined | WriteReply::Spent => Self::Conclusive,
         }
     }
 }
 
 /// What is known about a key at one moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct Situation {
+pub struct KeySituation {
     /// What the booking system can do for this key now.
     pub capabilities: Capabilities,
     /// Age of the last request that may have had an effect, counted from the latest time at which
@@ -121,7 +130,7 @@ pub struct Situation {
     pub unknown_send_age_ms: Option<i64>,
 }
 
-impl Situation {
+impl KeySituation {
     /// Builds the situation. It switches deduplication off once the reference is so old that the
     /// booking system may forget it before a new call arrives.
     #[must_use]
@@ -129,13 +138,13 @@ impl Situation {
         capabilities: Capabilities,
         timing: &Timing,
         reference_age_ms: i64,
-        unknown_send_age_ms: Option<i64>,
+        unknown_call_age_ms: Option<i64>,
     ) -> Self {
         let remembered =
-            reference_age_ms < timing.booking_key_retention_ms - timing.settles_after_ms();
+            reference_age_ms < timing.booking_key_retention_ms - timing.in_flight_window_ms();
         let capabilities =
             Capabilities { idempotent: capabilities.idempotent && remembered, ..capabilities };
-        Self { capabilities, unknown_send_age_ms }
+        Self { capabilities, unknown_send_age_ms: unknown_call_age_ms }
     }
 
     /// Builds the situation from a record that was read `since_ms` ago.
@@ -154,7 +163,7 @@ impl Situation {
     /// earlier for a cached response.
     #[doc(hidden)]
     #[must_use]
-    pub fn as_of(self, stamp: Stamp) -> Self {
+    pub fn as_of(self, stamp: LookupStamp) -> Self {
         let earlier_ms = stamp.began_ms - stamp.as_of_ms();
         Self { unknown_send_age_ms: self.unknown_send_age_ms.map(|age| age - earlier_ms), ..self }
     }
@@ -168,13 +177,13 @@ impl Situation {
             return None;
         }
         let age = self.unknown_send_age_ms?;
-        Some(timing.settles_after_ms() - age).filter(|ms| *ms > 0)
+        Some(timing.in_flight_window_ms() - age).filter(|ms| *ms > 0)
     }
 
     /// Whether an earlier request may still arrive at the booking system. Until then neither a
     /// refusal nor, without deduplication, "not found" proves anything.
     fn may_still_arrive(&self, timing: &Timing) -> bool {
-        self.unknown_send_age_ms.is_some_and(|age| age < timing.settles_after_ms())
+        self.unknown_send_age_ms.is_some_and(|age| age < timing.in_flight_window_ms())
     }
 
     /// Whether a final refusal settles the key.
@@ -186,7 +195,7 @@ impl Situation {
     /// Whether no call under this key has an unknown outcome. Only then does a call without an
     /// effect, such as a failed connection or a 429, prove that nothing is booked.
     #[must_use]
-    pub const fn may_unclaim(&self) -> bool {
+    pub const fn no_call_in_doubt(&self) -> bool {
         self.unknown_send_age_ms.is_none()
     }
 
@@ -205,8 +214,8 @@ impl Situation {
     }
 
     /// Whether a booking call now cannot book twice. Ask immediately before the call, because the
-    /// booking system may have forgotten our key meanwhile. `absent` means that a lookup after the
-    /// in-flight window found nothing.
+    /// booking system may have forgotten our key meanwhile. `absent` means that a lookup since the
+    /// last call found nothing when no call could still arrive, or that the reference is new.
     #[must_use]
     pub const fn may_send(&self, absent: bool) -> bool {
         self.unknown_send_age_ms.is_none() || self.capabilities.idempotent || absent
@@ -214,20 +223,24 @@ impl Situation {
 
     /// The first step of a worker.
     #[must_use]
-    pub const fn begin(&self, origin: Origin, trigger: Trigger) -> Step {
+    pub const fn begin(&self, origin: LeaseOrigin, trigger: Trigger) -> Step {
         match origin {
-            Origin::First => Step::Send,
-            Origin::AfterRelease if self.capabilities.lookup => Step::LookUp,
+            LeaseOrigin::First => Step::Send,
+            LeaseOrigin::AfterRelease if self.capabilities.lookup => Step::LookUp,
             // Without lookup only an operator releases a key, and an operator's "not booked" is
             // believed.
-            Origin::AfterRelease => Step::Send,
-            Origin::TakeOver | Origin::Recheck if self.capabilities.lookup => Step::LookUp,
-            Origin::TakeOver | Origin::Recheck => match (self.unknown_send_age_ms, trigger) {
-                (None, Trigger::Recovery { rebook: false }) => Step::Release,
-                (None, Trigger::Request | Trigger::Recovery { rebook: true }) => Step::Send,
-                (Some(_), _) if self.capabilities.idempotent => Step::Send,
-                (Some(_), Trigger::Request | Trigger::Recovery { .. }) => Step::Stop,
-            },
+            LeaseOrigin::AfterRelease => Step::Send,
+            LeaseOrigin::TakeOver | LeaseOrigin::Recheck if self.capabilities.lookup => {
+                Step::LookUp
+            }
+            LeaseOrigin::TakeOver | LeaseOrigin::Recheck => {
+                match (self.unknown_send_age_ms, trigger) {
+                    (None, Trigger::Recovery { rebook: false }) => Step::Release,
+                    (None, Trigger::Request | Trigger::Recovery { rebook: true }) => Step::Send,
+                    (Some(_), _) if self.capabilities.idempotent => Step::Send,
+                    (Some(_), Trigger::Request | Trigger::Recovery { .. }) => Step::Stop,
+                }
+            }
         }
     }
 
@@ -256,12 +269,17 @@ impl Situation {
         }
     }
 
-    /// Like [`Situation::after_not_found`], but replaces a reference that `is_doubted`: the system
-    /// responded with 5xx when we reused it. Some suppliers reject used references that way. That
-    /// call may also have booked, so the replacement waits for the in-flight window.
+    /// Like [`KeySituation::after_not_found`], but replaces a reference that `is_doubted`: the
+    /// system responded with 5xx when we reused it. Some suppliers reject used references that way.
+    /// That call may also have booked, so the replacement waits for the in-flight window.
     #[doc(hidden)]
     #[must_use]
-    pub fn after_absent(&self, is_doubted: bool, trigger: Trigger, timing: &Timing) -> Step {
+    pub fn after_not_found_or_suspect(
+        &self,
+        is_doubted: bool,
+        trigger: Trigger,
+        timing: &Timing,
+    ) -> Step {
         if is_doubted {
             self.after_spent(trigger, timing)
         } else {
@@ -283,14 +301,14 @@ impl Situation {
     /// How to leave a key that cannot be settled now. `sent`: this attempt sent a request and does
     /// not know its effect. `repeatable`: the request may always be sent again (a change).
     #[must_use]
-    pub const fn leave(&self, trigger: Trigger, sent: bool, repeatable: bool) -> Leave {
+    pub const fn leave(&self, trigger: Trigger, sent: bool, repeatable: bool) -> LeaveAction {
         let only_an_operator_can_tell = !repeatable && !self.capabilities.reveal_outcomes();
         match (self.unknown_send_age_ms, trigger) {
             // Nothing was ever sent, so there is nothing for an operator to find out.
-            (None, _) if only_an_operator_can_tell => Leave::EndLease,
-            (_, Trigger::Recovery { .. }) => Leave::MarkUnknown,
-            (_, Trigger::Request) if only_an_operator_can_tell && !sent => Leave::MarkUnknown,
-            (_, Trigger::Request) => Leave::EndLease,
+            (None, _) if only_an_operator_can_tell => LeaveAction::EndLease,
+            (_, Trigger::Recovery { .. }) => LeaveAction::MarkUnknown,
+            (_, Trigger::Request) if only_an_operator_can_tell && !sent => LeaveAction::MarkUnknown,
+            (_, Trigger::Request) => LeaveAction::EndLease,
         }
     }
 
@@ -304,7 +322,7 @@ impl Situation {
         }
         let pause = backoff_ms(recheck_count);
         Some(match self.unknown_send_age_ms {
-            Some(age) if self.may_still_arrive(timing) => (timing.settles_after_ms() - age)
+            Some(age) if self.may_still_arrive(timing) => (timing.in_flight_window_ms() - age)
                 .max(1)
                 .max(if recheck_count == 0 { 0 } else { pause }),
             Some(_) | None => pause,
@@ -346,8 +364,8 @@ mod tests {
     const NEITHER: Capabilities = Capabilities { idempotent: false, lookup: false };
     const JOB: Trigger = Trigger::Recovery { rebook: false };
 
-    fn seen(capabilities: Capabilities, age: Option<i64>) -> Situation {
-        Situation::new(capabilities, &TIMING, 0, age)
+    fn seen(capabilities: Capabilities, age: Option<i64>) -> KeySituation {
+        KeySituation::new(capabilities, &TIMING, 0, age)
     }
 
     #[test]
@@ -360,7 +378,7 @@ mod tests {
 
     #[test]
     fn a_takeover_looks_up_first_and_sends_nothing_twice_without_capabilities() {
-        for origin in [Origin::TakeOver, Origin::Recheck] {
+        for origin in [LeaseOrigin::TakeOver, LeaseOrigin::Recheck] {
             for trigger in [Trigger::Request, JOB, Trigger::Recovery { rebook: true }] {
                 assert_eq!(seen(BOTH, Some(0)).begin(origin, trigger), Step::LookUp);
                 assert_eq!(seen(LOOKUP, Some(999)).begin(origin, trigger), Step::LookUp);
@@ -368,13 +386,13 @@ mod tests {
                 assert_eq!(seen(NEITHER, Some(i64::MAX)).begin(origin, trigger), Step::Stop);
             }
         }
-        assert_eq!(seen(NEITHER, None).begin(Origin::TakeOver, JOB), Step::Release);
+        assert_eq!(seen(NEITHER, None).begin(LeaseOrigin::TakeOver, JOB), Step::Release);
         assert_eq!(
-            seen(LOOKUP, Some(999)).begin(Origin::AfterRelease, Trigger::Request),
+            seen(LOOKUP, Some(999)).begin(LeaseOrigin::AfterRelease, Trigger::Request),
             Step::LookUp
         );
         assert_eq!(
-            seen(NEITHER, Some(999)).begin(Origin::AfterRelease, Trigger::Request),
+            seen(NEITHER, Some(999)).begin(LeaseOrigin::AfterRelease, Trigger::Request),
             Step::Send
         );
     }
@@ -411,38 +429,47 @@ mod tests {
 
     #[test]
     fn an_operator_decides_only_if_something_was_sent_and_nothing_else_can_tell() {
-        assert_eq!(seen(NEITHER, None).leave(JOB, false, false), Leave::EndLease);
-        assert_eq!(seen(NEITHER, Some(0)).leave(JOB, false, false), Leave::MarkUnknown);
-        assert_eq!(seen(NEITHER, None).leave(Trigger::Request, false, false), Leave::EndLease);
+        assert_eq!(seen(NEITHER, None).leave(JOB, false, false), LeaveAction::EndLease);
+        assert_eq!(seen(NEITHER, Some(0)).leave(JOB, false, false), LeaveAction::MarkUnknown);
+        assert_eq!(
+            seen(NEITHER, None).leave(Trigger::Request, false, false),
+            LeaveAction::EndLease
+        );
         assert_eq!(
             seen(NEITHER, Some(0)).leave(Trigger::Request, false, false),
-            Leave::MarkUnknown
+            LeaveAction::MarkUnknown
         );
-        assert_eq!(seen(NEITHER, Some(0)).leave(Trigger::Request, true, false), Leave::EndLease);
+        assert_eq!(
+            seen(NEITHER, Some(0)).leave(Trigger::Request, true, false),
+            LeaveAction::EndLease
+        );
         for capabilities in [BOTH, LOOKUP, DEDUP] {
-            assert_eq!(seen(capabilities, None).leave(JOB, false, false), Leave::MarkUnknown);
+            assert_eq!(seen(capabilities, None).leave(JOB, false, false), LeaveAction::MarkUnknown);
             assert_eq!(
                 seen(capabilities, Some(0)).leave(Trigger::Request, false, false),
-                Leave::EndLease
+                LeaveAction::EndLease
             );
         }
         // A change may always be sent again.
-        assert_eq!(seen(NEITHER, None).leave(JOB, false, true), Leave::MarkUnknown);
-        assert_eq!(seen(NEITHER, Some(0)).leave(Trigger::Request, false, true), Leave::EndLease);
+        assert_eq!(seen(NEITHER, None).leave(JOB, false, true), LeaveAction::MarkUnknown);
+        assert_eq!(
+            seen(NEITHER, Some(0)).leave(Trigger::Request, false, true),
+            LeaveAction::EndLease
+        );
     }
 
     #[test]
     fn a_forgotten_key_is_not_deduplicated() {
-        assert!(Situation::new(BOTH, &TIMING, 929, Some(0)).capabilities.idempotent);
-        let forgotten = Situation::new(BOTH, &TIMING, 930, Some(0));
+        assert!(KeySituation::new(BOTH, &TIMING, 929, Some(0)).capabilities.idempotent);
+        let forgotten = KeySituation::new(BOTH, &TIMING, 930, Some(0));
         assert!(!forgotten.capabilities.idempotent && !forgotten.absence_is_trusted(&TIMING));
-        let forgotten = Situation::new(DEDUP, &TIMING, 930, Some(0));
-        assert_eq!(forgotten.begin(Origin::TakeOver, JOB), Step::Stop);
+        let forgotten = KeySituation::new(DEDUP, &TIMING, 930, Some(0));
+        assert_eq!(forgotten.begin(LeaseOrigin::TakeOver, JOB), Step::Stop);
         assert_eq!(forgotten.next_check_in_ms(&TIMING, 0), None);
     }
 
     #[test]
-    fn a_send_is_safe_if_it_is_the_first_or_deduplicated_or_after_certain_absence() {
+    fn a_call_is_safe_if_it_is_the_first_or_deduplicated_or_after_certain_absence() {
         assert!(seen(NEITHER, None).may_send(false));
         assert!(seen(DEDUP, Some(0)).may_send(false));
         assert!(!seen(LOOKUP, Some(999)).may_send(false));
@@ -457,7 +484,7 @@ mod tests {
             seen(BOTH, Some(5)).absence_is_trusted(&TIMING)
                 && !seen(BOTH, Some(5)).absence_is_certain(&TIMING)
         );
-        assert!(!Situation::new(BOTH, &TIMING, 930, Some(5)).may_send(false));
+        assert!(!KeySituation::new(BOTH, &TIMING, 930, Some(5)).may_send(false));
     }
 
     #[test]

@@ -1,25 +1,26 @@
-//! Checks a refusal by a lookup. A proxy may have sent our request twice, and then the refusal answers
-//! the second copy while the first took effect.
+//! Checks a refusal by a lookup. A proxy may have sent our request twice, and then the refusal
+//! answers the second copy while the first took effect.
 //!
-//! A cache may keep the lookup from before the refusal for longer than an attempt lasts. Sending the
-//! request again would only refill that cache, so the next attempt gets the refusal to check.
+//! A cache may keep the lookup from before the refusal for longer than an attempt lasts. Sending
+//! the request again would only refill that cache, so the next attempt gets the refusal to check.
 
 use std::time::Duration;
 
-use entity::key::{Marks, Operation};
-use entity::lifecycle::{Origin, Transition};
+use entity::key::{KeyMarks, Operation};
+use entity::lifecycle::{LeaseOrigin, Transition};
 use entity::tables::call_log_words::EntryKind;
 use serde::{Deserialize, Serialize};
 
 use super::attempt::Attempt;
-use super::calls::{Request, Write};
-use super::policy::{Situation, Trigger};
+use super::calls::{FinishedWrite, KeyRequest};
+use super::policy::{KeySituation, Trigger};
 use crate::booking::adapter::{Fault, Lookup};
-use crate::booking::{Reason, Refusal, Shows};
-use crate::gate::Kind;
+use crate::booking::{Reason, Refusal, ValuesComparison};
+use crate::gate::CallKind;
 use crate::process::boot_clock::BootInstant;
 
-/// The JSON in the column `unchecked_refusal`. It has no tag, because 0.8.0 reads and writes it too.
+/// The JSON in the column `unchecked_refusal`. It has no tag, because 0.8.0 reads and writes it
+/// too.
 #[derive(Serialize, Deserialize)]
 #[serde(untagged)]
 enum RefusalMark {
@@ -64,8 +65,8 @@ struct RefusedCall {
 }
 
 /// A check that an earlier attempt has left unfinished.
-pub(super) enum Inherited {
-    Refusal(Refusal, Write),
+pub(super) enum InheritedCheck {
+    Refusal(Refusal, FinishedWrite),
     /// An earlier attempt may have cancelled the hold because of this refusal.
     HoldCancellation(Refusal),
 }
@@ -74,30 +75,30 @@ pub(super) enum Inherited {
 ///
 /// An inconclusive lookup is repeated while the caller waits. The release job also repeats it after
 /// a 429, because the write may just have used up the rate limit.
-pub(super) async fn check(
+pub(super) async fn verify_by_lookup(
     attempt: &mut Attempt<'_>,
-    request: Request<'_>,
-    write: &Write,
+    request: KeyRequest<'_>,
+    write: &FinishedWrite,
 ) -> Option<Lookup> {
     if !attempt.settings().capabilities.lookup {
         return None;
     }
-    attempt.accepted.keeps_slot = true;
+    attempt.accepted.keeps_permit = true;
     let creates = attempt.record.operation == Operation::Create;
     if !creates {
         attempt.delay_lookup_after(write.ended_ms).await;
     }
     let began = BootInstant::now();
     loop {
-        let Some(turn) = attempt.turn(Kind::Lookup).await else {
-            let retry_after_s = attempt.settler.gate().retry_after_s();
+        let Some(slot) = attempt.wait_for_slot(CallKind::Lookup).await else {
+            let retry_after_s = attempt.settler.limiter().retry_after_s();
             return Some(Lookup::Unknown(Fault::NoTurn { retry_after_s }));
         };
-        let (found, stamp) = attempt.look_up(turn, request).await;
+        let (found, stamp) = attempt.look_up(slot, request).await;
         let context = attempt.context(request);
         let why = match &found {
             Lookup::Unknown(why) => {
-                attempt.log_unknown(EntryKind::LookUp, why);
+                attempt.log_inconclusive(EntryKind::LookUp, why);
                 why.clone()
             }
             // Trust a new booking however old the lookup is, because only our request can have made
@@ -105,7 +106,7 @@ pub(super) async fn check(
             Lookup::Found(_) | Lookup::Pending(_) | Lookup::Held if creates => return Some(found),
             _ if !stamp.may_check_refusal(write.ended_ms, creates) => Fault::Outdated,
             Lookup::Found(booking) | Lookup::Pending(booking)
-                if context.compare(&booking.shown) == Shows::Requested
+                if context.compare(&booking.shown) == ValuesComparison::Requested
                     && !context.writes.rule_out_earlier_version(stamp) =>
             {
                 Fault::Outdated
@@ -120,59 +121,69 @@ pub(super) async fn check(
         if job_waits && is_soon_over {
             tokio::time::sleep(Duration::from_secs(1)).await;
         }
-        if !job_waits && !attempt.pause().await {
+        if !job_waits && !attempt.try_back_off().await {
             return Some(Lookup::Unknown(why));
         }
     }
 }
 
 /// Stores the refusal for the next attempt to verify. This attempt must make no further write.
-pub(super) async fn hand_over(attempt: &Attempt<'_>, refusal: Refusal, write: &Write) {
-    attempt.log_unknown(EntryKind::LookUp, &Fault::Outdated);
+pub(super) async fn store_for_next_attempt(
+    attempt: &Attempt<'_>,
+    refusal: Refusal,
+    write: &FinishedWrite,
+) {
+    attempt.log_inconclusive(EntryKind::LookUp, &Fault::Outdated);
     let call = RefusedCall {
         attempt: attempt.record.attempt,
         ended_ms: write.ended_ms,
         unknown_send_age_ms: write.before.unknown_send_age_ms,
     };
-    store(attempt, RefusalMark::Unverified { call, refusal: refusal.into() }).await;
+    store_refusal_mark(attempt, RefusalMark::Unverified { call, refusal: refusal.into() }).await;
 }
 
 /// Tells every later attempt that the hold may be cancelled. Returns whether that is committed.
 pub(super) async fn store_hold_cancellation(attempt: &Attempt<'_>, refusal: &Refusal) -> bool {
     let mark = RefusalMark::HoldCancellation(refusal.clone().into());
-    store(attempt, mark).await == Some(Transition::Applied)
+    store_refusal_mark(attempt, mark).await == Some(Transition::Applied)
 }
 
-async fn store(attempt: &Attempt<'_>, mark: RefusalMark) -> Option<Transition> {
+async fn store_refusal_mark(attempt: &Attempt<'_>, mark: RefusalMark) -> Option<Transition> {
     let json = serde_json::json!(mark).to_string();
-    attempt.repeat(|| attempt.settler.keys().store_unchecked_refusal(&attempt.lease, &json)).await
+    attempt
+        .retry_statement(|| attempt.settler.keys().store_unchecked_refusal(&attempt.lease, &json))
+        .await
 }
 
-fn read(marks: &Marks) -> Option<RefusalMark> {
+fn parse_refusal_mark(marks: &KeyMarks) -> Option<RefusalMark> {
     serde_json::from_str(marks.unchecked_refusal.as_deref()?)
         .inspect_err(|error| tracing::error!(%error, "ignoring an unreadable unchecked_refusal"))
         .ok()
 }
 
 /// Whether a worker may have sent the cancellation of this key's hold.
-pub(crate) fn cancels_hold(marks: &Marks) -> bool {
-    matches!(read(marks), Some(RefusalMark::HoldCancellation(_)))
+pub(crate) fn may_have_cancelled_hold(marks: &KeyMarks) -> bool {
+    matches!(parse_refusal_mark(marks), Some(RefusalMark::HoldCancellation(_)))
 }
 
 /// Returns the check that an earlier attempt has left for this one, if there is any.
-pub(super) fn take_over(attempt: &Attempt<'_>) -> Option<Inherited> {
-    match read(&attempt.marks)? {
-        RefusalMark::HoldCancellation(refusal) => Some(Inherited::HoldCancellation(refusal.into())),
+pub(super) fn inherited_check(attempt: &Attempt<'_>) -> Option<InheritedCheck> {
+    match parse_refusal_mark(&attempt.marks)? {
+        RefusalMark::HoldCancellation(refusal) => {
+            Some(InheritedCheck::HoldCancellation(refusal.into()))
+        }
         RefusalMark::Unverified { call, refusal } => {
-            let RefusedCall { attempt: number, ended_ms, unknown_send_age_ms } = call;
+            let RefusedCall { attempt: number, ended_ms, unknown_send_age_ms: unknown_call_age_ms } =
+                call;
             let is_next =
-                number + 1 == attempt.record.attempt && attempt.origin != Origin::AfterRelease;
+                number + 1 == attempt.record.attempt && attempt.origin != LeaseOrigin::AfterRelease;
             if !is_next {
                 return None;
             }
-            let before = Situation { unknown_send_age_ms, ..attempt.situation() };
-            let write = Write { before, latest_start: None, ended_ms, is_conclusive: true };
-            Some(Inherited::Refusal(refusal.into(), write))
+            let before =
+                KeySituation { unknown_send_age_ms: unknown_call_age_ms, ..attempt.situation() };
+            let write = FinishedWrite { before, latest_start: None, ended_ms, is_conclusive: true };
+            Some(InheritedCheck::Refusal(refusal.into(), write))
         }
     }
 }
@@ -191,9 +202,10 @@ mod tests {
             "status": 409, "detail": "No.", "reason": null,
         });
         for (stored, is_hold) in [(hold, true), (unverified, false)] {
-            let marks = Marks { unchecked_refusal: Some(stored.to_string()), ..Marks::default() };
-            assert_eq!(cancels_hold(&marks), is_hold);
-            assert_eq!(json!(read(&marks)), stored);
+            let marks =
+                KeyMarks { unchecked_refusal: Some(stored.to_string()), ..KeyMarks::default() };
+            assert_eq!(may_have_cancelled_hold(&marks), is_hold);
+            assert_eq!(json!(parse_refusal_mark(&marks)), stored);
         }
     }
 }

@@ -1,7 +1,7 @@
-//! Writes the calls and the end of an attempt to the metrics, the log and the journal.
+//! Writes the calls and the end of an attempt to the metrics, the log and the call log.
 
 use entity::key::{Operation, Record};
-use entity::lifecycle::Origin;
+use entity::lifecycle::LeaseOrigin;
 use entity::tables::attempt_journal::Entry;
 use entity::tables::call_log_words::EntryKind;
 
@@ -14,32 +14,37 @@ use crate::process::boot_clock::BootInstant;
 use crate::process::telemetry::REQUEST_ID;
 
 /// The log target of these lines. It must not change, because operators filter by it.
-const TARGET: &str = "jobs::engine::settle::attempt";
+const LOG_TARGET: &str = "jobs::engine::settle::attempt";
 
-pub(super) fn call(attempt: &Attempt<'_>, kind: EntryKind, call: CallEntry, began: BootInstant) {
+pub(super) fn record_call(
+    attempt: &Attempt<'_>,
+    kind: EntryKind,
+    call: CallEntry,
+    began: BootInstant,
+) {
     attempt.settler.metrics().call_ended(kind.as_str(), call.class, began.elapsed_ms());
     let entry = entry(&attempt.record, kind, call.result, began);
-    attempt.settler.journal().log(Entry { status: call.status, ..entry });
+    attempt.settler.call_log().log(Entry { status: call.status, ..entry });
 }
 
-pub(super) fn end(attempt: &Attempt<'_>, outcome: &Outcome) {
+pub(super) fn record_attempt(attempt: &Attempt<'_>, outcome: &Outcome) {
     let Attempt { settler, record, origin, .. } = attempt;
     let trigger = if attempt.trigger == Trigger::Request { "request" } else { "release_job" };
     settler.metrics().attempt_ended(record.operation, outcome.name(), trigger);
-    let was_unknown = *origin == Origin::Recheck && attempt.waiting.is_none();
-    settler.counts().ended(record.operation, outcome, was_unknown);
+    let was_unknown = *origin == LeaseOrigin::Recheck && attempt.waiting.is_none();
+    settler.counts().count_outcome(record.operation, outcome, was_unknown);
     // Do not log each recheck of a key that waits for approval. That may take days, and the call
     // log has the lookups.
-    if *origin == Origin::Recheck && attempt.goes_on_waiting(outcome) {
+    if *origin == LeaseOrigin::Recheck && attempt.still_awaits_approval(outcome) {
         return;
     }
     let end = || entry(record, EntryKind::Attempt, outcome.name().into(), attempt.started);
-    settler.journal().log(Entry {
+    settler.call_log().log(Entry {
         request_id: REQUEST_ID.try_with(Clone::clone).ok(),
         unclaimed: matches!(outcome, Outcome::Unclaimed(_)).then_some(attempt.lease.digest),
         ..end()
     });
-    tracing::info!(target: TARGET,
+    tracing::info!(target: LOG_TARGET,
         operation = record.operation.as_str(),
         reference = %record.reference,
         attempt = record.attempt,
@@ -49,7 +54,7 @@ pub(super) fn end(attempt: &Attempt<'_>, outcome: &Outcome) {
     if let (Outcome::Unclaimed(_), Some(why)) = (outcome, &attempt.unclaimed_for) {
         log_unclaimed(attempt, why);
         if record.operation == Operation::Create {
-            settler.journal().log_order(&record.account, &record.request, end());
+            settler.call_log().log_unsent_order(&record.account, &record.request, end());
         }
     }
 }
@@ -57,7 +62,7 @@ pub(super) fn end(attempt: &Attempt<'_>, outcome: &Outcome) {
 /// Logs, with a rate limit, why a call had no effect, so that an operator can find the cause if all
 /// requests fail.
 fn log_unclaimed(attempt: &Attempt<'_>, why: &Fault) {
-    let is_mapping = attempt.settler.booking().habits().is_mapping;
+    let is_mapping = attempt.settler.raw_adapter().properties().is_mapping;
     let text = match (why.class(), why) {
         (FaultClass::Unavailable, _) => "a request could not be sent to the booking system",
         (FaultClass::Busy { .. }, _) => "the booking system is too busy",
@@ -82,18 +87,18 @@ fn log_unclaimed(attempt: &Attempt<'_>, why: &Fault) {
         }
         _ => "a request was not sent",
     };
-    let logs = attempt.settler.unclaimed_logs();
+    let logs = attempt.settler.no_effect_log_limiter();
     let reference = &attempt.record.reference;
     let Some(left_out) = logs.pass(text, BootInstant::now()) else { return };
     match why.class() {
         FaultClass::Misconfigured => {
-            tracing::error!(target: TARGET, %reference, %why, left_out, "{text}")
+            tracing::error!(target: LOG_TARGET, %reference, %why, left_out, "{text}")
         }
         FaultClass::Unavailable => {
-            tracing::warn!(target: TARGET, %reference, %why, left_out, "{text}")
+            tracing::warn!(target: LOG_TARGET, %reference, %why, left_out, "{text}")
         }
         FaultClass::Busy { retry_after_s } => {
-            tracing::warn!(target: TARGET, %reference, retry_after_s, left_out, "{text}");
+            tracing::warn!(target: LOG_TARGET, %reference, retry_after_s, left_out, "{text}");
         }
     }
 }

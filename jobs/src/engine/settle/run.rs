@@ -1,19 +1,19 @@
 //! Runs one attempt under its lease, from the claim to its outcome.
 
 use entity::key::{Operation, Record};
-use entity::lifecycle::{LeasedKey, Origin};
+use entity::lifecycle::{LeaseOrigin, LeasedKey};
 use entity::tables::failed_cancellation;
 use tracing::Instrument as _;
 use tracing::field::Empty;
 
-use super::accepted::Promise;
+use super::accepted::AttemptSetup;
 use super::attempt::Attempt;
 use super::heartbeat::LiveLease;
-use super::outcome::{Cancelled, Ended, Outcome};
+use super::outcome::{AttemptResult, CancellationOutcome, Outcome};
 use super::policy::{self, Trigger};
 use super::settler::Settler;
 use super::{change, create, report};
-use crate::gate::Place;
+use crate::gate::QueuePlace;
 use crate::process::boot_clock::BootInstant;
 use crate::process::telemetry::{TRACE, link_trace};
 
@@ -23,7 +23,7 @@ impl Settler {
     /// than it does, never later.
     ///
     /// Dropping the future would stop the work between two steps, so callers run it in a task of
-    /// its own ([`Settler::tasks`]). If the task panics or the process stops, the lease lapses and
+    /// its own ([`Settler::tasks`]). If the task panics or the process stops, the lease expires and
     /// another worker takes over.
     pub async fn run(
         &self,
@@ -31,20 +31,22 @@ impl Settler {
         claim_sent_at: BootInstant,
         trigger: Trigger,
     ) -> Outcome {
-        self.run_claim(leased, claim_sent_at, trigger, None, Promise::default()).await.outcome
+        self.run_attempt(leased, claim_sent_at, trigger, None, AttemptSetup::default())
+            .await
+            .outcome
     }
 
     /// Like [`Settler::run`], but the first call uses `place` in the limiter's queue. It waits for
     /// that slot without a timeout, because the caller may have got a 202.
     #[doc(hidden)]
-    pub async fn run_claim(
+    pub async fn run_attempt(
         &self,
         leased: LeasedKey,
         claim_sent_at: BootInstant,
         trigger: Trigger,
-        place: Option<Place>,
-        promise: Promise,
-    ) -> Ended {
+        place: Option<QueuePlace>,
+        setup: AttemptSetup,
+    ) -> AttemptResult {
         let Record { reference, attempt, operation, .. } = &*leased.record;
         let span = tracing::debug_span!(
             target: TRACE,
@@ -54,36 +56,44 @@ impl Settler {
             operation = operation.as_str(),
             outcome = Empty
         );
-        if leased.origin != Origin::First
+        if leased.origin != LeaseOrigin::First
             && let Some(first) = &leased.record.trace
         {
             link_trace(&span, first);
         }
         let lease = LiveLease::new(&leased, claim_sent_at, self.settings().lease);
-        let mut attempt = Attempt::new(self, leased, trigger, &lease, place, promise);
+        let mut attempt = Attempt::new(self, leased, trigger, &lease, place, setup);
         let work = async {
             tokio::select! {
                 biased;
                 () = lease.renew_until_lost(self.keys()) => Outcome::LeaseLost,
-                outcome = work(&mut attempt) => outcome,
+                outcome = load_state_and_dispatch(&mut attempt) => outcome,
             }
         };
         let outcome = work.instrument(span.clone()).await;
         span.record("outcome", outcome.name());
-        report::end(&attempt, &outcome);
-        let is_waiting = attempt.goes_on_waiting(&outcome) && !attempt.lookup_failed;
-        let ended = Ended { outcome, unclaimed_for: attempt.unclaimed_for.take(), is_waiting };
+        report::record_attempt(&attempt, &outcome);
+        let is_waiting = attempt.still_awaits_approval(&outcome) && !attempt.lookup_failed;
+        let ended =
+            AttemptResult { outcome, unclaimed_for: attempt.unclaimed_for.take(), is_waiting };
         if attempt.record.operation == Operation::Cancel {
             // Box this future, so that it does not enlarge the future of every booking.
-            Box::pin(self.store_if_failed(&attempt.record.reservation_id, Cancelled::of(&ended)))
-                .await;
+            Box::pin(self.record_cancellation_if_failed(
+                &attempt.record.reservation_id,
+                CancellationOutcome::of(&ended),
+            ))
+            .await;
         }
         ended
     }
 
     /// Records a failed cancellation in the reservation's history, and returns `end` unchanged. A
     /// crash just before loses only that entry.
-    pub(in crate::engine) async fn store_if_failed(&self, id: &str, end: Cancelled) -> Cancelled {
+    pub(in crate::engine) async fn record_cancellation_if_failed(
+        &self,
+        id: &str,
+        end: CancellationOutcome,
+    ) -> CancellationOutcome {
         if let Some(failure) = end.failure()
             && let Err(error) = failed_cancellation::store(self.keys().db(), id, failure).await
         {
@@ -94,28 +104,31 @@ impl Settler {
 }
 
 /// Reads what earlier attempts have stored, and does the work of the key's operation.
-async fn work(attempt: &mut Attempt<'_>) -> Outcome {
-    if attempt.origin != Origin::First {
+async fn load_state_and_dispatch(attempt: &mut Attempt<'_>) -> Outcome {
+    if attempt.origin != LeaseOrigin::First {
         // Stop if the marks cannot be read. A call could otherwise leave the key marked as not
         // sent, and the next worker would book again.
-        let Some(marks) = attempt.repeat(|| attempt.settler.keys().marks(&attempt.record)).await
+        let Some(marks) =
+            attempt.retry_statement(|| attempt.settler.keys().marks(&attempt.record)).await
         else {
             return Outcome::Pending;
         };
         if marks.is_waiting {
-            let Some(row) =
-                attempt.repeat(|| attempt.settler.keys().waiting(&attempt.record)).await
+            let Some(row) = attempt
+                .retry_statement(|| attempt.settler.keys().find_waiting_row(&attempt.record))
+                .await
             else {
                 return Outcome::Pending;
             };
             attempt.waiting = row.map(Box::new);
         }
         attempt.marks = marks;
-        attempt.inherit_promise();
+        attempt.restore_accepted_state();
     }
     if let Some(before) = &attempt.before {
         attempt.replacement_reference.clone_from(&before.booked_as);
-    } else if attempt.origin != Origin::First || attempt.record.operation != Operation::Create {
+    } else if attempt.origin != LeaseOrigin::First || attempt.record.operation != Operation::Create
+    {
         match attempt
             .settler
             .latest_reference(attempt.record.operation, &attempt.record.reservation_id)
@@ -129,8 +142,8 @@ async fn work(attempt: &mut Attempt<'_>) -> Outcome {
         }
     }
     if attempt.trigger == Trigger::Request
-        && attempt.origin == Origin::TakeOver
-        && !attempt.situation().may_unclaim()
+        && attempt.origin == LeaseOrigin::TakeOver
+        && !attempt.situation().no_call_in_doubt()
     {
         // Slow down a client that retries quickly. Our lease keeps its further retries out during
         // the pause.

@@ -9,12 +9,12 @@ use entity::lifecycle::Keys;
 use entity::tables::booking_reference;
 use tokio_util::task::TaskTracker;
 
-use super::accepted::Promises;
-use super::counts::Counts;
-use super::journal::Journal;
+use super::accepted::SharedAcceptedState;
+use super::counts::DailyCounts;
+use super::journal::CallLog;
 use super::policy::{Capabilities, Timing};
 use crate::booking::adapter::Adapter;
-use crate::gate::{Gate, Priority};
+use crate::gate::{ConcurrencyLimiter, Priority};
 use crate::process::health::Health;
 use crate::process::log_limiter::LogLimiter;
 use crate::process::metrics::Metrics;
@@ -41,54 +41,54 @@ pub struct SettleSettings {
 
 /// Runs the workers that settle keys. Clones share the database, the adapter and the limiter.
 #[derive(Debug, Clone)]
-pub struct Settler(Arc<Inner>, Arc<Settings>);
+pub struct Settler(Arc<SettlerInner>, Arc<SettlerSettings>);
 
 /// [`SettleSettings`] plus newer settings. That struct is public, and cannot gain a field.
 #[derive(Debug)]
-struct Settings {
+struct SettlerSettings {
     settle: SettleSettings,
     retry_accepted_for: Duration,
 }
 
 #[derive(Debug)]
-struct Inner {
+struct SettlerInner {
     keys: Keys,
     booking: Arc<dyn Adapter>,
-    gate: Gate,
-    journal: Journal,
+    limiter: ConcurrencyLimiter,
+    call_log: CallLog,
     metrics: Metrics,
     health: Health,
     /// Limits the rate of log lines about calls that had no effect.
     unclaimed_logs: LogLimiter,
     tasks: TaskTracker,
-    promises: Promises,
+    accepted_state: SharedAcceptedState,
 }
 
 impl Settler {
     /// `tasks` counts the attempts, so that a graceful stop can wait for them.
     #[doc(hidden)]
     #[must_use]
-    pub fn of_parts(
+    pub fn from_parts(
         keys: Keys,
         booking: Arc<dyn Adapter>,
-        gate: Gate,
+        limiter: ConcurrencyLimiter,
         settings: SettleSettings,
         retry_accepted_for: Duration,
-        journal: Journal,
+        call_log: CallLog,
         tasks: TaskTracker,
     ) -> Self {
-        let inner = Arc::new(Inner {
+        let inner = Arc::new(SettlerInner {
             health: Health::new(keys.clone()),
             keys,
             booking,
-            journal,
-            metrics: Metrics::with_gate(gate.clone()),
-            gate,
+            call_log,
+            metrics: Metrics::with_limiter(limiter.clone()),
+            limiter,
             unclaimed_logs: LogLimiter::default(),
             tasks,
-            promises: Promises::default(),
+            accepted_state: SharedAcceptedState::default(),
         });
-        Self(inner, Arc::new(Settings { settle: settings, retry_accepted_for }))
+        Self(inner, Arc::new(SettlerSettings { settle: settings, retry_accepted_for }))
     }
 
     /// Returns a clone with other settings.
@@ -97,32 +97,32 @@ impl Settler {
         settle: SettleSettings,
         retry_accepted_for: Duration,
     ) -> Self {
-        Self(Arc::clone(&self.0), Arc::new(Settings { settle, retry_accepted_for }))
+        Self(Arc::clone(&self.0), Arc::new(SettlerSettings { settle, retry_accepted_for }))
     }
 
     /// `RETRY_ACCEPTED_FOR`.
-    pub(crate) fn retry_for(&self) -> Duration {
+    pub(crate) fn retry_accepted_for(&self) -> Duration {
         self.1.retry_accepted_for
     }
 
     /// Begins a shutdown that ends in `time_left`. Workers send accepted requests while a call can
     /// still finish in time, and then leave them to other processes.
-    pub(crate) fn stop_within(&self, time_left: Duration) {
-        self.gate().close();
+    pub(crate) fn begin_shutdown(&self, time_left: Duration) {
+        self.limiter().close();
         let call = Duration::from_millis(self.settings().timing.booking_timeout_ms.unsigned_abs());
-        let hand_over = self.promises().hand_over.clone();
+        let hand_over = self.accepted_state().hand_over.clone();
         tokio::spawn(async move {
             tokio::time::sleep(time_left.saturating_sub(call)).await;
             hand_over.cancel();
         });
     }
 
-    pub(super) fn unclaimed_logs(&self) -> &LogLimiter {
+    pub(super) fn no_effect_log_limiter(&self) -> &LogLimiter {
         &self.0.unclaimed_logs
     }
 
-    pub(super) fn promises(&self) -> &Promises {
-        &self.0.promises
+    pub(super) fn accepted_state(&self) -> &SharedAcceptedState {
+        &self.0.accepted_state
     }
 
     /// The tasks in which attempts run.
@@ -149,14 +149,14 @@ impl Settler {
 
     /// Returns the counters for `jobs report`.
     #[must_use]
-    pub fn counts(&self) -> &Counts {
-        self.0.journal.counts()
+    pub fn counts(&self) -> &DailyCounts {
+        self.0.call_log.counts()
     }
 
     #[doc(hidden)]
     #[must_use]
-    pub fn journal(&self) -> &Journal {
-        &self.0.journal
+    pub fn call_log(&self) -> &CallLog {
+        &self.0.call_log
     }
 
     #[must_use]
@@ -165,20 +165,24 @@ impl Settler {
     }
 
     #[must_use]
-    pub fn gate(&self) -> &Gate {
-        &self.0.gate
+    pub fn limiter(&self) -> &ConcurrencyLimiter {
+        &self.0.limiter
     }
 
-    /// The adapter for calls without a lease. Each waits for its turn, for at most `ANSWER_WITHIN`.
+    /// The adapter for calls without a lease. Each waits for a slot, for at most `ANSWER_WITHIN`.
     #[doc(hidden)]
     #[must_use]
-    pub fn gated(&self, priority: Priority) -> impl Adapter + use<> {
-        self.0.gate.gated(Arc::clone(&self.0.booking), priority, self.settings().answer_within)
+    pub fn limited_adapter(&self, priority: Priority) -> impl Adapter + use<> {
+        self.0.limiter.limited_adapter(
+            Arc::clone(&self.0.booking),
+            priority,
+            self.settings().answer_within,
+        )
     }
 
     /// Returns the adapter without the concurrency limiter. Get a slot before each call to the
     /// booking system.
-    pub(in crate::engine) fn booking(&self) -> &Arc<dyn Adapter> {
+    pub(in crate::engine) fn raw_adapter(&self) -> &Arc<dyn Adapter> {
         &self.0.booking
     }
 
@@ -190,7 +194,7 @@ impl Settler {
         operation: Operation,
         reservation_id: &str,
     ) -> Result<Option<String>, StoreError> {
-        if self.booking().habits().holds || operation != Operation::Create {
+        if self.raw_adapter().properties().holds || operation != Operation::Create {
             booking_reference::latest(self.keys().db(), reservation_id).await
         } else {
             Ok(None)

@@ -7,7 +7,7 @@ use std::time::Duration;
 use backon::{ExponentialBuilder, Retryable};
 use entity::database::StoreError;
 use entity::key::{Operation, StoredResponse};
-use entity::lifecycle::{Effect, Origin, Transition};
+use entity::lifecycle::{LeaseOrigin, ReservationEffect, Transition};
 
 use super::attempt::Attempt;
 use super::outcome::Outcome;
@@ -27,49 +27,52 @@ impl Attempt<'_> {
     pub(super) async fn finalize(
         &mut self,
         response: Arc<StoredResponse>,
-        effect: Effect,
+        effect: ReservationEffect,
     ) -> Outcome {
         let retention_ms = millis(self.settings().retention);
         let stored = self
-            .store(|| self.settler.keys().finalize(&self.lease, &response, &effect, retention_ms))
+            .store_outcome(|| {
+                self.settler.keys().finalize(&self.lease, &response, &effect, retention_ms)
+            })
             .await;
-        ended(stored, Outcome::Completed(response))
+        outcome_if_stored(stored, Outcome::Completed(response))
     }
 
     pub(super) async fn reject(&mut self, refusal: &Refusal) -> Outcome {
         let response =
-            representation::refusal_of(&self.record, &self.settings().public_base, refusal);
-        self.finalize(response, Effect::Refused).await
+            representation::rejected_for_key(&self.record, &self.settings().public_base, refusal);
+        self.finalize(response, ReservationEffect::Refused).await
     }
 
     /// Deletes the key, because its call had no effect. It also returns `LeaseLost` if the
     /// acknowledgement was lost, or if a duplicate got a 202 that this worker did not know of.
     pub(super) async fn unclaim(&mut self, why: Fault) -> Outcome {
         self.unclaimed_for = Some(why.clone());
-        let knows_202 = self.accepted.decide_202();
-        let stored = self.store(|| self.settler.keys().try_unclaim(&self.lease, knows_202)).await;
+        let knows_202 = self.accepted.freeze_acceptance();
+        let stored =
+            self.store_outcome(|| self.settler.keys().try_unclaim(&self.lease, knows_202)).await;
         let outcome = Outcome::Unclaimed(why.into());
-        self.tell_if_broken(&outcome).await;
-        ended(stored, outcome)
+        self.report_if_given_up(&outcome).await;
+        outcome_if_stored(stored, outcome)
     }
 
     /// Releases the key, because nothing is booked. With lookups, the release becomes final only
     /// after a final check.
     pub(super) async fn release(&mut self) -> Outcome {
         let final_check =
-            self.settings().capabilities.lookup.then(|| self.timing().settles_after_ms());
+            self.settings().capabilities.lookup.then(|| self.timing().in_flight_window_ms());
         let sent = self.last_sent_ms_ago();
         let retention_ms = millis(self.settings().retention);
         let keys = self.settler.keys();
-        let knows_202 = self.accepted.decide_202();
+        let knows_202 = self.accepted.freeze_acceptance();
         let release = || keys.try_release(&self.lease, sent, final_check, retention_ms, knows_202);
-        let stored = self.store(release).await;
-        self.tell_if_broken(&Outcome::Released).await;
+        let stored = self.store_outcome(release).await;
+        self.report_if_given_up(&Outcome::Released).await;
         match stored {
             // The release may have failed because a duplicate got a 202 meanwhile. End the lease,
             // so that the next worker sends the request.
             Some(Transition::NotApplied) if !knows_202 => self.end_lease().await,
-            stored => ended(stored, Outcome::Released),
+            stored => outcome_if_stored(stored, Outcome::Released),
         }
     }
 
@@ -79,14 +82,14 @@ impl Attempt<'_> {
         let situation = self.situation();
         let now_ms = self.now_ms();
         let next_check = match (&self.waiting, self.record.operation) {
-            (Some(row), _) => Some(approval_policy::next_look_in_ms(
+            (Some(row), _) => Some(approval_policy::next_lookup_in_ms(
                 now_ms < row.slow_from_ms,
                 &situation,
                 row.absent_since_ms.map(|since| now_ms - since),
                 self.timing(),
             )),
             (None, Operation::Create) => {
-                let doublings = self.accepted.doublings(self.record.recheck_count);
+                let doublings = self.accepted.backoff_doublings(self.record.recheck_count);
                 situation.next_check_in_ms(self.timing(), doublings)
             }
             // A change may always be sent again, so the release job always goes on.
@@ -96,13 +99,14 @@ impl Attempt<'_> {
         };
         let next_check = next_check.map(add_jitter_ms);
         let sent = self.last_sent_ms_ago();
-        let stored =
-            self.store(|| self.settler.keys().mark_unknown(&self.lease, sent, next_check)).await;
-        let is_new = self.origin != Origin::Recheck && self.waiting.is_none();
+        let stored = self
+            .store_outcome(|| self.settler.keys().mark_unknown(&self.lease, sent, next_check))
+            .await;
+        let is_new = self.origin != LeaseOrigin::Recheck && self.waiting.is_none();
         if stored == Some(Transition::Applied) && is_new {
             self.settler.counts().add(counts::UNKNOWN);
         }
-        ended(stored, Outcome::Pending)
+        outcome_if_stored(stored, Outcome::Pending)
     }
 
     pub(super) async fn end_lease(&mut self) -> Outcome {
@@ -112,23 +116,24 @@ impl Attempt<'_> {
     pub(super) async fn end_lease_in(&mut self, leave_for: Duration) -> Outcome {
         let keys = self.settler.keys();
         let sent = self.last_sent_ms_ago();
-        let stored = self.store(|| keys.end_lease_in(&self.lease, sent, millis(leave_for))).await;
-        ended(stored, Outcome::Pending)
+        let stored =
+            self.store_outcome(|| keys.end_lease_in(&self.lease, sent, millis(leave_for))).await;
+        outcome_if_stored(stored, Outcome::Pending)
     }
 
     /// Stops the heartbeat and runs the attempt's last statement. Returns `None` if the database is
     /// unavailable until the lease ends. Another worker then takes over.
-    pub(super) async fn store<F>(&self, statement: impl FnMut() -> F) -> Option<Transition>
+    pub(super) async fn store_outcome<F>(&self, statement: impl FnMut() -> F) -> Option<Transition>
     where
         F: Future<Output = Result<Transition, StoreError>>,
     {
-        self.live_lease.close();
-        self.repeat(statement).await
+        self.live_lease.stop_renewing();
+        self.retry_statement(statement).await
     }
 
     /// Retries a statement while the database is unavailable. Returns `None` once the lease ends,
     /// or after any other error.
-    pub(super) async fn repeat<T, F>(&self, statement: impl FnMut() -> F) -> Option<T>
+    pub(super) async fn retry_statement<T, F>(&self, statement: impl FnMut() -> F) -> Option<T>
     where
         F: Future<Output = Result<T, StoreError>>,
     {
@@ -143,7 +148,7 @@ impl Attempt<'_> {
             .when(|error| matches!(error, StoreError::Unavailable(_)))
             // Stop retrying if the lease would end during the pause. A running statement is never
             // cancelled.
-            .adjust(|_, pause| pause.filter(|pause| *pause < self.live_lease.left()))
+            .adjust(|_, pause| pause.filter(|pause| *pause < self.live_lease.remaining()))
             .notify(|error, _| {
                 self.settler.health().outcome_not_stored();
                 if !std::mem::replace(&mut logged, true) {
@@ -159,7 +164,7 @@ impl Attempt<'_> {
 
 /// Returns `outcome` if it was stored, `LeaseLost` if another worker has the key, and `Pending` if
 /// the database failed.
-pub(super) fn ended(stored: Option<Transition>, outcome: Outcome) -> Outcome {
+pub(super) fn outcome_if_stored(stored: Option<Transition>, outcome: Outcome) -> Outcome {
     match stored {
         Some(Transition::Applied) => outcome,
         Some(Transition::NotApplied) => Outcome::LeaseLost,

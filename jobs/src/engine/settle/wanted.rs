@@ -5,31 +5,35 @@ use entity::lifecycle::OrderId;
 use entity::tables::reservation::{self, Details};
 use entity::tables::withdrawal;
 
-use super::accepted_policy::{SendConditions, Verdict};
+use super::accepted_policy::{SendConditions, SendVerdict};
 use super::attempt::Attempt;
 use super::policy::{Step, Trigger};
 use super::store::DatabaseFailed;
 
 /// Checks whether the booking is still wanted before `step`. If the order is closed after this
 /// check, its booking is cancelled later.
-pub(super) async fn verdict(attempt: &Attempt<'_>, step: Step, details: &Details) -> Verdict {
+pub(super) async fn check_still_wanted(
+    attempt: &Attempt<'_>,
+    step: Step,
+    details: &Details,
+) -> SendVerdict {
     if !matches!(step, Step::Send | Step::NewReference | Step::Confirm) {
-        return Verdict::Go;
+        return SendVerdict::Go;
     }
-    match conditions(attempt, details).await {
+    match load_send_conditions(attempt, details).await {
         Ok(conditions) => conditions.verdict(step, &attempt.situation(), attempt.timing()),
-        Err(DatabaseFailed) => Verdict::Stop,
+        Err(DatabaseFailed) => SendVerdict::Stop,
     }
 }
 
-async fn conditions(
+async fn load_send_conditions(
     attempt: &Attempt<'_>,
     details: &Details,
 ) -> Result<SendConditions, DatabaseFailed> {
     let mut conditions = SendConditions {
         trigger: attempt.trigger,
         is_marked: attempt.accepted.may_be_marked,
-        is_promised: attempt.accepted.is_promised,
+        may_send_unattended: attempt.accepted.may_send_unattended,
         is_closed: false,
         order_has_reservation: false,
     };
@@ -50,7 +54,7 @@ async fn conditions(
     if is_key_of_order {
         let find = || reservation::of_order(keys.db(), &order.account, &order.number);
         conditions.order_has_reservation =
-            attempt.repeat(find).await.ok_or(DatabaseFailed)?.is_some();
+            attempt.retry_statement(find).await.ok_or(DatabaseFailed)?.is_some();
     }
     Ok(conditions)
 }
@@ -62,7 +66,7 @@ async fn closed_at_ms(
     order: &OrderId,
 ) -> Result<Option<i64>, DatabaseFailed> {
     let find = || attempt.settler.keys().closed_order(order);
-    let closed = attempt.repeat(find).await.ok_or(DatabaseFailed)?;
+    let closed = attempt.retry_statement(find).await.ok_or(DatabaseFailed)?;
     let at_ms = closed.map(|closed| closed.last_closed_at_ms.unwrap_or(closed.closed_at_ms));
     let is_key_of_order = order.digest() == attempt.record.digest;
     Ok(at_ms.filter(|at_ms| is_key_of_order || *at_ms >= attempt.record.created_at_ms))
@@ -75,8 +79,11 @@ pub(super) async fn withdrawal_requested_at_ms(
     details: &Details,
 ) -> Result<Option<i64>, DatabaseFailed> {
     let find = || withdrawal::find(attempt.settler.keys().db(), &attempt.record.reservation_id);
-    let wished_at_ms =
-        attempt.repeat(find).await.ok_or(DatabaseFailed)?.map(|request| request.wished_at_ms);
+    let wished_at_ms = attempt
+        .retry_statement(find)
+        .await
+        .ok_or(DatabaseFailed)?
+        .map(|request| request.wished_at_ms);
     let is_change = attempt.before.is_some();
     if is_change {
         return Ok(wished_at_ms);

@@ -5,9 +5,9 @@ use unicode_normalization::UnicodeNormalization as _;
 use crate::booking::is_booking_id;
 use crate::operator::bookings::reference;
 
-/// What databases, spreadsheets and people write where there is no booking id, in [`plain`]
-/// letters. `n` is PostgreSQL's `\N`.
-const NO_ID: [&str; 15] = [
+/// What databases, spreadsheets and people write where there is no booking id, in
+/// [`normalize_name`] letters. `n` is PostgreSQL's `\N`.
+const ID_PLACEHOLDERS: [&str; 15] = [
     "",
     "0",
     "n",
@@ -26,7 +26,7 @@ const NO_ID: [&str; 15] = [
 ];
 
 /// `Booking ID` and `booking_id` are the same name. Japanese keyboards also type wide letters.
-pub(super) fn plain(name: &str) -> String {
+pub(super) fn normalize_name(name: &str) -> String {
     name.nfkc().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
@@ -44,7 +44,7 @@ pub(super) fn unquoted(field: &str) -> &str {
 
 /// Finds our references in a field. People and programs add words, marks and other dashes; a
 /// reference that is overlooked would count as not booked.
-pub(super) fn references(field: &str) -> Vec<String> {
+pub(super) fn extract_references(field: &str) -> Vec<String> {
     let field = with_plain_dashes(field);
     match reference(&field) {
         Some(reference) => vec![reference],
@@ -60,7 +60,7 @@ pub(super) fn references(field: &str) -> Vec<String> {
 }
 
 /// Whether a spreadsheet has written a long number as `4.7E+15`, or another program as `4711.0`.
-pub(super) fn is_rounded(booking_id: &str) -> bool {
+pub(super) fn is_float_formatted(booking_id: &str) -> bool {
     let number = booking_id.replace(',', ".").to_lowercase();
     number.parse::<f64>().is_ok()
         && (number.contains("e+")
@@ -70,15 +70,15 @@ pub(super) fn is_rounded(booking_id: &str) -> bool {
 
 /// Whether the field has the beginning of one of our references. A narrow column or a line break
 /// may have cut it.
-pub(super) fn begins_a_reference(field: &str) -> bool {
-    const BEGINNING: &[u8] = b"0xxxxxxx-xxxx-7";
+pub(super) fn contains_reference_prefix(field: &str) -> bool {
+    const REFERENCE_PREFIX_PATTERN: &[u8] = b"0xxxxxxx-xxxx-7";
     let fits = |(pattern, byte): (&u8, &u8)| {
         if *pattern == b'x' { byte.is_ascii_hexdigit() } else { pattern == byte }
     };
     with_plain_dashes(field)
         .as_bytes()
-        .windows(BEGINNING.len())
-        .any(|window| BEGINNING.iter().zip(window).all(fits))
+        .windows(REFERENCE_PREFIX_PATTERN.len())
+        .any(|window| REFERENCE_PREFIX_PATTERN.iter().zip(window).all(fits))
 }
 
 fn with_plain_dashes(field: &str) -> String {
@@ -96,7 +96,10 @@ fn with_plain_dashes(field: &str) -> String {
 pub(super) fn is_real_id(field: &str) -> bool {
     let is_formula_error = field.starts_with('#') && field.ends_with(['!', '?']);
     let is_json = field.starts_with("{\"") || field.starts_with('[');
-    is_booking_id(field) && !NO_ID.contains(&&*plain(field)) && !is_formula_error && !is_json
+    is_booking_id(field)
+        && !ID_PLACEHOLDERS.contains(&&*normalize_name(field))
+        && !is_formula_error
+        && !is_json
 }
 
 /// Spreadsheets also write 7 as `7.0` or `7,00`. But `7,000` and `7.000` may be seven thousand.

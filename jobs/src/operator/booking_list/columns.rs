@@ -1,23 +1,25 @@
 //! Knows the columns by their names, and reads a row by them.
 
-use super::cells::{begins_a_reference, is_real_id, is_rounded, plain, unquoted};
-use super::{Export, ExportError, ExportFormat, Flaw, Forms, Table};
-use crate::operator::bookings::{Listed, Standing};
+use super::cells::{
+    contains_reference_prefix, is_float_formatted, is_real_id, normalize_name, unquoted,
+};
+use super::{Export, ExportError, ExportFormat, ReferenceForms, RowError, Table};
+use crate::operator::bookings::{ListedBooking, ListedStatus};
 
-// All names and words are in `plain` letters. Of several names, the best comes first. OCTO has
-// `resellerReference` and `id`.
-const REFERENCE: [&str; 3] = ["resellerreference", "reference", "参照番号"];
-const BOOKING_ID: [&str; 6] =
+// All names and words are in `normalize_name` letters. Of several names, the best comes first. OCTO
+// has `resellerReference` and `id`.
+const REFERENCE_HEADERS: [&str; 3] = ["resellerreference", "reference", "参照番号"];
+const BOOKING_ID_HEADERS: [&str; 6] =
     ["bookingid", "bookingno", "bookingnumber", "予約番号", "予約id", "id"];
-const QUANTITY: [&str; 3] = ["quantity", "qty", "数量"];
+const QUANTITY_HEADERS: [&str; 3] = ["quantity", "qty", "数量"];
 
-const STATUS: [&str; 4] = ["status", "bookingstatus", "reservationstatus", "state"];
-const CANCELLED: [&str; 6] =
+const STATUS_HEADERS: [&str; 4] = ["status", "bookingstatus", "reservationstatus", "state"];
+const CANCELLED_FLAG_HEADERS: [&str; 6] =
     ["cancelled", "canceled", "iscancelled", "iscanceled", "cancelledat", "canceledat"];
-const AFFIRMED: [&str; 8] =
+const ACTIVE_FLAG_HEADERS: [&str; 8] =
     ["confirmed", "isconfirmed", "booked", "isbooked", "active", "isactive", "success", "valid"];
 /// Parts of the name of a column that may be a status.
-const LIKE_STATUS: [&str; 12] = [
+const STATUS_HEADER_HINTS: [&str; 12] = [
     "status",
     "state",
     "result",
@@ -32,7 +34,7 @@ const LIKE_STATUS: [&str; 12] = [
     "結果",
 ];
 /// Parts of the name of a column that may speak against a booking.
-const LIKE_CANCELLED: [&str; 10] = [
+const CANCELLED_HEADER_HINTS: [&str; 10] = [
     "cancel",
     "deleted",
     "refunded",
@@ -65,8 +67,8 @@ const STATUS_WORDS: [&str; 17] = [
     "仮予約",
 ];
 
-/// The status of a booking that stands. Any other may mean, in any language, that it does not.
-const CONFIRMED: [&str; 10] = [
+/// The status of a booking that is active. Any other may mean, in any language, that it does not.
+const ACTIVE_STATUSES: [&str; 10] = [
     "confirmed",
     "booked",
     "active",
@@ -85,7 +87,7 @@ const YES: [&str; 5] = ["true", "t", "yes", "y", "1"];
 /// How a column speaks about a booking. A column that only may be a status never shows a
 /// cancellation: it may be about the payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum ColumnKind {
     Status,
     Cancelled,
     Affirmed,
@@ -94,10 +96,10 @@ enum Kind {
 }
 
 /// What a row says.
-pub(super) enum Row<'a> {
+pub(super) enum ParsedRow<'a> {
     Ours {
-        booking: Listed,
-        standing: Standing<'a>,
+        booking: ListedBooking,
+        standing: ListedStatus<'a>,
         /// Empty if the list has no such column.
         quantity: &'a str,
     },
@@ -106,30 +108,30 @@ pub(super) enum Row<'a> {
 }
 
 /// Where the columns are that count.
-pub(super) struct Columns {
+pub(super) struct ColumnLayout {
     names: Vec<String>,
     reference: usize,
     /// All columns of that name.
     booking_id: Vec<usize>,
     quantity: Option<usize>,
-    statuses: Vec<(usize, Kind)>,
+    statuses: Vec<(usize, ColumnKind)>,
     /// Some row has a status, so a row without one says nothing.
     is_filled: bool,
     confirmed: Option<String>,
 }
 
 /// The places of the columns that have the `given` name, or else the best of the `usual` ones.
-fn places<'a>(
+fn column_indexes<'a>(
     names: impl IntoIterator<Item = &'a String>,
     given: Option<&str>,
     usual: &[&str],
 ) -> Vec<usize> {
-    let names: Vec<_> = names.into_iter().map(|name| plain(name)).collect();
+    let names: Vec<_> = names.into_iter().map(|name| normalize_name(name)).collect();
     let called = |wanted: &str| {
         (0..names.len()).filter(|at| !wanted.is_empty() && names[*at] == wanted).collect::<Vec<_>>()
     };
     match given {
-        Some(name) => called(&plain(name)),
+        Some(name) => called(&normalize_name(name)),
         None => usual
             .iter()
             .map(|name| called(name))
@@ -138,35 +140,35 @@ fn places<'a>(
     }
 }
 
-pub(super) fn names_a_reference<'a>(
+pub(super) fn has_reference_column<'a>(
     names: impl IntoIterator<Item = &'a String>,
     format: &ExportFormat,
 ) -> bool {
-    !places(names, format.list.reference_column.as_deref(), &REFERENCE).is_empty()
+    !column_indexes(names, format.list.reference_column.as_deref(), &REFERENCE_HEADERS).is_empty()
 }
 
-pub(super) fn names_a_booking_id(names: &[String], format: &ExportFormat) -> bool {
-    !places(names, format.list.booking_id_column.as_deref(), &BOOKING_ID).is_empty()
+pub(super) fn has_booking_id_column(names: &[String], format: &ExportFormat) -> bool {
+    !column_indexes(names, format.list.booking_id_column.as_deref(), &BOOKING_ID_HEADERS).is_empty()
 }
 
 fn is_status_word(text: &str) -> bool {
-    let word = plain(text);
+    let word = normalize_name(text);
     STATUS_WORDS.contains(&&*word) || word.starts_with("cancelled") || word.starts_with("canceled")
 }
 
-/// Whether the text is a status of a booking that may not stand.
-pub(super) fn speaks_against(text: &str) -> bool {
-    is_status_word(text) && !CONFIRMED.contains(&&*plain(text))
+/// Whether the text is a status of a booking that may not be active.
+pub(super) fn is_unconfirmed_status(text: &str) -> bool {
+    is_status_word(text) && !ACTIVE_STATUSES.contains(&&*normalize_name(text))
 }
 
-impl Columns {
+impl ColumnLayout {
     pub(super) fn find(table: &Table, format: &ExportFormat) -> Result<Self, ExportError> {
         let header = table.names.as_deref().unwrap_or_default();
         // Without a header, the reference comes first and the booking id second.
         let required = |given: Option<&str>,
                         usual: &[&str],
                         (unnamed, wanted): (usize, &str),
-                        option| match places(header, given, usual) {
+                        option| match column_indexes(header, given, usual) {
             _ if table.names.is_none() && given.is_none() => Ok(vec![unnamed]),
             places if places.is_empty() => {
                 let found = table.names.as_ref().map_or_else(
@@ -179,13 +181,13 @@ impl Columns {
         };
         let reference = required(
             format.list.reference_column.as_deref(),
-            &REFERENCE,
+            &REFERENCE_HEADERS,
             (0, "reference"),
             "--reference-column",
         )?[0];
         let booking_id = required(
             format.list.booking_id_column.as_deref(),
-            &BOOKING_ID,
+            &BOOKING_ID_HEADERS,
             (1, "booking_id"),
             "--booking-id-column",
         )?;
@@ -197,7 +199,7 @@ impl Columns {
         let named = match format
             .status_column
             .as_deref()
-            .map(|name| (name, places(&names, Some(name), &[])))
+            .map(|name| (name, column_indexes(&names, Some(name), &[])))
         {
             None => None,
             Some((name, places)) if name == "none" || !places.is_empty() => Some(places),
@@ -205,24 +207,26 @@ impl Columns {
         };
         let column = |at: usize| table.rows.iter().filter_map(move |(_, cells)| cells.get(at));
         let has_status_word = |at: usize| column(at).any(|cell| is_status_word(cell));
-        let kind = |at: usize| match &*plain(&names[at]) {
+        let kind = |at: usize| match &*normalize_name(&names[at]) {
             _ if at == reference || booking_id.contains(&at) => None,
-            name if CANCELLED.contains(&name) => Some(Kind::Cancelled),
-            _ if let Some(named) = &named => named.contains(&at).then_some(Kind::Status),
-            name if STATUS.contains(&name) => Some(Kind::Status),
-            name if AFFIRMED.contains(&name) => Some(Kind::Affirmed),
+            name if CANCELLED_FLAG_HEADERS.contains(&name) => Some(ColumnKind::Cancelled),
+            _ if let Some(named) = &named => named.contains(&at).then_some(ColumnKind::Status),
+            name if STATUS_HEADERS.contains(&name) => Some(ColumnKind::Status),
+            name if ACTIVE_FLAG_HEADERS.contains(&name) => Some(ColumnKind::Affirmed),
             "cancellable" | "cancelable" | "iscancellable" | "cancancel" => None,
-            name if LIKE_CANCELLED.iter().any(|part| name.contains(part)) => {
-                Some(Kind::MaybeCancelled)
+            name if CANCELLED_HEADER_HINTS.iter().any(|part| name.contains(part)) => {
+                Some(ColumnKind::MaybeCancelled)
             }
-            name if LIKE_STATUS.iter().any(|part| name.contains(part)) => Some(Kind::MaybeStatus),
-            _ => (table.names.is_none() || has_status_word(at)).then_some(Kind::MaybeStatus),
+            name if STATUS_HEADER_HINTS.iter().any(|part| name.contains(part)) => {
+                Some(ColumnKind::MaybeStatus)
+            }
+            _ => (table.names.is_none() || has_status_word(at)).then_some(ColumnKind::MaybeStatus),
         };
         let statuses: Vec<_> = (0..names.len()).filter_map(|at| Some((at, kind(at)?))).collect();
         let is_filled = statuses.iter().any(|(at, kind)| {
-            *kind == Kind::Status && column(*at).any(|cell| !unquoted(cell).is_empty())
+            *kind == ColumnKind::Status && column(*at).any(|cell| !unquoted(cell).is_empty())
         });
-        let quantity = places(header, None, &QUANTITY).first().copied();
+        let quantity = column_indexes(header, None, &QUANTITY_HEADERS).first().copied();
         Ok(Self {
             names,
             reference,
@@ -235,7 +239,7 @@ impl Columns {
     }
 
     /// An export without rows, which names the columns.
-    pub(super) fn describe(&self) -> Export {
+    pub(super) fn empty_export(&self) -> Export {
         Export {
             reference_column: self.names[self.reference].clone(),
             booking_id_column: self.names[self.booking_id[0]].clone(),
@@ -244,65 +248,77 @@ impl Columns {
         }
     }
 
-    pub(super) fn read<'a>(&self, cells: &'a [String], forms: &Forms) -> Result<Row<'a>, Flaw> {
+    pub(super) fn parse_row<'a>(
+        &self,
+        cells: &'a [String],
+        forms: &ReferenceForms,
+    ) -> Result<ParsedRow<'a>, RowError> {
         // A comma or a line break in a name has moved the other cells.
         if cells.len() != self.names.len() {
-            return Err(Flaw::Fields { found: cells.len(), expected: self.names.len() });
+            return Err(RowError::Fields { found: cells.len(), expected: self.names.len() });
         }
         let cell = |at: usize| unquoted(&cells[at]);
         let named = cell(self.reference);
         let booking_id = cell(self.booking_id[0]).to_owned();
-        let mut references = forms.references(named);
-        match references.pop().or_else(|| forms.fits(named).then(|| named.to_owned())) {
-            None if begins_a_reference(named) => Err(Flaw::BrokenReference),
-            None => Ok(Row::Other { reference: named.into(), booking_id }),
-            Some(_) if !references.is_empty() => Err(Flaw::SeveralReferences),
-            Some(_) if is_rounded(&booking_id) => Err(Flaw::Rounded(booking_id)),
+        let mut references = forms.extract_references(named);
+        match references
+            .pop()
+            .or_else(|| forms.looks_like_hashed_reference(named).then(|| named.to_owned()))
+        {
+            None if contains_reference_prefix(named) => Err(RowError::BrokenReference),
+            None => Ok(ParsedRow::Other { reference: named.into(), booking_id }),
+            Some(_) if !references.is_empty() => Err(RowError::SeveralReferences),
+            Some(_) if is_float_formatted(&booking_id) => Err(RowError::Rounded(booking_id)),
             Some(_)
                 if !is_real_id(&booking_id)
                     || self.booking_id.iter().any(|at| cell(*at) != booking_id) =>
             {
-                Err(Flaw::NoBookingId)
+                Err(RowError::NoBookingId)
             }
             Some(reference) => {
                 let said: Vec<_> = self
                     .statuses
                     .iter()
-                    .map(|(at, kind)| self.standing(*kind, cell(*at)))
+                    .map(|(at, kind)| self.read_status(*kind, cell(*at)))
                     .collect();
-                let cancelled = said.iter().find(|said| **said == Standing::Cancelled);
-                let standing =
-                    cancelled.or_else(|| said.iter().find(|said| **said != Standing::Confirmed));
-                Ok(Row::Ours {
-                    booking: Listed { reference, booking_id },
-                    standing: *standing.unwrap_or(&Standing::Confirmed),
+                let cancelled = said.iter().find(|said| **said == ListedStatus::Cancelled);
+                let standing = cancelled
+                    .or_else(|| said.iter().find(|said| **said != ListedStatus::Confirmed));
+                Ok(ParsedRow::Ours {
+                    booking: ListedBooking { reference, booking_id },
+                    standing: *standing.unwrap_or(&ListedStatus::Confirmed),
                     quantity: self.quantity.map_or("", cell),
                 })
             }
         }
     }
 
-    fn standing<'a>(&self, kind: Kind, cell: &'a str) -> Standing<'a> {
-        let word = &*plain(cell);
+    fn read_status<'a>(&self, kind: ColumnKind, cell: &'a str) -> ListedStatus<'a> {
+        let word = &*normalize_name(cell);
         // A mark such as ✓ has no letters, so it is compared as it is.
-        let is_named = self
-            .confirmed
-            .as_deref()
-            .is_some_and(|named| named == cell || (!word.is_empty() && plain(named) == word));
+        let is_named = self.confirmed.as_deref().is_some_and(|named| {
+            named == cell || (!word.is_empty() && normalize_name(named) == word)
+        });
         match kind {
-            Kind::Status if matches!(word, "cancelled" | "canceled") => Standing::Cancelled,
-            Kind::Status if cell.is_empty() && self.is_filled => Standing::Unclear("(empty)"),
-            Kind::Cancelled if YES.contains(&word) => Standing::Cancelled,
-            Kind::Status | Kind::MaybeStatus
-                if cell.is_empty() || CONFIRMED.contains(&word) || is_named =>
+            ColumnKind::Status if matches!(word, "cancelled" | "canceled") => {
+                ListedStatus::Cancelled
+            }
+            ColumnKind::Status if cell.is_empty() && self.is_filled => {
+                ListedStatus::Unclear("(empty)")
+            }
+            ColumnKind::Cancelled if YES.contains(&word) => ListedStatus::Cancelled,
+            ColumnKind::Status | ColumnKind::MaybeStatus
+                if cell.is_empty() || ACTIVE_STATUSES.contains(&word) || is_named =>
             {
-                Standing::Confirmed
+                ListedStatus::Confirmed
             }
-            Kind::Cancelled | Kind::MaybeCancelled if cell.is_empty() || NO.contains(&word) => {
-                Standing::Confirmed
+            ColumnKind::Cancelled | ColumnKind::MaybeCancelled
+                if cell.is_empty() || NO.contains(&word) =>
+            {
+                ListedStatus::Confirmed
             }
-            Kind::Affirmed if YES.contains(&word) || is_named => Standing::Confirmed,
-            _ => Standing::Unclear(cell),
+            ColumnKind::Affirmed if YES.contains(&word) || is_named => ListedStatus::Confirmed,
+            _ => ListedStatus::Unclear(cell),
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::operator::Cause;
-use crate::process::text_file::Undecodable;
+use crate::process::text_file::DecodeError;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ListError {
@@ -12,7 +12,7 @@ pub enum ListError {
     #[error("this is {0}; save the list as CSV")]
     NoText(&'static str),
     #[error("{0}; say with --encoding what the list is, such as windows-1252 or shift_jis")]
-    Encoding(#[from] Undecodable),
+    Encoding(#[from] DecodeError),
     #[error(
         "the list contains NUL characters; if it is UTF-16 without a byte order mark, add \
          --encoding utf-16le"
@@ -61,22 +61,24 @@ impl From<&ExportError> for Cause {
         let text = error.to_string();
         match error {
             ExportError::NoColumn { option: "--reference-column", found, .. } => {
-                Self::about("no_reference_column", found, text)
+                Self::with_value("no_reference_column", found, text)
             }
             ExportError::NoColumn { option: "--booking-id-column", found, .. } => {
-                Self::about("no_booking_id_column", found, text)
+                Self::with_value("no_booking_id_column", found, text)
             }
-            ExportError::NoColumn { found, .. } => Self::about("no_status_column", found, text),
-            ExportError::Page(sign) => Self::about("list_is_a_page", sign, text),
+            ExportError::NoColumn { found, .. } => {
+                Self::with_value("no_status_column", found, text)
+            }
+            ExportError::Page(sign) => Self::with_value("list_is_a_page", sign, text),
             ExportError::List(error) => match error {
                 ListError::Empty => Self::new("list_empty", text),
                 ListError::NoText(_) => Self::new("list_not_text", text),
-                ListError::Encoding(Undecodable { line, .. }) => {
-                    Self::about("list_encoding", line, text)
+                ListError::Encoding(DecodeError { line, .. }) => {
+                    Self::with_value("list_encoding", line, text)
                 }
                 ListError::Nul => Self::new("list_has_nul", text),
-                ListError::Json(why) => Self::about("list_not_json", why, text),
-                ListError::Quote { line } => Self::about("quote_not_closed", line, text),
+                ListError::Json(why) => Self::with_value("list_not_json", why, text),
+                ListError::Quote { line } => Self::with_value("quote_not_closed", line, text),
                 ListError::NothingOfOurs(_) => Self::new("nothing_of_ours", text),
                 ListError::Columns => Self::new("no_columns", text),
                 // Only `read` fails for a single row.
@@ -90,13 +92,13 @@ impl From<&ExportError> for Cause {
 
 /// Where a row is. Both count from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Place {
+pub enum RowPosition {
     Line(u64),
     /// Among the bookings of a JSON list.
     Object(u64),
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for RowPosition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Line(number) => write!(f, "line {number}"),
@@ -108,7 +110,7 @@ impl fmt::Display for Place {
 /// Why a row cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum Flaw {
+pub enum RowError {
     #[error("it has {found} fields instead of {expected}")]
     Fields { found: usize, expected: usize },
     #[error("it has no readable booking id")]
@@ -121,15 +123,15 @@ pub enum Flaw {
     BrokenReference,
 }
 
-impl From<&Flaw> for Cause {
-    fn from(flaw: &Flaw) -> Self {
+impl From<&RowError> for Cause {
+    fn from(flaw: &RowError) -> Self {
         let text = flaw.to_string();
         match flaw {
-            Flaw::Fields { found, .. } => Self::about("row_fields", found, text),
-            Flaw::NoBookingId => Self::new("row_without_booking_id", text),
-            Flaw::Rounded(booking_id) => Self::about("row_id_rounded", booking_id, text),
-            Flaw::SeveralReferences => Self::new("row_several_references", text),
-            Flaw::BrokenReference => Self::new("row_broken_reference", text),
+            RowError::Fields { found, .. } => Self::with_value("row_fields", found, text),
+            RowError::NoBookingId => Self::new("row_without_booking_id", text),
+            RowError::Rounded(booking_id) => Self::with_value("row_id_rounded", booking_id, text),
+            RowError::SeveralReferences => Self::new("row_several_references", text),
+            RowError::BrokenReference => Self::new("row_broken_reference", text),
         }
     }
 }

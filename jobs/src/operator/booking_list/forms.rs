@@ -9,28 +9,28 @@ use unicode_normalization::UnicodeNormalization as _;
 use super::cells;
 use crate::operator::{Operator, OperatorError};
 
-/// Reservations that are read at once.
-const PAGE: u64 = 1000;
+/// Reservations that are read per page.
+const PAGE_SIZE: u64 = 1000;
 
 /// The forms of all references that we know. The default is for a system that shows them as they
 /// are.
 #[derive(Debug, Default)]
-pub struct Forms {
+pub struct ReferenceForms {
     /// `None`: there are no forms.
     length: Option<usize>,
     /// The ids of the reservations, by their forms in capitals.
     ids: HashMap<String, String>,
 }
 
-impl Forms {
+impl ReferenceForms {
     /// Whether the text looks like a form, known or not.
-    pub(crate) fn fits(&self, text: &str) -> bool {
+    pub(crate) fn looks_like_hashed_reference(&self, text: &str) -> bool {
         self.length == Some(text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric())
     }
 
-    /// As [`cells::references`], and the ids of the known forms in the field.
-    pub(crate) fn references(&self, field: &str) -> Vec<String> {
-        let mut found = cells::references(field);
+    /// Like [`cells::extract_references`], and the ids of the known forms in the field.
+    pub(crate) fn extract_references(&self, field: &str) -> Vec<String> {
+        let mut found = cells::extract_references(field);
         let Some(length) = self.length else { return found };
         let field = field.nfkc().collect::<String>().to_ascii_uppercase();
         for word in field.split(|c: char| !c.is_ascii_alphanumeric()) {
@@ -50,15 +50,15 @@ impl Operator {
     ///
     /// # Errors
     /// The database cannot be read.
-    pub async fn forms(&self) -> Result<Forms, OperatorError> {
+    pub async fn forms(&self) -> Result<ReferenceForms, OperatorError> {
         let any = uuid::Uuid::nil().to_string();
         let Some(booking) = self.booking.as_ref().filter(|booking| booking.form_of(&any) != any)
         else {
-            return Ok(Forms::default());
+            return Ok(ReferenceForms::default());
         };
         let mut ids = HashMap::new();
         // Keys come first: one that is settled meanwhile has its reservation by then.
-        self.each_open_key(|key| {
+        self.for_each_uncompleted_key(|key| {
             _ = ids.insert(
                 booking.form_of(&key.reservation_id).to_ascii_uppercase(),
                 key.reservation_id,
@@ -67,9 +67,9 @@ impl Operator {
         .await?;
         let mut after = String::new();
         loop {
-            let page = reservation::page(self.keys.db(), &after, PAGE).await?;
+            let page = reservation::page(self.keys.db(), &after, PAGE_SIZE).await?;
             let Some(last) = page.last() else {
-                return Ok(Forms { length: Some(booking.form_of(&any).len()), ids });
+                return Ok(ReferenceForms { length: Some(booking.form_of(&any).len()), ids });
             };
             after.clone_from(&last.id);
             for one in page {

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
-use super::cells::{plain, references};
-use super::columns::{names_a_reference, speaks_against};
-use super::{ExportError, ExportFormat, ListError, Place, Table};
+use super::cells::{extract_references, normalize_name};
+use super::columns::{has_reference_column, is_unconfirmed_status};
+use super::{ExportError, ExportFormat, ListError, RowPosition, Table};
 
 type Object = Map<String, Value>;
 
@@ -21,19 +21,21 @@ pub(super) fn read(
         serde_json::Deserializer::from_str(text).into_iter().collect::<Result<Vec<Value>, _>>();
     let mut values = values.map_err(|error| ListError::Json(error.to_string()))?;
     let whole = if values.len() == 1 { values.remove(0) } else { Value::Array(values) };
-    let mut walk = Walk { format, bookings: Vec::new(), beside: Vec::new() };
-    if walk.holds_bookings(&whole) {
+    let mut walk = JsonWalker { format, bookings: Vec::new(), beside: Vec::new() };
+    if walk.contains_bookings(&whole) {
         walk.visit(&whole, None);
     } else {
         // The error will show its names.
-        let unnamed =
-            || if references(text).is_empty() { ListError::Empty } else { ListError::Columns };
+        let unnamed = || {
+            if extract_references(text).is_empty() { ListError::Empty } else { ListError::Columns }
+        };
         walk.bookings.push(first_element(&whole).ok_or_else(unnamed)?.clone());
     }
-    let Walk { bookings, beside, .. } = walk;
+    let JsonWalker { bookings, beside, .. } = walk;
     if complete
-        && let Some(sign) =
-            beside.into_iter().find_map(|(name, value)| sign_of_a_page(name, value, bookings.len()))
+        && let Some(sign) = beside
+            .into_iter()
+            .find_map(|(name, value)| find_pagination_marker(name, value, bookings.len()))
     {
         return Err(ExportError::Page(sign));
     }
@@ -46,29 +48,29 @@ pub(super) fn read(
     };
     let rows =
         bookings.iter().map(|booking| names.iter().map(|name| cell(booking.get(name))).collect());
-    Ok(Table { rows: (1..).map(Place::Object).zip(rows).collect(), names: Some(names) })
+    Ok(Table { rows: (1..).map(RowPosition::Object).zip(rows).collect(), names: Some(names) })
 }
 
-struct Walk<'a> {
+struct JsonWalker<'a> {
     format: &'a ExportFormat,
     bookings: Vec<Object>,
-    /// The members that stand beside the bookings, such as `has_more`.
+    /// The fields that appear beside the bookings, such as `has_more`.
     beside: Vec<(&'a str, &'a Value)>,
 }
 
-impl<'a> Walk<'a> {
-    fn holds_bookings(&self, value: &Value) -> bool {
+impl<'a> JsonWalker<'a> {
+    fn contains_bookings(&self, value: &Value) -> bool {
         match value {
-            Value::Array(values) => values.iter().any(|value| self.holds_bookings(value)),
+            Value::Array(values) => values.iter().any(|value| self.contains_bookings(value)),
             Value::Object(object) => {
-                names_a_reference(object.keys(), self.format)
-                    || object.values().any(|value| self.holds_bookings(value))
+                has_reference_column(object.keys(), self.format)
+                    || object.values().any(|value| self.contains_bookings(value))
             }
             _ => false,
         }
     }
 
-    /// `around` has the members of the array's element that the value is part of. An order's status
+    /// `around` has the fields of the array's element that the value is part of. An order's status
     /// counts for the booking in it.
     fn visit(&mut self, value: &'a Value, around: Option<&Object>) {
         match value {
@@ -77,25 +79,26 @@ impl<'a> Walk<'a> {
                 .for_each(|value| self.visit(value, Some(around.unwrap_or(&Object::new())))),
             // A booking may lack the reference, because it came through another sales channel.
             Value::Object(object)
-                if names_a_reference(object.keys(), self.format) || !self.holds_bookings(value) =>
+                if has_reference_column(object.keys(), self.format)
+                    || !self.contains_bookings(value) =>
             {
-                let members = around
+                let fields = around
                     .into_iter()
                     .flatten()
                     .chain(object)
                     .map(|(name, value)| (name.clone(), value.clone()));
-                self.bookings.push(members.chain(inner_statuses(object)).collect());
+                self.bookings.push(fields.chain(nested_unconfirmed_statuses(object)).collect());
             }
             Value::Object(object) => {
                 let (inner, beside): (Vec<_>, Vec<_>) =
-                    object.iter().partition(|(_, value)| self.holds_bookings(value));
+                    object.iter().partition(|(_, value)| self.contains_bookings(value));
                 for (key, value) in &inner {
                     let mut outer = around.cloned().unwrap_or_default();
                     // The status of the envelope of a whole list is that of the request.
                     if around.is_some()
                         || value
                             .as_object()
-                            .is_some_and(|one| names_a_reference(one.keys(), self.format))
+                            .is_some_and(|one| has_reference_column(one.keys(), self.format))
                     {
                         outer.extend(
                             beside
@@ -104,7 +107,7 @@ impl<'a> Walk<'a> {
                         );
                     }
                     // Bookings may be grouped by their status.
-                    if inner.len() > 1 || speaks_against(key) {
+                    if inner.len() > 1 || is_unconfirmed_status(key) {
                         outer.insert("status of the group".into(), key.as_str().into());
                     }
                     self.visit(value, (around.is_some() || !outer.is_empty()).then_some(&outer));
@@ -116,15 +119,16 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// Members of the objects in a booking that say it may not stand, such as the status of its order.
-fn inner_statuses(booking: &Object) -> impl Iterator<Item = (String, Value)> {
-    let members = booking.values().filter_map(Value::as_object).flatten();
-    members
-        .filter(|(_, value)| value.as_str().is_some_and(speaks_against))
+/// Fields of the objects in a booking that say it may not be active, such as the status of its
+/// order.
+fn nested_unconfirmed_statuses(booking: &Object) -> impl Iterator<Item = (String, Value)> {
+    let fields = booking.values().filter_map(Value::as_object).flatten();
+    fields
+        .filter(|(_, value)| value.as_str().is_some_and(is_unconfirmed_status))
         .map(|(name, value)| (format!("inner {name}"), value.clone()))
 }
 
-/// The first object that stands in an array.
+/// The first object that appears in an array.
 fn first_element(value: &Value) -> Option<&Object> {
     match value {
         Value::Array(values) => values.iter().find_map(Value::as_object),
@@ -133,14 +137,14 @@ fn first_element(value: &Value) -> Option<&Object> {
     }
 }
 
-/// The member, if it says that there are more bookings than these `rows`.
-fn sign_of_a_page(name: &str, value: &Value, rows: usize) -> Option<String> {
+/// The field, if it says that there are more bookings than these `rows`.
+fn find_pagination_marker(name: &str, value: &Value, rows: usize) -> Option<String> {
     let number = value.as_u64().or_else(|| value.as_str()?.parse().ok());
     let is_set = !matches!(value, Value::Null | Value::Bool(false))
         && value != ""
         && value != "false"
         && number != Some(0);
-    let is_sign = match &*plain(name) {
+    let is_sign = match &*normalize_name(name) {
         "page" | "currentpage" | "pages" | "totalpages" | "pagecount" | "lastpage"
             if number.is_some() =>
         {
@@ -168,9 +172,11 @@ fn sign_of_a_page(name: &str, value: &Value, rows: usize) -> Option<String> {
             if value.is_boolean() || number.is_some() { value.to_string() } else { "...".into() }
         )),
         Value::Object(object) => {
-            object.iter().find_map(|(name, value)| sign_of_a_page(name, value, rows))
+            object.iter().find_map(|(name, value)| find_pagination_marker(name, value, rows))
         }
-        Value::Array(values) => values.iter().find_map(|value| sign_of_a_page("", value, rows)),
+        Value::Array(values) => {
+            values.iter().find_map(|value| find_pagination_marker("", value, rows))
+        }
         _ => None,
     }
 }

@@ -4,7 +4,7 @@
 //! A wrong "not booked" books twice, and a wrong "booked" sends a guest to a closed door. So the
 //! reader follows rules and does not guess:
 //!
-//! - A reference that stands anywhere in the file is never "not booked".
+//! - A reference that appears anywhere in the file is never "not booked".
 //! - A list with a row that cannot be read is not complete.
 //! - Where there is a header, a column is known by its name, or the operator names it.
 //! - A column that may be a status and is not understood leaves the row unclear.
@@ -23,15 +23,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use encoding_rs::{Encoding, UTF_8};
 use entity::timestamp::Timestamp;
 
-use super::bookings::{Listed, Standing, created_at_ms};
+use super::bookings::{ListedBooking, ListedStatus, created_at_ms};
 pub use crate::compat::examine;
 use crate::process::text_file;
-use columns::{Columns, Row};
-pub use error::{ExportError, Flaw, ListError, Place};
-pub use forms::Forms;
+use columns::{ColumnLayout, ParsedRow};
+pub use error::{ExportError, ListError, RowError, RowPosition};
+pub use forms::ReferenceForms;
+
+// Programs written for earlier releases use these names.
+pub use self::{ReferenceForms as Forms, RowError as Flaw, RowPosition as Place};
 
 /// How a workbook, an old workbook and a compressed file begin.
-const NO_TEXT: [&[u8]; 3] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0", b"\x1f\x8b"];
+const BINARY_FILE_SIGNATURES: [&[u8]; 3] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0", b"\x1f\x8b"];
 
 /// How to read a list.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -76,10 +79,10 @@ pub fn encoding(name: &str) -> Result<&'static Encoding, String> {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BookingList {
     /// Bookings with a reference that this service made.
-    pub ours: Vec<Listed>,
+    pub ours: Vec<ListedBooking>,
     /// References of bookings that the list calls cancelled. They are in `ours`, too.
     pub cancelled: BTreeSet<String>,
-    /// The status of bookings that may not stand, such as an expired hold, by their references.
+    /// The status of bookings that may not be active, such as an expired hold, by their references.
     /// They are in `ours`, too.
     pub unconfirmed: BTreeMap<String, String>,
     /// Reference and booking id of bookings that came through other sales channels.
@@ -88,11 +91,11 @@ pub struct BookingList {
 
 impl BookingList {
     #[must_use]
-    pub fn standing(&self, reference: &str) -> Standing<'_> {
+    pub fn standing(&self, reference: &str) -> ListedStatus<'_> {
         match self.unconfirmed.get(reference) {
-            _ if self.cancelled.contains(reference) => Standing::Cancelled,
-            Some(status) => Standing::Unclear(status),
-            None => Standing::Confirmed,
+            _ if self.cancelled.contains(reference) => ListedStatus::Cancelled,
+            Some(status) => ListedStatus::Unclear(status),
+            None => ListedStatus::Confirmed,
         }
     }
 }
@@ -106,19 +109,19 @@ pub struct Export {
     /// column.
     pub reference_column: String,
     pub booking_id_column: String,
-    /// The columns that say, or may say, whether a booking stands.
+    /// The columns that say, or may say, whether a booking is active.
     pub status_columns: Vec<String>,
     /// The rows that cannot be read.
-    pub skipped: Vec<(Place, Flaw)>,
-    /// References that stand in a skipped row, or only outside the column of references.
+    pub skipped: Vec<(RowPosition, RowError)>,
+    /// References that appear in a skipped row, or only outside the column of references.
     pub unread: BTreeSet<String>,
     /// Bookings that are not cancelled, and whose reference has the look of a [form](Forms) that we
     /// do not know, as after a restore.
-    pub forgotten: Vec<Listed>,
+    pub forgotten: Vec<ListedBooking>,
     /// The quantities, by reference. A booking with several rows has none.
     pub quantities: BTreeMap<String, i32>,
     /// The quantities that cannot be read, of bookings that are not cancelled.
-    pub(crate) unread_quantities: Vec<(Place, String)>,
+    pub(crate) unread_quantities: Vec<(RowPosition, String)>,
 }
 
 impl Export {
@@ -135,7 +138,7 @@ impl Export {
 struct Table {
     /// `None`: there is no header.
     names: Option<Vec<String>>,
-    rows: Vec<(Place, Vec<String>)>,
+    rows: Vec<(RowPosition, Vec<String>)>,
 }
 
 /// Reads a list. `complete`: the operator says that it has every booking.
@@ -148,51 +151,53 @@ pub fn examine_with(
     bytes: &[u8],
     format: &ExportFormat,
     complete: bool,
-    forms: &Forms,
+    forms: &ReferenceForms,
 ) -> Result<Export, ExportError> {
     let text = decode(bytes, format.list.encoding.unwrap_or(UTF_8))?;
     let mut anywhere: BTreeSet<String> =
-        text.lines().flat_map(|line| forms.references(line)).collect();
+        text.lines().flat_map(|line| forms.extract_references(line)).collect();
     let table = if text.trim_start().starts_with(['[', '{']) {
         json::read(&text, format, complete)?
     } else {
         rows::read(&text, format)?
     };
-    let columns = Columns::find(&table, format)?;
-    let mut export = columns.describe();
+    let columns = ColumnLayout::find(&table, format)?;
+    let mut export = columns.empty_export();
     let mut not_cancelled = BTreeSet::new();
     let mut listed = BTreeSet::new();
     for (place, cells) in &table.rows {
         // JSON may escape a reference, so the text does not show all of them.
-        let in_row = cells.iter().flat_map(|cell| forms.references(cell));
-        match columns.read(cells, forms) {
+        let in_row = cells.iter().flat_map(|cell| forms.extract_references(cell));
+        match columns.parse_row(cells, forms) {
             Err(flaw) => {
                 export.skipped.push((*place, flaw));
                 export.unread.extend(in_row);
                 continue;
             }
-            Ok(Row::Other { reference, booking_id })
+            Ok(ParsedRow::Other { reference, booking_id })
                 if reference.is_empty() && booking_id.is_empty() => {}
-            Ok(Row::Other { reference, booking_id }) => {
+            Ok(ParsedRow::Other { reference, booking_id }) => {
                 export.list.others.push((reference, booking_id))
             }
-            Ok(Row::Ours { booking, standing, .. }) if forms.fits(&booking.reference) => {
-                export.forgotten.extend((standing != Standing::Cancelled).then_some(booking));
+            Ok(ParsedRow::Ours { booking, standing, .. })
+                if forms.looks_like_hashed_reference(&booking.reference) =>
+            {
+                export.forgotten.extend((standing != ListedStatus::Cancelled).then_some(booking));
             }
-            Ok(Row::Ours { booking, standing, quantity }) => {
+            Ok(ParsedRow::Ours { booking, standing, quantity }) => {
                 let reference = &booking.reference;
                 match standing {
-                    Standing::Cancelled => _ = export.list.cancelled.insert(reference.clone()),
-                    Standing::Unclear(status) => {
+                    ListedStatus::Cancelled => _ = export.list.cancelled.insert(reference.clone()),
+                    ListedStatus::Unclear(status) => {
                         _ = export.list.unconfirmed.insert(reference.clone(), status.to_owned())
                     }
-                    Standing::Confirmed => {}
+                    ListedStatus::Confirmed => {}
                 }
-                if standing != Standing::Cancelled {
+                if standing != ListedStatus::Cancelled {
                     not_cancelled.insert(reference.clone());
                 }
                 let number = cells::whole_number(quantity);
-                if number.is_none() && !quantity.is_empty() && standing != Standing::Cancelled {
+                if number.is_none() && !quantity.is_empty() && standing != ListedStatus::Cancelled {
                     export.unread_quantities.push((*place, quantity.to_owned()));
                 }
                 match (listed.insert(reference.clone()), number) {
@@ -224,7 +229,7 @@ pub fn examine_with(
 /// The status of a booking that has cancelled rows and others.
 pub(super) const PARTLY_CANCELLED: &str = "partly cancelled";
 
-/// As [`examine_with`], but only a whole list with readable rows will do. A reference outside its
+/// Like [`examine_with`], but only a whole list with readable rows will do. A reference outside its
 /// column counts as unconfirmed.
 ///
 /// # Errors
@@ -234,7 +239,7 @@ pub fn read(bytes: &[u8], format: &ListFormat) -> Result<BookingList, ListError>
         bytes,
         &ExportFormat { list: format.clone(), status_column: None },
         true,
-        &Forms::default(),
+        &ReferenceForms::default(),
     )
     .map_err(|error| match error {
         ExportError::List(error) => error,
@@ -243,10 +248,10 @@ pub fn read(bytes: &[u8], format: &ListFormat) -> Result<BookingList, ListError>
     })?;
     let Export { mut list, skipped, unread, .. } = export;
     match skipped.into_iter().next().map(|(place, flaw)| (place.to_string(), flaw)) {
-        Some((row, Flaw::Rounded(booking_id))) => {
+        Some((row, RowError::Rounded(booking_id))) => {
             return Err(ListError::Rounded { row, booking_id });
         }
-        Some((row, Flaw::SeveralReferences)) => return Err(ListError::References { row }),
+        Some((row, RowError::SeveralReferences)) => return Err(ListError::References { row }),
         Some((row, _)) => return Err(ListError::BookingId { row }),
         None => list
             .unconfirmed
@@ -256,7 +261,7 @@ pub fn read(bytes: &[u8], format: &ListFormat) -> Result<BookingList, ListError>
 }
 
 fn decode(bytes: &[u8], encoding: &'static Encoding) -> Result<String, ListError> {
-    if NO_TEXT.iter().any(|begin| bytes.starts_with(begin)) {
+    if BINARY_FILE_SIGNATURES.iter().any(|begin| bytes.starts_with(begin)) {
         return Err(ListError::NoText("a workbook or a compressed file"));
     }
     let text = text_file::decode(bytes, encoding)?;

@@ -2,23 +2,23 @@
 
 use csv::{ReaderBuilder, Trim};
 
-use super::cells::{references, unquoted};
-use super::columns::{names_a_booking_id, names_a_reference};
-use super::{ExportFormat, ListError, Place, Table};
+use super::cells::{extract_references, unquoted};
+use super::columns::{has_booking_id_column, has_reference_column};
+use super::{ExportFormat, ListError, RowPosition, Table};
 use crate::operator::bookings::reference;
 
 /// The space stands for any run of white space, and comes last.
 const DELIMITERS: [u8; 5] = *b",;\t| ";
-/// A title or `sep=;` may stand above the names of the columns.
+/// A title or `sep=;` may appear above the names of the columns.
 const TITLE_ROWS: usize = 20;
 
 /// The number of its first line, and its cells.
 type Line = (u64, Vec<String>);
 
 pub(super) fn read(text: &str, format: &ExportFormat) -> Result<Table, ListError> {
-    let (names, mut lines) = with_header(text, format)
-        .or_else(|| without_header(text, format))
-        .or_else(|| unknown_header(text))
+    let (names, mut lines) = parse_with_header(text, format)
+        .or_else(|| parse_without_header(text, format))
+        .or_else(|| guess_header(text))
         .ok_or(ListError::Columns)?;
     // A report repeats its header on each page.
     lines.retain(|(_, cells)| Some(cells) != names.as_ref());
@@ -27,7 +27,7 @@ pub(super) fn read(text: &str, format: &ExportFormat) -> Result<Table, ListError
         let later_lines = cells.iter().flat_map(|cell| cell.split('\n').skip(1));
         later_lines
             .filter(|line| line.contains([',', ';', '\t', '|']))
-            .any(|line| !references(line).is_empty())
+            .any(|line| !extract_references(line).is_empty())
     };
     let is_odd = text.matches('"').count() % 2 == 1;
     let last =
@@ -37,16 +37,16 @@ pub(super) fn read(text: &str, format: &ExportFormat) -> Result<Table, ListError
     }
     Ok(Table {
         names,
-        rows: lines.into_iter().map(|(line, cells)| (Place::Line(line), cells)).collect(),
+        rows: lines.into_iter().map(|(line, cells)| (RowPosition::Line(line), cells)).collect(),
     })
 }
 
-type Split = (Option<Vec<String>>, Vec<Line>);
+type HeaderAndRows = (Option<Vec<String>>, Vec<Line>);
 
-fn with_header(text: &str, format: &ExportFormat) -> Option<Split> {
+fn parse_with_header(text: &str, format: &ExportFormat) -> Option<HeaderAndRows> {
     DELIMITERS.into_iter().find_map(|delimiter| {
         let is_header = |(_, cells): &Line| {
-            names_a_reference(cells, format) && names_a_booking_id(cells, format)
+            has_reference_column(cells, format) && has_booking_id_column(cells, format)
         };
         let (header, names) = split(text, delimiter).take(TITLE_ROWS).find(is_header)?;
         Some((
@@ -58,16 +58,16 @@ fn with_header(text: &str, format: &ExportFormat) -> Option<Split> {
 
 /// Lines that begin with a reference. Those above the first one must be titles, or bookings of
 /// other sales channels, whose ids have digits.
-fn without_header(text: &str, format: &ExportFormat) -> Option<Split> {
+fn parse_without_header(text: &str, format: &ExportFormat) -> Option<HeaderAndRows> {
     DELIMITERS.into_iter().find_map(|delimiter| {
         let lines: Vec<_> = split(text, delimiter)
-            .skip_while(|line| width(line) < 2 && !has_reference(line))
+            .skip_while(|line| count_filled_cells(line) < 2 && !has_reference(line))
             .collect();
         let first = lines
             .iter()
             .position(|(_, cells)| cells.len() > 1 && reference(unquoted(&cells[0])).is_some())?;
         let is_booking = |(_, cells): &Line| {
-            !names_a_reference(cells, format)
+            !has_reference_column(cells, format)
                 && cells.get(1).is_some_and(|id| id.contains(|c: char| c.is_ascii_digit()))
         };
         lines[..first].iter().all(is_booking).then_some((None, lines))
@@ -75,21 +75,22 @@ fn without_header(text: &str, format: &ExportFormat) -> Option<Split> {
 }
 
 /// The widest line above the first reference, so that the error can show the names that there are.
-fn unknown_header(text: &str) -> Option<Split> {
+fn guess_header(text: &str) -> Option<HeaderAndRows> {
     let above =
         |delimiter| split(text, delimiter).take(TITLE_ROWS).take_while(|line| !has_reference(line));
     let lines = DELIMITERS.into_iter().filter(|delimiter| *delimiter != b' ').flat_map(above);
-    let (_, names) =
-        lines.filter(|line| width(line) > 1).min_by_key(|line| std::cmp::Reverse(width(line)))?;
+    let (_, names) = lines
+        .filter(|line| count_filled_cells(line) > 1)
+        .min_by_key(|line| std::cmp::Reverse(count_filled_cells(line)))?;
     Some((Some(names), Vec::new()))
 }
 
 fn has_reference((_, cells): &Line) -> bool {
-    cells.iter().any(|cell| !references(cell).is_empty())
+    cells.iter().any(|cell| !extract_references(cell).is_empty())
 }
 
 /// The number of cells that are not empty.
-fn width((_, cells): &Line) -> usize {
+fn count_filled_cells((_, cells): &Line) -> usize {
     cells.iter().filter(|cell| !cell.is_empty()).count()
 }
 
@@ -121,5 +122,5 @@ fn split(text: &str, delimiter: u8) -> impl Iterator<Item = Line> {
             (line + ends.count() as u64, record.iter().map(Into::into).collect())
         }))
     };
-    lines.filter(|line| width(line) > 0)
+    lines.filter(|line| count_filled_cells(line) > 0)
 }

@@ -1,6 +1,6 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 use super::*;
-use crate::process::text_file::Undecodable;
+use crate::process::text_file::DecodeError;
 
 const ID: &str = "017f22e2-79b0-7cc3-98c4-dc0c0c07398f";
 
@@ -10,7 +10,7 @@ fn read_text(text: &str) -> Result<BookingList, ListError> {
 
 #[test]
 fn usual_exports_are_read() {
-    let ours = vec![Listed { reference: ID.into(), booking_id: "BK 1".into() }];
+    let ours = vec![ListedBooking { reference: ID.into(), booking_id: "BK 1".into() }];
     for text in [
         "@,BK 1",
         " @\tBK 1\r",
@@ -65,7 +65,7 @@ fn a_reference_is_found_among_other_text() {
                     .unwrap();
             assert_eq!(
                 list.ours,
-                [Listed { reference: ID.into(), booking_id: "BK 1".into() }],
+                [ListedBooking { reference: ID.into(), booking_id: "BK 1".into() }],
                 "{field} {id}"
             );
         }
@@ -74,7 +74,7 @@ fn a_reference_is_found_among_other_text() {
 
 /// Otherwise the caller would get a confirmed reservation without a booking.
 #[test]
-fn only_a_booking_that_stands_counts_as_confirmed() {
+fn only_a_booking_that_is_active_counts_as_confirmed() {
     let read_status = |text: &str| {
         let list = read_text(text).unwrap();
         (list.cancelled.contains(ID), list.unconfirmed.get(ID).cloned())
@@ -141,7 +141,7 @@ fn every_encoding_is_read_or_named() {
     assert_eq!(booking_id(with(&[&[0xff, 0xfe], &utf_16[..]].concat(), "").unwrap()), "BK-ä");
     assert_eq!(booking_id(with(&utf_16, "utf-16le").unwrap()), "BK-ä");
     assert_eq!(booking_id(with(&windows, "windows-1252").unwrap()), "BK-ä");
-    assert_eq!(with(&windows, ""), Err(Undecodable { line: 2, encoding: "UTF-8" }.into()));
+    assert_eq!(with(&windows, ""), Err(DecodeError { line: 2, encoding: "UTF-8" }.into()));
     assert!(with(&utf_16, "").is_err());
 }
 
@@ -204,16 +204,19 @@ fn export(text: &str) -> Export {
 
 #[test]
 fn a_row_that_cannot_be_read_is_skipped_and_named() {
-    let fields = |line, found| (Place::Line(line), Flaw::Fields { found, expected: 3 });
+    let fields = |line, found| (RowPosition::Line(line), RowError::Fields { found, expected: 3 });
     for (text, skipped) in [
         ("booking_id,guest,reference\nBK-2,Sato, Hanako,@", vec![fields(2, 4)]),
         ("\r\nreference,guest,booking_id\r\n\r\n@,Sato, Hanako,\r\n", vec![fields(4, 4)]),
         ("booking_id\tnote\treference\nBK-2\tlate\narrival\t@", vec![fields(2, 2), fields(3, 2)]),
         ("reference,booking_id,status\n@,BK-2,confirmed\n@,BK-2", vec![fields(3, 2)]),
-        ("reference,booking_id,Booking ID\n@,BK-2,BK-3", vec![(Place::Line(2), Flaw::NoBookingId)]),
+        (
+            "reference,booking_id,Booking ID\n@,BK-2,BK-3",
+            vec![(RowPosition::Line(2), RowError::NoBookingId)],
+        ),
         (
             r#"[{"reference":"@","booking_id":{"value":"BK-2"}}]"#,
-            vec![(Place::Object(1), Flaw::NoBookingId)],
+            vec![(RowPosition::Object(1), RowError::NoBookingId)],
         ),
     ] {
         let export = export(text);
@@ -226,13 +229,13 @@ fn a_row_that_cannot_be_read_is_skipped_and_named() {
     for id in ["NULL", "\\N", "None", "#N/A", "#REF!", "-", "0"] {
         assert_eq!(
             export(&format!("reference\tbooking_id\n@\t{id}")).skipped,
-            [(Place::Line(2), Flaw::NoBookingId)],
+            [(RowPosition::Line(2), RowError::NoBookingId)],
             "{id}"
         );
     }
     assert_eq!(
         export(&format!("reference,booking_id\n{},BK-2", &ID[..30])).skipped,
-        [(Place::Line(2), Flaw::BrokenReference)]
+        [(RowPosition::Line(2), RowError::BrokenReference)]
     );
 }
 
@@ -291,10 +294,10 @@ fn a_column_is_known_by_its_name_or_named() {
         );
     }
     let two = "reference,booking_id,Lage,State\n@,BK-2,confirmed,Texas";
-    assert_eq!(export(two).list.standing(ID), Standing::Unclear("Texas"));
+    assert_eq!(export(two).list.standing(ID), ListedStatus::Unclear("Texas"));
     assert_eq!(
         examine_text(two, &naming(None, None, Some("lage"))).unwrap().list.standing(ID),
-        Standing::Confirmed
+        ListedStatus::Confirmed
     );
 }
 
@@ -312,14 +315,14 @@ fn what_may_be_a_status_leaves_the_row_unclear() {
         ("@ BK-2 cancelled", "cancelled"),
         (r#"[{"status":"failed","booking":{"reference":"@","id":"BK-2"}}]"#, "failed"),
     ] {
-        assert_eq!(export(text).list.standing(ID), Standing::Unclear(status), "{text}");
+        assert_eq!(export(text).list.standing(ID), ListedStatus::Unclear(status), "{text}");
     }
     for text in [
         "@,BK-2,confirmed,",
         "reference,booking_id,Order Status,guest,cancelled_at\n@,BK-2,Paid,Hanako,NULL",
         r#"[{"resellerReference":"@","id":"BK-2","status":"CONFIRMED","cancellable":true,"cancellation":null}]"#,
     ] {
-        assert_eq!(export(text).list.standing(ID), Standing::Confirmed, "{text}");
+        assert_eq!(export(text).list.standing(ID), ListedStatus::Confirmed, "{text}");
     }
 }
 
@@ -380,27 +383,27 @@ fn a_status_counts_wherever_it_stands() {
 
 #[test]
 fn a_page_is_noticed_by_many_names() {
-    let with = |member: &str| {
+    let with = |field: &str| {
         examine_text(
-            &format!(r#"{{"data":[{{"reference":"@","id":"BK-1"}}],{member}}}"#),
+            &format!(r#"{{"data":[{{"reference":"@","id":"BK-1"}}],{field}}}"#),
             &ExportFormat::default(),
         )
     };
-    for member in [
+    for field in [
         r#""links":[{"rel":"next"}]"#,
         r#""isLast":false"#,
         r#""more_results":true"#,
         r#""recordsTotal":500"#,
     ] {
-        assert!(matches!(with(member), Err(ExportError::Page(_))), "{member}");
+        assert!(matches!(with(field), Err(ExportError::Page(_))), "{field}");
     }
-    for member in [
+    for field in [
         r#""links":[{"rel":"self"}]"#,
         r#""isLast":true"#,
         r#""total_bookings":1"#,
         r#""total_amount":500"#,
     ] {
-        assert!(with(member).is_ok(), "{member}");
+        assert!(with(field).is_ok(), "{field}");
     }
 }
 

@@ -5,10 +5,10 @@ use std::error::Error;
 use clap::Subcommand;
 use program::terminal::print_error;
 
-use super::reservations::{columns, time};
+use super::reservations::{align_columns, format_time};
 use super::{Action, operator_name};
 use crate::operator::Operator;
-use crate::operator::attention::{Attention, Entry};
+use crate::operator::attention::{AttentionEntry, AttentionList};
 
 #[derive(Debug, Subcommand)]
 pub enum AttentionCommand {
@@ -31,11 +31,12 @@ pub(super) async fn run(
 ) -> Result<String, Box<dyn Error>> {
     match command {
         AttentionCommand::List => {
-            let Attention { items, more, more_broken_promises } = operator.attention().await?;
+            let AttentionList { items, more, more_broken_promises: more_given_up_requests } =
+                operator.attention_list().await?;
             if more {
                 print_error("there are more; they follow when these are done");
             }
-            if let Some(count) = more_broken_promises {
+            if let Some(count) = more_given_up_requests {
                 print_error(format_args!("{count} more of the kind broken_promise are not shown"));
             }
             Ok(if items.is_empty() { "nothing needs a person\n".into() } else { table(items) })
@@ -43,17 +44,17 @@ pub(super) async fn run(
         AttentionCommand::Dismiss { id, action } => {
             let reason = action.reason.clone();
             let remains = operator.dismiss(id, reason, operator_name(), action.dry_run).await?;
-            Ok(format!("the entry {}; {remains}\n", action.would("is dismissed")))
+            Ok(format!("the entry {}; {remains}\n", action.done_or_dry_run("is dismissed")))
         }
     }
 }
 
-fn table(items: Vec<Entry>) -> String {
+fn table(items: Vec<AttentionEntry>) -> String {
     let head = ["SINCE", "KIND", "ID", "ACCOUNT", "ORDER", "WHY"].map(String::from).to_vec();
-    let row = |entry: Entry| {
+    let row = |entry: AttentionEntry| {
         let id = entry.key.unwrap_or(entry.reservation_id);
         let order = entry.client_reference.unwrap_or_else(|| "-".into());
-        vec![time(entry.since), entry.kind, id, entry.account, order, entry.text]
+        vec![format_time(entry.since), entry.kind, id, entry.account, order, entry.text]
     };
-    columns([head].into_iter().chain(items.into_iter().map(row)).collect())
+    align_columns([head].into_iter().chain(items.into_iter().map(row)).collect())
 }

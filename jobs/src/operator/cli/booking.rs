@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 use super::Action;
 use crate::booking::adapter::{self, Lookup};
 use crate::booking::rest::Mapping;
-use crate::booking::{Context, sample};
+use crate::booking::{Context, probe_details};
 use crate::config::{self, BookingArgs, KeyArgs, Protocol};
 use crate::engine::settle::policy::Capabilities;
 use crate::operator::booking_check;
@@ -25,7 +25,7 @@ pub enum BookingCommand {
     Check {
         #[arg(long, value_name = "ITEM")]
         book: Option<String>,
-        #[arg(long, value_name = "JSON", requires = "book", value_parser = members)]
+        #[arg(long, value_name = "JSON", requires = "book", value_parser = fields)]
         with: Option<Map<String, Value>>,
     },
 }
@@ -49,14 +49,14 @@ pub struct CheckArgs {
     book: Option<String>,
     /// More fields of the request, such as
     /// '{"quantity":1,"contact":{"email":"me@example.com"}}'
-    #[arg(long, value_name = "JSON", requires = "book", value_parser = members)]
+    #[arg(long, value_name = "JSON", requires = "book", value_parser = fields)]
     with: Option<Map<String, Value>>,
     /// Also ask for the booked slot under a second reference, and expect a refusal
     #[arg(long, requires = "book")]
     clash: bool,
 }
 
-fn members(text: &str) -> Result<Map<String, Value>, String> {
+fn fields(text: &str) -> Result<Map<String, Value>, String> {
     serde_json::from_str(text).map_err(|error| format!("not a JSON object: {error}"))
 }
 
@@ -81,7 +81,7 @@ pub(super) async fn check(
     stop: &mut StopSignal,
 ) -> Result<String, Box<dyn Error>> {
     let conclusion = try_settings(booking, keys, arguments, stop).await?;
-    Ok(match booking.rest.mapping().and_then(|mapping| mapping.unproven_complete()) {
+    Ok(match booking.rest.mapping().and_then(|mapping| mapping.pagination_warning()) {
         Some(doubt) => format!("{conclusion}\nNOT PROVEN: {doubt}."),
         None => conclusion,
     })
@@ -112,19 +112,19 @@ async fn try_settings(
         |item| booking.rest.mapping().map_or(1, |mapping| mapping.max_quantity(item).min(2));
     let mut request = book
         .as_deref()
-        .map(|item| request(item, quantity(item), with.clone().unwrap_or_default()))
+        .map(|item| build_trial_request(item, quantity(item), with.clone().unwrap_or_default()))
         .transpose()?;
     if let Some((details, _)) = &mut request
         && details.starts_at.or(details.ends_at).is_none()
         && booking.rest.mapping().is_some_and(|mapping| mapping.needs_times(&details.item_code))
-        && let Some(near) = sample(&details.item_code)
+        && let Some(near) = probe_details(&details.item_code)
     {
         details.starts_at = near.starts_at;
         details.ends_at = near.ends_at;
     }
     let mapping: Option<&Mapping> = booking.rest.mapping().map(AsRef::as_ref);
     let items: Vec<_> =
-        mapping.into_iter().flat_map(Mapping::items_to_probe).filter_map(sample).collect();
+        mapping.into_iter().flat_map(Mapping::items_to_probe).filter_map(probe_details).collect();
     match book {
         Some(item) if mapping.is_some_and(|mapping| !mapping.has_cancel()) => show(&format!(
             "This check makes a REAL booking of {item} at {address}. The mapping has no [cancel], \
@@ -166,7 +166,7 @@ async fn try_settings(
             );
         }
         // The check of OCTO has read the products.
-        let probe = takes_any_path(booking, &address, items.first());
+        let probe = wrong_path_gives_not_found(booking, &address, items.first());
         if booking.protocol() != Protocol::Octo && stop.unless("the booking system", probe).await? {
             return Ok(format!(
                 "NOT PROVEN: {address} says that an unused reference is absent, but so does a \
@@ -179,12 +179,12 @@ async fn try_settings(
         );
     }
     let has_times = request.is_some_and(|(details, _)| details.starts_at.is_some());
-    Ok(conclusion(&findings, settings.capabilities, has_times, *clash))
+    Ok(format_findings(&findings, settings.capabilities, has_times, *clash))
 }
 
 /// What a check with `--book` has proven, and what it has not.
-fn conclusion(
-    findings: &booking_check::Findings,
+fn format_findings(
+    findings: &booking_check::CheckFindings,
     Capabilities { idempotent: deduplicates, lookup }: Capabilities,
     has_times: bool,
     clash: bool,
@@ -251,7 +251,7 @@ fn conclusion(
 }
 
 /// Whether a lookup below a path that does not exist also says "no such booking".
-async fn takes_any_path(
+async fn wrong_path_gives_not_found(
     booking: &BookingArgs,
     address: &str,
     details: Option<&Details>,
@@ -262,7 +262,7 @@ async fn takes_any_path(
     Ok(adapter::of(wrong).look_up(&context).await == Lookup::NotFound)
 }
 
-fn request(
+fn build_trial_request(
     item_code: &str,
     quantity: u16,
     with: Map<String, Value>,

@@ -30,11 +30,13 @@ pub(super) async fn run(
         return Ok("this BOOKING_URL is recorded already".into());
     }
     let origin = url.origin().ascii_serialization();
-    let audit = action.said(&format!("moved to {origin}"));
-    if !action.dry_run && !booking_system::note_move(db, &origin, &before, &after, &audit).await? {
+    let audit = action.audit_action(&format!("moved to {origin}"));
+    if !action.dry_run
+        && !booking_system::store_new_url(db, &origin, &before, &after, &audit).await?
+    {
         return Err("another process has just recorded its settings; run this again".into());
     }
-    Ok(action.would(&format!(
+    Ok(action.done_or_dry_run(&format!(
         "the move to {origin} is recorded; start all processes with the new BOOKING_URL"
     )))
 }

@@ -8,10 +8,10 @@ use clap::Subcommand;
 use entity::key::KeyState;
 use program::terminal::printable;
 
-use super::read_list;
+use super::read_booking_export;
 use crate::operator::Operator;
-use crate::operator::booking_list::{Export, ExportFormat, Flaw};
-use crate::operator::bookings::{Difference, Listed, Standing};
+use crate::operator::booking_list::{Export, ExportFormat, RowError};
+use crate::operator::bookings::{Difference, ListedBooking, ListedStatus};
 
 #[derive(Debug, Subcommand)]
 pub enum BookingsCommand {
@@ -38,11 +38,11 @@ pub async fn run(
     BookingsCommand::Compare { file, format, complete }: &BookingsCommand,
 ) -> Result<String, Box<dyn Error>> {
     let Export { list, skipped, unread, quantities, unread_quantities, forgotten, .. } =
-        read_list(operator, file.as_deref(), format, *complete).await?;
+        read_booking_export(operator, file.as_deref(), format, *complete).await?;
     // "Nothing is missing" must not mean "nothing was read". A total below the list hides no
     // booking.
-    let may_hide_a_booking = |flaw: &Flaw| {
-        list.ours.is_empty() || !unread.is_empty() || !matches!(flaw, Flaw::Fields { .. })
+    let may_hide_a_booking = |flaw: &RowError| {
+        list.ours.is_empty() || !unread.is_empty() || !matches!(flaw, RowError::Fields { .. })
     };
     if let Some((place, flaw)) = skipped.iter().find(|(_, flaw)| may_hide_a_booking(flaw)) {
         return Err(format!("{place} cannot be read: {flaw}").into());
@@ -78,7 +78,7 @@ pub async fn run(
             "",
         );
     }
-    for Listed { reference, booking_id } in &forgotten {
+    for ListedBooking { reference, booking_id } in &forgotten {
         differences += 1;
         line("missing", reference, booking_id, "");
     }
@@ -99,30 +99,30 @@ pub async fn run(
             continue;
         };
         let (what, status) = match standing {
-            Standing::Unclear(status) => ("unclear", format!("  status {status}")),
-            Standing::Confirmed | Standing::Cancelled => ("cancelled", String::new()),
+            ListedStatus::Unclear(status) => ("unclear", format!("  status {status}")),
+            ListedStatus::Confirmed | ListedStatus::Cancelled => ("cancelled", String::new()),
         };
         differences += 1;
         match difference {
-            Difference::Missing(Listed { reference, booking_id }) => {
+            Difference::Missing(ListedBooking { reference, booking_id }) => {
                 let key = operator.keys.find_by_reference(&reference).await?;
                 let parked = key.filter(|key| key.key_state() == KeyState::OutcomeUnknown);
                 let advice = parked.map(|key| format!("  parked; adopt it for {}", key.account));
                 line("missing", &reference, &booking_id, &(status + &advice.unwrap_or_default()));
             }
-            Difference::NotConfirmed(Listed { reference, booking_id }) => {
+            Difference::NotConfirmed(ListedBooking { reference, booking_id }) => {
                 line(what, &reference, &booking_id, &format!("{status}  here confirmed"));
             }
-            Difference::NotCancelled(Listed { reference, booking_id }) => {
+            Difference::NotCancelled(ListedBooking { reference, booking_id }) => {
                 line("booked", &reference, &booking_id, "  here cancelled");
             }
-            Difference::OtherBooking(Listed { reference, booking_id }, ours) => {
+            Difference::OtherBooking(ListedBooking { reference, booking_id }, ours) => {
                 line("differs", &reference, &booking_id, &format!("  here {ours}"));
             }
         }
     }
     if *complete {
-        for Listed { reference, booking_id } in operator.not_listed(&list.ours).await? {
+        for ListedBooking { reference, booking_id } in operator.not_listed(&list.ours).await? {
             differences += 1;
             line("unlisted", &reference, &booking_id, "");
         }

@@ -23,7 +23,7 @@ use super::reservations::{self, ReservationsCommand};
 use super::tokens::{self, TokenCommand};
 use super::webhooks::{self, WebhookCommand};
 use crate::booking::origin::warn_of_other_origin;
-use crate::config::{self, BookingArgs, DatabaseArgs, Follower, KeyArgs};
+use crate::config::{self, BookingArgs, DatabaseArgs, KeyArgs, ServerSettingsReader};
 use crate::gate::Priority;
 use crate::operator::Operator;
 use crate::wiring;
@@ -89,24 +89,28 @@ pub enum Bookings {
 #[must_use]
 pub fn uses_setting(command: &[&str], setting: &str) -> bool {
     // Each text is the beginning of the names of some settings.
-    const DATABASE: &[&str] = &["DATABASE_URL", "DATABASE_ACQUIRE_TIMEOUT"];
-    const CALLS: &[&str] = &["BOOKING_", "OCTO_"];
-    const WAITS: &[&str] = &["ABSENT_AFTER"];
-    const RESPONSES: &[&str] = &["KEY_RETENTION", "PUBLIC_URL"];
+    const DATABASE_SETTINGS: &[&str] = &["DATABASE_URL", "DATABASE_ACQUIRE_TIMEOUT"];
+    const BOOKING_SETTINGS: &[&str] = &["BOOKING_", "OCTO_"];
+    const WAIT_SETTINGS: &[&str] = &["ABSENT_AFTER"];
+    const RESPONSE_SETTINGS: &[&str] = &["KEY_RETENTION", "PUBLIC_URL"];
     let used: &[&[&str]] = match command {
         ["database", ..] => &[&["DATABASE_URL"]],
         ["booking", "moved"] => {
-            &[DATABASE, &["BOOKING_URL", "BOOKING_PROTOCOL", "BOOKING_MAPPING"]]
+            &[DATABASE_SETTINGS, &["BOOKING_URL", "BOOKING_PROTOCOL", "BOOKING_MAPPING"]]
         }
         ["booking", ..] if matches!(setting, "BOOKING_CONCURRENCY" | "BOOKING_RATE") => &[],
-        ["booking", ..] => &[CALLS, WAITS],
-        ["octo", ..] => &[CALLS],
-        ["webhook", "test"] => &[DATABASE, &["WEBHOOK_"]],
-        ["person", ..] => &[DATABASE, &["PUBLIC_URL"]],
-        ["keys" | "reservations", "list" | "show" | "park"] => &[DATABASE],
-        ["keys", "lookup" | "look-again" | "adopt"] | ["bookings", ..] => &[DATABASE, CALLS],
-        ["keys" | "reservations", ..] => &[DATABASE, CALLS, WAITS, RESPONSES],
-        _ => &[DATABASE],
+        ["booking", ..] => &[BOOKING_SETTINGS, WAIT_SETTINGS],
+        ["octo", ..] => &[BOOKING_SETTINGS],
+        ["webhook", "test"] => &[DATABASE_SETTINGS, &["WEBHOOK_"]],
+        ["person", ..] => &[DATABASE_SETTINGS, &["PUBLIC_URL"]],
+        ["keys" | "reservations", "list" | "show" | "park"] => &[DATABASE_SETTINGS],
+        ["keys", "lookup" | "look-again" | "adopt"] | ["bookings", ..] => {
+            &[DATABASE_SETTINGS, BOOKING_SETTINGS]
+        }
+        ["keys" | "reservations", ..] => {
+            &[DATABASE_SETTINGS, BOOKING_SETTINGS, WAIT_SETTINGS, RESPONSE_SETTINGS]
+        }
+        _ => &[DATABASE_SETTINGS],
     };
     used.iter().copied().flatten().any(|name| setting.starts_with(name))
 }
@@ -129,7 +133,10 @@ impl Command {
         let run = Box::pin(self.run_and_show(settings));
         match self {
             Self::Checks(Checks::Check(_)) | Self::Booking(_) | Self::Octo(_) => run.await,
-            _ => migration::locks::naming_holder(&settings.database.database_url, run).await,
+            _ => {
+                migration::locks::with_lock_holder_context(&settings.database.database_url, run)
+                    .await
+            }
         }
     }
 
@@ -138,7 +145,7 @@ impl Command {
         let database = settings.database;
         let (text, note) = match self {
             Self::Keys(command) => {
-                self.as_operator(settings, stop, async |operator, _| {
+                self.run_with_operator(settings, stop, async |operator, _| {
                     keys::run(operator, command).await
                 })
                 .await?
@@ -148,37 +155,37 @@ impl Command {
                 (stop.unless("the database", park::run(&keys, command)).await?, None)
             }
             Self::Bookings(Bookings::Compare(command)) => {
-                self.as_operator(settings, stop, async |operator, _| {
+                self.run_with_operator(settings, stop, async |operator, _| {
                     bookings::run(operator, command).await
                 })
                 .await?
             }
             Self::Bookings(Bookings::Refresh(command)) => {
-                self.as_operator(settings, stop, async |operator, _| {
+                self.run_with_operator(settings, stop, async |operator, _| {
                     refresh::run(operator, command).await
                 })
                 .await?
             }
             Self::Reservations(command) => {
-                self.as_operator(settings, stop, async |operator, settings| {
+                self.run_with_operator(settings, stop, async |operator, settings| {
                     reservations::run(operator, command, settings).await
                 })
                 .await?
             }
             Self::Attention(command) => {
-                self.as_operator(settings, stop, async |operator, _| {
+                self.run_with_operator(settings, stop, async |operator, _| {
                     attention::run(operator, command).await
                 })
                 .await?
             }
             Self::Person(command) => {
-                self.as_operator(settings, stop, async |operator, _| {
-                    person::run_any(operator, command).await
+                self.run_with_operator(settings, stop, async |operator, _| {
+                    person::erase_and_truncate_wal(operator, command).await
                 })
                 .await?
             }
             Self::Report(command) => {
-                self.as_operator(settings, stop, async |operator, _| {
+                self.run_with_operator(settings, stop, async |operator, _| {
                     Ok(report::run(operator, command).await?)
                 })
                 .await?
@@ -237,7 +244,7 @@ impl Command {
     }
 
     /// The others work with any `BOOKING_PROTOCOL`.
-    const fn may_ask_booking_system(&self) -> bool {
+    const fn may_call_booking_system(&self) -> bool {
         match self {
             Self::Keys(KeysCommand::List { .. } | KeysCommand::Show(_)) => false,
             Self::Keys(_) | Self::Bookings(_) => true,
@@ -255,13 +262,13 @@ impl Command {
             Self::Keys(KeysCommand::Release { force, .. } | KeysCommand::Resolve { force, .. }) => {
                 !*force
             }
-            _ => self.may_ask_booking_system(),
+            _ => self.may_call_booking_system(),
         }
     }
 
     /// Runs a command that works on keys or reservations, with the settings that follow the
     /// server's. It has no note for standard error.
-    async fn as_operator(
+    async fn run_with_operator(
         &self,
         own: Settings<'_>,
         stop: &mut StopSignal,
@@ -269,12 +276,14 @@ impl Command {
     ) -> Result<(String, Option<String>), Box<dyn Error>> {
         config::check(own.booking, own.keys)?;
         let keys = Keys::new(config::open_existing(own.database, stop).await?);
-        let follower = Follower::new(own.booking, own.keys);
+        let follower = ServerSettingsReader::new(own.booking, own.keys);
         let followed = stop.unless("the database", follower.read(keys.db())).await?;
         let used = Settings { booking: &followed.booking, keys: &followed.keys, ..own };
         let booking = match (used.booking.booking_url.clone(), followed.check_protocol()) {
-            (Some(url), Ok(())) => Some(wiring::connect(&keys, used.booking, url, stop).await?),
-            (Some(_), Err(why)) if self.may_ask_booking_system() => return Err(why.into()),
+            (Some(url), Ok(())) => {
+                Some(wiring::prepare_booking_system(&keys, used.booking, url, stop).await?)
+            }
+            (Some(_), Err(why)) if self.may_call_booking_system() => return Err(why.into()),
             _ => None,
         };
         let settings = config::settle_settings(used.booking, used.keys);
@@ -285,7 +294,7 @@ impl Command {
             if self.acts_on_booking_system() {
                 let check = follower.check_origin(keys.db(), &followed, &**system);
                 stop.unless("the booking system", check).await?;
-            } else if self.may_ask_booking_system() {
+            } else if self.may_call_booking_system() {
                 stop.unless("the database", warn_of_other_origin(keys.db(), url)).await?;
             }
         }

@@ -15,7 +15,7 @@ use super::many::{self, OneOrAll, Settle};
 use super::{Action, booking_id};
 use crate::booking::adapter::Lookup;
 use crate::config::{account, duration};
-use crate::operator::bookings::{self, Listed};
+use crate::operator::bookings::{self, ListedBooking};
 use crate::operator::{Finding, History, KeyName, KeyTrace, Operator, OperatorError};
 use crate::process::boot_clock::millis;
 
@@ -184,7 +184,7 @@ impl From<&Name> for KeyName {
     }
 }
 
-const NO_REFERENCE: &str =
+const INVALID_REFERENCE_MESSAGE: &str =
     "a reference is a UUID of version 7, or has the form that BOOKING_MAPPING gives it";
 
 fn reference(text: &str) -> Result<String, String> {
@@ -192,12 +192,12 @@ fn reference(text: &str) -> Result<String, String> {
     let may_be_a_form = text.len() > 12 && text.bytes().all(|byte| byte.is_ascii_alphanumeric());
     bookings::reference(text)
         .or_else(|| may_be_a_form.then(|| text.to_owned()))
-        .ok_or_else(|| NO_REFERENCE.into())
+        .ok_or_else(|| INVALID_REFERENCE_MESSAGE.into())
 }
 
 /// The id of the reservation of a reference. A form that nobody knows cannot be turned back, so it
 /// gets a new id and is returned beside it.
-async fn reservation_id<'a>(
+async fn resolve_or_generate_id<'a>(
     operator: &Operator,
     reference: &'a str,
 ) -> Result<(String, Option<&'a str>), Box<dyn Error>> {
@@ -205,8 +205,8 @@ async fn reservation_id<'a>(
         return Ok((reference.to_owned(), None));
     }
     let forms = operator.forms().await?;
-    match forms.references(reference).pop() {
-        _ if !forms.fits(reference) => Err(NO_REFERENCE.into()),
+    match forms.extract_references(reference).pop() {
+        _ if !forms.looks_like_hashed_reference(reference) => Err(INVALID_REFERENCE_MESSAGE.into()),
         Some(known) => Ok((known, None)),
         None => Ok((uuid::Uuid::now_v7().to_string(), Some(reference))),
     }
@@ -245,7 +245,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                     "there are more keys: add --limit NUMBER, or --after {last} for the next ones"
                 ));
             }
-            Ok(list(&keys))
+            Ok(format_key_table(&keys))
         }
         KeysCommand::Show(name) => {
             let found = operator.find(&name.into()).await?;
@@ -258,7 +258,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
             };
             let history = operator.history(found.reference()).await?;
             let mut text = match &found {
-                KeyTrace::Key(key) => show(key),
+                KeyTrace::Key(key) => format_key(key),
                 KeyTrace::Reservation(_) | KeyTrace::Journal(_) => {
                     let state = history
                         .nothing_done()
@@ -302,7 +302,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                     printable(&reservation.booking_id)
                 );
             }
-            Ok(text + &show_history(&history))
+            Ok(text + &format_history(&history))
         }
         KeysCommand::Lookup(name) => {
             let id = match operator.find(&name.into()).await {
@@ -314,26 +314,26 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                 }
                 Err(error) => return Err(error.into()),
             };
-            match operator.believed_lookup(&id).await? {
+            match operator.look_up_rejecting_stale(&id).await? {
                 Lookup::Unknown(_) if !operator.settings.capabilities.lookup => Ok(
                     "the booking system gave no clear answer: it has no lookups (BOOKING_LOOKUP, \
                         or no [find] in BOOKING_MAPPING)\n"
                         .into(),
                 ),
-                found => Ok(format!("{}\n", found_there(&found))),
+                found => Ok(format!("{}\n", describe_lookup(&found))),
             }
         }
         KeysCommand::LookAgain { which, action } => {
-            let Some(name) = which.one() else {
-                return many::look_again(operator, which, action).await;
+            let Some(name) = which.single_key_name() else {
+                return many::schedule_rechecks(operator, which, action).await;
             };
             let key = operator.find_key(&name).await?;
-            let said = (!action.dry_run).then(|| action.said("look again"));
+            let said = (!action.dry_run).then(|| action.audit_action("look again"));
             operator.recheck_soon(&key, said.as_ref()).await?;
             Ok(format!(
                 "{} {} with the next run of the release job\n",
                 key.reference,
-                action.would("is looked up")
+                action.done_or_dry_run("is looked up")
             ))
         }
         KeysCommand::Settle(settle) => many::settle(operator, settle).await,
@@ -346,9 +346,10 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
             booked,
             action,
         } => {
-            let (reference, form) = reservation_id(operator, reference).await?;
-            let listed = Listed { reference: reference.clone(), booking_id: booking_id.clone() };
-            let said = (!action.dry_run).then(|| action.said("adopted"));
+            let (reference, form) = resolve_or_generate_id(operator, reference).await?;
+            let listed =
+                ListedBooking { reference: reference.clone(), booking_id: booking_id.clone() };
+            let said = (!action.dry_run).then(|| action.audit_action("adopted"));
             let known_as = booking_reference.as_deref().or(form);
             let given = booked.as_ref().map(Into::into);
             let details = operator
@@ -361,7 +362,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                     said.as_ref(),
                 )
                 .await?;
-            let is = action.would("is a");
+            let is = action.done_or_dry_run("is a");
             Ok(format!(
                 "{reference} {is} confirmed reservation of {account}: {} {}\n",
                 details.quantity,
@@ -381,7 +382,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
     }
 }
 
-fn found_there(result: &Lookup) -> String {
+fn describe_lookup(result: &Lookup) -> String {
     match result {
         Lookup::Found(booking) => format!("booked as {}", printable(&booking.booking_id)),
         Lookup::Held => "on hold, not confirmed".into(),
@@ -391,7 +392,7 @@ fn found_there(result: &Lookup) -> String {
             "rejected or cancelled by the booking system".into()
         }
         Lookup::Unknown(why) => {
-            format!("the booking system gave no clear answer: {}", why.for_operator())
+            format!("the booking system gave no clear answer: {}", why.operator_message())
         }
     }
 }
@@ -405,7 +406,7 @@ async fn resolve(
 ) -> Result<String, OperatorError> {
     let key = operator.find_key(&name.into()).await?;
     let has_202 = operator.keys.marks(&key).await?.is_accepted;
-    let said = (!action.dry_run).then(|| action.said(&finding.said(key.operation)));
+    let said = (!action.dry_run).then(|| action.audit_action(&finding.said(key.operation)));
     let state =
         operator.settle(&key, finding, said.as_ref(), force).await.map_err(|why| why.error)?;
     let is = if action.dry_run { "would become" } else { "is" };
@@ -416,7 +417,7 @@ async fn resolve(
     Ok(text)
 }
 
-pub(super) fn list(keys: &[Record]) -> String {
+pub(super) fn format_key_table(keys: &[Record]) -> String {
     let mut text = String::from(
         "REFERENCE                             STATE            ATTEMPT  AGE_S  OPERATION          ACCOUNT\n",
     );
@@ -435,7 +436,7 @@ pub(super) fn list(keys: &[Record]) -> String {
     text
 }
 
-fn show(key: &Record) -> String {
+fn format_key(key: &Record) -> String {
     let at = |ms: i64| Timestamp::from_millis(ms).to_string();
     let or_none = |ms: Option<i64>| ms.map_or_else(|| "-".into(), at);
     let mut text = format!(
@@ -479,11 +480,11 @@ fn show(key: &Record) -> String {
     text
 }
 
-fn show_history(History { journal, actions }: &History) -> String {
+fn format_history(History { journal: call_log, actions }: &History) -> String {
     let mut text = String::from(
         "\nATTEMPT  AT                        WHAT     RESULT                         STATUS  TOOK_MS  WORKER\n",
     );
-    for entry in journal {
+    for entry in call_log {
         let _ = writeln!(
             text,
             "{:>7}  {:<24}  {:<7}  {:<29}  {:>6}  {:>7}  {}",

@@ -12,7 +12,7 @@ use entity::timestamp::Timestamp;
 use program::terminal::printable;
 
 use super::keys::operation;
-use super::{Action, operator_name, read_list};
+use super::{Action, operator_name, read_booking_export};
 use crate::config::duration;
 use crate::operator::booking_list::{Export, ExportFormat};
 use crate::operator::many::Decision;
@@ -39,7 +39,7 @@ pub struct OneOrAll {
 }
 
 impl OneOrAll {
-    pub(super) fn one(&self) -> Option<KeyName> {
+    pub(super) fn single_key_name(&self) -> Option<KeyName> {
         let key = self.key.clone()?;
         Some(match &self.account {
             Some(account) => {
@@ -77,7 +77,7 @@ pub struct Settle {
     reason: Option<String>,
 }
 
-fn unknown(account: Option<&String>, older_than: Option<Duration>) -> KeyFilter {
+fn unknown_outcome_filter(account: Option<&String>, older_than: Option<Duration>) -> KeyFilter {
     let state = Some(KeyState::OutcomeUnknown);
     KeyFilter {
         state,
@@ -87,7 +87,7 @@ fn unknown(account: Option<&String>, older_than: Option<Duration>) -> KeyFilter 
     }
 }
 
-pub(super) async fn look_again(
+pub(super) async fn schedule_rechecks(
     operator: &Operator,
     which: &OneOrAll,
     action: &Action,
@@ -96,14 +96,14 @@ pub(super) async fn look_again(
     let by = (!action.dry_run).then_some((&*action.reason, &*name));
     let mut text = String::new();
     let mut count = 0;
-    let mut filter = unknown(which.account.as_ref(), which.older_than);
+    let mut filter = unknown_outcome_filter(which.account.as_ref(), which.older_than);
     loop {
         let page = operator.next_page(&mut filter).await?;
         if page.is_empty() {
             break;
         }
         let decisions = page.into_iter().map(|key| (key, Decision::LookAgain)).collect();
-        for (key, done) in operator.follow_all(decisions, by).await {
+        for (key, done) in operator.apply_decisions(decisions, by).await {
             let Err(declined) = done else {
                 count += 1;
                 continue;
@@ -123,14 +123,18 @@ pub(super) async fn look_again(
 }
 
 pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<String, Box<dyn Error>> {
-    let export =
-        read_list(operator, Some(settle.bookings.as_path()), &settle.format, settle.complete)
-            .await?;
+    let export = read_booking_export(
+        operator,
+        Some(settle.bookings.as_path()),
+        &settle.format,
+        settle.complete,
+    )
+    .await?;
     let evidence = operator.evidence_of(&export, settle.listed_at).await?;
     let name = operator_name();
     let by = settle.reason.as_deref().filter(|_| settle.apply).map(|reason| (reason, &*name));
-    let mut text = how_it_was_read(&export);
-    let mut filter = unknown(settle.account.as_ref(), settle.older_than);
+    let mut text = format_parse_summary(&export);
+    let mut filter = unknown_outcome_filter(settle.account.as_ref(), settle.older_than);
     let mut settled = 0;
     let mut left = 0;
     loop {
@@ -163,7 +167,7 @@ pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<Strin
     Ok(text)
 }
 
-fn how_it_was_read(export: &Export) -> String {
+fn format_parse_summary(export: &Export) -> String {
     let Export { list, reference_column, booking_id_column, status_columns, skipped, .. } = export;
     let status = if status_columns.is_empty() {
         "none".into()

@@ -42,16 +42,16 @@ pub struct Action {
     dry_run: bool,
     /// Only for `person erase`, whose public variant can get no further field.
     #[arg(skip)]
-    ended: Option<person::Ended>,
+    ended: Option<person::ErasureByAge>,
 }
 
 impl Action {
-    fn said(&self, said: &str) -> OperatorAction {
+    fn audit_action(&self, said: &str) -> OperatorAction {
         OperatorAction { said: said.into(), reason: self.reason.clone(), operator: operator_name() }
     }
 
     /// `done`, or what a dry run says instead.
-    fn would(&self, done: &str) -> String {
+    fn done_or_dry_run(&self, done: &str) -> String {
         if self.dry_run { done.replacen("is ", "would be ", 1) } else { done.to_owned() }
     }
 }
@@ -78,7 +78,7 @@ fn time_or_date(text: &str) -> Result<Timestamp, &'static str> {
 }
 
 /// Reads a list of bookings; `-` or no file is standard input.
-async fn read_list(
+async fn read_booking_export(
     operator: &Operator,
     file: Option<&Path>,
     format: &ExportFormat,
@@ -97,7 +97,7 @@ async fn read_list(
         .map_err(|error| format!("{name}: {error}"))
 }
 
-/// The name for the audit, as `sudo` or the login set it.
+/// The name for the audit log, as `sudo` or the login set it.
 fn operator_name() -> String {
     let named = ["SUDO_USER", "USER", "LOGNAME"]
         .iter()

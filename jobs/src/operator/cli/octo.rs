@@ -25,9 +25,9 @@ pub async fn check(booking: &BookingArgs) -> Result<String, Box<dyn Error>> {
     };
     let supplier = config::octo(booking, url, None)?;
     match supplier.check().await {
-        Err(CheckError::Mistakes(mut mistakes)) => {
-            let last = mistakes.pop().unwrap_or_default();
-            mistakes.iter().for_each(print_error);
+        Err(CheckError::Mistakes(mut errors)) => {
+            let last = errors.pop().unwrap_or_default();
+            errors.iter().for_each(print_error);
             return Err(last.into());
         }
         checked => checked?,

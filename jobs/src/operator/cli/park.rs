@@ -28,7 +28,8 @@ pub(super) async fn run(keys: &Keys, park: &Park) -> Result<String, StoreError> 
     let operator = operator_name();
     let action = (!park.dry_run).then(|| OperatorAction { said: PARKED.into(), reason, operator });
     let parked = keys.park(action.as_ref()).await?;
-    let mut text = if parked.is_empty() { String::new() } else { super::keys::list(&parked) };
+    let mut text =
+        if parked.is_empty() { String::new() } else { super::keys::format_key_table(&parked) };
     let are = if park.dry_run { "would be" } else { "are" };
     let _ = writeln!(text, "{} keys {are} parked; go on with `bookings compare`", parked.len());
     Ok(text)

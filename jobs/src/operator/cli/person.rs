@@ -5,13 +5,13 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use clap::{ArgGroup, ArgMatches, FromArgMatches, Subcommand};
-use entity::lifecycle::{ErasedEnded, Person};
+use entity::lifecycle::{ErasureByAgeCounts, Person};
 use entity::timestamp::Timestamp;
 use program::terminal::{print_error, printable};
 
 use super::{Action, time_or_date};
 use crate::engine::representation;
-use crate::operator::person::Similar;
+use crate::operator::person::SimilarText;
 use crate::operator::{Operator, OperatorError};
 use crate::process::values::duration;
 
@@ -22,13 +22,13 @@ pub enum PersonCommand {
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Ended {
-    when: When,
+pub(super) struct ErasureByAge {
+    when: EndCutoff,
     undated_by_creation: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
-enum When {
+enum EndCutoff {
     By(Timestamp),
     Ago(Duration),
 }
@@ -49,7 +49,7 @@ enum Arguments {
         #[arg(long, value_name = "DATE", group = "whose", value_parser = time_or_date)]
         ended_before: Option<Timestamp>,
         /// All reservations that ended at least this long ago, such as 400d
-        #[arg(long, value_name = "DURATION", group = "whose", value_parser = age)]
+        #[arg(long, value_name = "DURATION", group = "whose", value_parser = parse_age)]
         older_than: Option<Duration>,
         /// Count a reservation without times as ended when it was made, even if its ticket is still
         /// valid
@@ -61,7 +61,7 @@ enum Arguments {
 }
 
 /// Somebody who writes `6m` for six months would erase nearly everybody.
-fn age(text: &str) -> Result<Duration, String> {
+fn parse_age(text: &str) -> Result<Duration, String> {
     if text.split(|c: char| !c.is_alphabetic()).any(|unit| unit == "m") {
         return Err("`m` would mean minutes; write days, such as 180d".into());
     }
@@ -78,8 +78,8 @@ impl FromArgMatches for PersonCommand {
             undated_by_creation,
             action,
         } = Arguments::from_arg_matches(matches)?;
-        let when = ended_before.map(When::By).or(older_than.map(When::Ago));
-        let ended = when.map(|when| Ended { when, undated_by_creation });
+        let when = ended_before.map(EndCutoff::By).or(older_than.map(EndCutoff::Ago));
+        let ended = when.map(|when| ErasureByAge { when, undated_by_creation });
         Ok(Self::Erase { reserved_by, reservation, action: Action { ended, ..action } })
     }
 
@@ -102,26 +102,26 @@ impl Subcommand for PersonCommand {
     }
 }
 
-/// As [`run`], and also for all reservations that have ended. It then empties the log of SQLite.
-pub(super) async fn run_any(
+/// Like [`run`], and also for all reservations that have ended. It then empties the log of SQLite.
+pub(super) async fn erase_and_truncate_wal(
     operator: &Operator,
     command: &PersonCommand,
 ) -> Result<String, Box<dyn Error>> {
     let PersonCommand::Erase { action, .. } = command;
     let done = match action.ended {
-        Some(ended) => erase_ended(operator, ended, action).await,
+        Some(ended) => erase_past_reservations(operator, ended, action).await,
         None => run(operator, command).await.map_err(Into::into),
     };
     // Also if nothing was erased: a second run makes up for a first one that could not do this.
     if !action.dry_run {
-        truncate_log(operator).await;
+        truncate_wal(operator).await;
     }
     done
 }
 
 /// The erasure has committed, so a failure here does not change the exit status.
-async fn truncate_log(operator: &Operator) {
-    let why = match operator.keys.db().truncate_log().await {
+async fn truncate_wal(operator: &Operator) {
+    let why = match operator.keys.db().truncate_wal().await {
         Ok(true) => return,
         Ok(false) => "another program, such as a backup, is using the database".into(),
         Err(error) => error.to_string(),
@@ -132,23 +132,23 @@ async fn truncate_log(operator: &Operator) {
     ));
 }
 
-async fn erase_ended(
+async fn erase_past_reservations(
     operator: &Operator,
-    Ended { when, undated_by_creation }: Ended,
+    ErasureByAge { when, undated_by_creation }: ErasureByAge,
     action: &Action,
 ) -> Result<String, Box<dyn Error>> {
     let now_ms = operator.keys.backlog().await?.now_ms;
     let by = match when {
-        When::By(by) => by,
-        When::Ago(age) => Timestamp::from_millis(now_ms - i64::try_from(age.as_millis())?),
+        EndCutoff::By(by) => by,
+        EndCutoff::Ago(age) => Timestamp::from_millis(now_ms - i64::try_from(age.as_millis())?),
     };
     if by > Timestamp::from_millis(now_ms) {
         return Err(format!("{by} is in the future, so nothing was erased").into());
     }
-    let said = (!action.dry_run).then(|| action.said("erased"));
+    let said = (!action.dry_run).then(|| action.audit_action("erased"));
     let response = representation::erased(&operator.settings.public_base);
     let erased = operator.keys.erase_ended(by, undated_by_creation, &response, said.as_ref()).await;
-    let ErasedEnded { reservations, keys, without_times, unsettled } =
+    let ErasureByAgeCounts { reservations, keys, without_times, unsettled } =
         erased.map_err(|error| format!("{error}; run the command again to erase the rest"))?;
     let done = if action.dry_run { "would be erased" } else { "erased" };
     Ok(format!(
@@ -167,7 +167,7 @@ pub async fn run(operator: &Operator, command: &PersonCommand) -> Result<String,
         (Some(name), _) => Person::Name(name.clone()),
         (None, id) => Person::OfReservation(id.clone().unwrap_or_default()),
     };
-    let said = (!action.dry_run).then(|| action.said("erased"));
+    let said = (!action.dry_run).then(|| action.audit_action("erased"));
     let erased = operator.erase(&person, said.as_ref()).await?;
     let waiting = if erased.unsettled > 0 {
         format!(", not settled yet: {}", erased.unsettled)
@@ -185,7 +185,7 @@ pub async fn run(operator: &Operator, command: &PersonCommand) -> Result<String,
         let _ =
             writeln!(text, "similar and left: {}; `--reservation ID` erases one", similar.len());
     }
-    for Similar { reservation_id, text: shown } in similar {
+    for SimilarText { reservation_id, text: shown } in similar {
         let _ = writeln!(text, "  {reservation_id}  {}", printable(&shown));
     }
     Ok(text)

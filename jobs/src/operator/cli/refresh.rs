@@ -7,15 +7,15 @@ use program::terminal::{show, show_progress};
 
 use super::operator_name;
 use crate::booking::Unknown;
-use crate::operator::refresh::{Options, RefreshReport, Refreshed, Refresher};
+use crate::operator::refresh::{RefreshOptions, RefreshOutcome, RefreshReport, Refresher};
 use crate::operator::{Operator, OperatorError};
 
-const PAGE: u64 = 100;
-/// How often a lookup is sent that gets 429. The gate pauses in between.
-const TRIES: u32 = 3;
+const PAGE_SIZE: u64 = 100;
+/// How often a lookup is sent that gets 429. A circuit breaker delays it in between.
+const MAX_TRIES: u32 = 3;
 /// After so many lookups in a row without a clear answer, the booking system is down. Each further
 /// one could take `BOOKING_TIMEOUT`.
-const GIVE_UP_AFTER: u64 = 10;
+const MAX_CONSECUTIVE_FAILURES: u64 = 10;
 
 #[derive(Debug, clap::Args)]
 pub struct Refresh {
@@ -28,7 +28,7 @@ pub struct Refresh {
 }
 
 #[derive(Debug, Default)]
-struct Counts {
+struct RefreshCounts {
     same: u64,
     cancelled: u64,
     /// Without `--follow-changes`, the summary does not name it.
@@ -40,10 +40,10 @@ struct Counts {
     unanswered_in_a_row: u64,
 }
 
-/// Asks about one reservation at a time: the gate of this process does not see the calls of the
-/// servers.
+/// Asks about one reservation at a time: the concurrency limiter of this process does not see the
+/// calls of the servers.
 ///
-/// Prints each finding at once, because a signal may end a long run. Returns the summary.
+/// Prints each finding immediately, because a signal may end a long run. Returns the summary.
 ///
 /// # Errors
 /// One line for the user, if some reservation could not be asked about. What was printed is stored.
@@ -64,26 +64,27 @@ pub(super) async fn run(
     let name = operator_name();
     let would = if dry_run { "would be " } else { "" };
     let options =
-        Options { follows_changes: follow_changes, asked_by: (!dry_run).then_some(&*name) };
+        RefreshOptions { follows_changes: follow_changes, asked_by: (!dry_run).then_some(&*name) };
     let ask = async |one: &Reservation| refresher.run(one, options).await;
-    let mut counts = Counts { changed: follow_changes.then_some(0), ..Counts::default() };
+    let mut counts =
+        RefreshCounts { changed: follow_changes.then_some(0), ..RefreshCounts::default() };
     let mut after = String::new();
-    while !counts.gives_up() {
-        let page = reservation::current(operator.keys.db(), &after, PAGE).await?;
+    while !counts.should_give_up() {
+        let page = reservation::current(operator.keys.db(), &after, PAGE_SIZE).await?;
         let Some(last) = page.last() else { break };
         after.clone_from(&last.id);
         for one in &page {
             let mut found = ask(one).await?;
-            for _ in 1..TRIES {
-                if found.result == Refreshed::Unanswered(Unknown::Status(429)) {
+            for _ in 1..MAX_TRIES {
+                if found.result == RefreshOutcome::Unanswered(Unknown::Status(429)) {
                     found = ask(one).await?;
                 }
             }
-            if let Some(finding) = counts.add(found, would) {
+            if let Some(finding) = counts.count_and_describe(found, would) {
                 show_progress("");
                 show(&format!("{}  {}  {finding}", one.id, one.booking_id));
             }
-            if counts.gives_up() {
+            if counts.should_give_up() {
                 break;
             }
             show_progress(&counts.summary(would));
@@ -94,7 +95,7 @@ pub(super) async fn run(
         return Ok(counts.summary(would));
     }
     show(&counts.summary(would));
-    let rest = if counts.gives_up() { ", and the rest was not asked about" } else { "" };
+    let rest = if counts.should_give_up() { ", and the rest was not asked about" } else { "" };
     Err(format!(
         "the booking system gave no clear answer for {} reservations{rest}",
         counts.unanswered
@@ -102,14 +103,14 @@ pub(super) async fn run(
     .into())
 }
 
-impl Counts {
+impl RefreshCounts {
     /// Returns the words for a finding that a person should see.
-    fn add(&mut self, found: RefreshReport, would: &str) -> Option<String> {
+    fn count_and_describe(&mut self, found: RefreshReport, would: &str) -> Option<String> {
         // An unreadable answer or a 404 may concern these reservations alone, and must not keep
         // every run from reaching the others.
         let is_outage = matches!(
             found.result,
-            Refreshed::Unanswered(
+            RefreshOutcome::Unanswered(
                 Unknown::TimedOut
                     | Unknown::Disconnected
                     | Unknown::Status(401 | 407 | 408 | 429 | 500..)
@@ -117,19 +118,22 @@ impl Counts {
         );
         self.unanswered_in_a_row = if is_outage { self.unanswered_in_a_row + 1 } else { 0 };
         let (count, words) = match found.result {
-            Refreshed::Same => (&mut self.same, None),
-            Refreshed::Cancelled => (&mut self.cancelled, Some(format!("{would}cancelled"))),
-            Refreshed::Changed(members) => {
-                let words = format!("{would}changed: {}", members.join(", "));
+            RefreshOutcome::Same => (&mut self.same, None),
+            RefreshOutcome::Cancelled => (&mut self.cancelled, Some(format!("{would}cancelled"))),
+            RefreshOutcome::Changed(fields) => {
+                let words = format!("{would}changed: {}", fields.join(", "));
                 (self.changed.get_or_insert(0), Some(words))
             }
-            Refreshed::Differs(members) => {
-                (&mut self.differ, Some(format!("differs: {}", members.join(", "))))
+            RefreshOutcome::Differs(fields) => {
+                (&mut self.differ, Some(format!("differs: {}", fields.join(", "))))
             }
-            Refreshed::NotFound => (&mut self.not_found, Some("not found".into())),
-            Refreshed::Busy => (&mut self.busy, Some("skipped: its caller is changing it".into())),
-            Refreshed::Unanswered(why) => {
-                let why = found.fault.map_or_else(|| why.to_string(), |fault| fault.for_operator());
+            RefreshOutcome::NotFound => (&mut self.not_found, Some("not found".into())),
+            RefreshOutcome::Busy => {
+                (&mut self.busy, Some("skipped: its caller is changing it".into()))
+            }
+            RefreshOutcome::Unanswered(why) => {
+                let why =
+                    found.fault.map_or_else(|| why.to_string(), |fault| fault.operator_message());
                 (&mut self.unanswered, Some(format!("no clear answer: {why}")))
             }
         };
@@ -137,8 +141,8 @@ impl Counts {
         words
     }
 
-    const fn gives_up(&self) -> bool {
-        self.unanswered_in_a_row >= GIVE_UP_AFTER
+    const fn should_give_up(&self) -> bool {
+        self.unanswered_in_a_row >= MAX_CONSECUTIVE_FAILURES
     }
 
     fn summary(&self, would: &str) -> String {
@@ -163,11 +167,11 @@ mod tests {
             (Unknown::Status(404), false),
             (Unknown::Unreadable, false),
         ] {
-            let mut counts = Counts::default();
-            for _ in 0..GIVE_UP_AFTER {
-                counts.add(RefreshReport::unanswered(why.clone().into()), "");
+            let mut counts = RefreshCounts::default();
+            for _ in 0..MAX_CONSECUTIVE_FAILURES {
+                counts.count_and_describe(RefreshReport::inconclusive(why.clone().into()), "");
             }
-            assert_eq!(counts.gives_up(), gives_up, "{why}");
+            assert_eq!(counts.should_give_up(), gives_up, "{why}");
         }
     }
 }

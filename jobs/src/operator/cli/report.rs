@@ -29,7 +29,7 @@ const GROUPS: [&str; 8] = [
     counts::CONFLICTS,
     counts::UNKNOWN,
     counts::SETTLED,
-    counts::BROKEN_PROMISES,
+    counts::GIVEN_UP_REQUESTS,
 ];
 
 /// Prints what happened: a line per day, and the sums with their details.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, SecondsFormat, Utc};
 use clap::Subcommand;
-use entity::tables::reservation::{self, Cursor, Selection, Status};
+use entity::tables::reservation::{self, Cursor, ListSelection, Status};
 use entity::timestamp::Timestamp;
 use poem_openapi::types::ToJSON;
 use program::terminal::{print_error, printable};
@@ -18,9 +18,11 @@ use unicode_width::UnicodeWidthStr as _;
 use super::{Action, Settings, operator_name, time_or_date};
 use crate::config::{self, account};
 use crate::engine::settle::Settler;
-use crate::engine::settle::journal::Journal;
+use crate::engine::settle::journal::CallLog;
 use crate::operator::cancel::cancel;
-use crate::operator::story::{Listed, Matches, Story, Unsent, search_text};
+use crate::operator::reservation_detail::{
+    AccountReservation, ReservationDetail, SearchMatches, UnsentOrder, search_text,
+};
 use crate::operator::{Operator, OperatorError};
 use crate::process::telemetry::worker_id;
 
@@ -100,12 +102,12 @@ pub(super) async fn run(
             if *json {
                 return Ok(json_line(&matches));
             }
-            let Matches { items, more, closed_in, unsent } = matches;
+            let SearchMatches { items, more, closed_in, unsent } = matches;
             for account in closed_in {
                 print_error(format_args!("the account {account} has closed this order for good"));
             }
             if let Some(unsent) = unsent {
-                print_error(why_unsent(&unsent));
+                print_error(describe_unsent_order(&unsent));
             }
             if more {
                 print_error("more reservations match; add a first name, or use the order number");
@@ -114,23 +116,23 @@ pub(super) async fn run(
         }
         ReservationsCommand::List { filters, json, .. } => list(operator, filters, *json).await,
         ReservationsCommand::Show { id, json } => {
-            let story = match operator.story(id).await? {
-                Some(story) => story,
-                None => of_order(operator, id).await?,
+            let detail = match operator.reservation_detail(id).await? {
+                Some(detail) => detail,
+                None => find_by_order_number(operator, id).await?,
             };
-            Ok(if *json { json_line(&story) } else { show(&story) })
+            Ok(if *json { json_line(&detail) } else { format_detail(&detail) })
         }
         ReservationsCommand::Cancel { id, here_only, action } => {
-            let seen = operator.cancellable(id, None, *here_only).await?;
+            let seen = operator.find_cancellable(id, None, *here_only).await?;
             let reason = action.reason.clone();
             let by = operator_name();
             match (action.dry_run, here_only) {
                 (true, _) => {}
-                (false, true) => operator.cancel_here(&seen, reason, by).await?,
+                (false, true) => operator.cancel_locally(&seen, reason, by).await?,
                 (false, false) => {
-                    let (settler, journal) = worker(operator, settings)?;
+                    let (settler, call_log) = build_settler(operator, settings)?;
                     let is_done = cancel(&settler, &seen, reason, by).await;
-                    journal.close().await;
+                    call_log.close().await;
                     if !is_done? {
                         return Err("the outcome is not known yet; the release job goes on, and \
                              `reservations show` tells the result"
@@ -139,16 +141,19 @@ pub(super) async fn run(
                 }
             }
             let only = if *here_only { " here only" } else { "" };
-            let done = action.would(&format!("is cancelled{only}"));
+            let done = action.done_or_dry_run(&format!("is cancelled{only}"));
             Ok(format!("the reservation {} {done}\n", seen.id()))
         }
     }
 }
 
-async fn of_order(operator: &Operator, number: &str) -> Result<Story, Box<dyn Error>> {
-    const NONE: &str = "there is no reservation with this id or order number";
-    let number = search_text(number).map_err(|_| NONE)?;
-    let Matches { items, unsent, .. } = operator.search(&number).await?;
+async fn find_by_order_number(
+    operator: &Operator,
+    number: &str,
+) -> Result<ReservationDetail, Box<dyn Error>> {
+    const NOT_FOUND_MESSAGE: &str = "there is no reservation with this id or order number";
+    let number = search_text(number).map_err(|_| NOT_FOUND_MESSAGE)?;
+    let SearchMatches { items, unsent, .. } = operator.search(&number).await?;
     let with = |number: &str| -> Vec<_> {
         items.iter().filter(|one| one.has_order(number)).map(|one| &*one.reservation.id).collect()
     };
@@ -157,10 +162,13 @@ async fn of_order(operator: &Operator, number: &str) -> Result<Story, Box<dyn Er
         found = with(&format!("#{number}"));
     }
     match &found[..] {
-        [] => Err(unsent.as_ref().map_or_else(|| NONE.into(), why_unsent).into()),
+        [] => Err(unsent
+            .as_ref()
+            .map_or_else(|| NOT_FOUND_MESSAGE.into(), describe_unsent_order)
+            .into()),
         [id] => {
-            unsent.iter().map(why_unsent).for_each(print_error);
-            Ok(operator.story(id).await?.ok_or(NONE)?)
+            unsent.iter().map(describe_unsent_order).for_each(print_error);
+            Ok(operator.reservation_detail(id).await?.ok_or(NOT_FOUND_MESSAGE)?)
         }
         ids => {
             Err(format!("several have this order number; show one of {}", ids.join(", ")).into())
@@ -168,8 +176,8 @@ async fn of_order(operator: &Operator, number: &str) -> Result<Story, Box<dyn Er
     }
 }
 
-fn why_unsent(Unsent { account, at, why, .. }: &Unsent) -> String {
-    format!("the account {account} last sent this order at {}, and {why}", time(*at))
+fn describe_unsent_order(UnsentOrder { account, at, why, .. }: &UnsentOrder) -> String {
+    format!("the account {account} last sent this order at {}, and {why}", format_time(*at))
 }
 
 /// JSON escapes only the control characters of ASCII, and others act on a terminal too.
@@ -185,24 +193,32 @@ fn json_line(value: &impl ToJSON) -> String {
     line + "\n"
 }
 
-/// A worker takes its turns itself, so it needs the booking system without the operator's gate.
-fn worker(
+/// A worker takes its slots itself, so it needs the booking system without the operator's
+/// concurrency limiter.
+fn build_settler(
     operator: &Operator,
     Settings { booking, .. }: Settings<'_>,
-) -> Result<(Settler, Journal), Box<dyn Error>> {
+) -> Result<(Settler, CallLog), Box<dyn Error>> {
     let url = booking.booking_url.clone().ok_or(OperatorError::NoBookingSystem)?;
     let system = config::booking_system(booking, url, None)?;
     let keys = operator.keys.clone();
     let settings = operator.settings.clone();
-    let journal = Journal::start(keys.db().clone(), worker_id());
-    let gate = config::gate(booking);
+    let call_log = CallLog::start(keys.db().clone(), worker_id());
+    let limiter = config::gate(booking);
     let tasks = TaskTracker::new();
     // No caller has a 202 from this process.
     let system = crate::booking::adapter::of(system);
     let retry_accepted_for = Duration::ZERO;
-    let settler =
-        Settler::of_parts(keys, system, gate, settings, retry_accepted_for, journal.clone(), tasks);
-    Ok((settler, journal))
+    let settler = Settler::from_parts(
+        keys,
+        system,
+        limiter,
+        settings,
+        retry_accepted_for,
+        call_log.clone(),
+        tasks,
+    );
+    Ok((settler, call_log))
 }
 
 async fn list(
@@ -210,7 +226,7 @@ async fn list(
     filters: &Filters,
     json: bool,
 ) -> Result<String, Box<dyn Error>> {
-    let selection = Selection {
+    let selection = ListSelection {
         account: filters.account.clone(),
         status: filters.status,
         client_reference: None,
@@ -219,12 +235,12 @@ async fn list(
         starts_before: filters.starts_before,
         after: filters.cursor.clone(),
     };
-    if !selection.fits_its_cursor() {
+    if !selection.cursor_matches_sort() {
         return Err("--cursor belongs to a list with other filters".into());
     }
     let (page, next) =
         reservation::select(operator.keys.db(), selection, filters.limit.into()).await?;
-    let items: Vec<_> = page.iter().map(Listed::from).collect();
+    let items: Vec<_> = page.iter().map(AccountReservation::from).collect();
     if json {
         let next_cursor = next.as_ref().map(Cursor::to_string);
         return Ok(json_line(&json!({"items": items.to_json(), "next_cursor": next_cursor})));
@@ -235,17 +251,17 @@ async fn list(
     Ok(table(&items))
 }
 
-fn table(items: &[Listed]) -> String {
+fn table(items: &[AccountReservation]) -> String {
     // Cron would mail it.
     if items.is_empty() && std::io::stderr().is_terminal() {
         print_error("no reservation matches");
     }
     let head = ["ID", "STATUS", "START", "QUANTITY", "ITEM", "ACCOUNT", "ORDER", "GUEST"];
-    let row = |Listed { account, reservation: one, .. }: &Listed| {
+    let row = |AccountReservation { account, reservation: one, .. }: &AccountReservation| {
         vec![
             one.id.clone(),
-            plain(&json!(one.status)),
-            one.starts_at.map_or_else(|| "-".into(), time),
+            unquoted_text(&json!(one.status)),
+            one.starts_at.map_or_else(|| "-".into(), format_time),
             one.quantity.to_string(),
             one.item_code.clone(),
             account.clone(),
@@ -253,11 +269,17 @@ fn table(items: &[Listed]) -> String {
             one.reserved_by.clone(),
         ]
     };
-    columns([head.map(String::from).to_vec()].into_iter().chain(items.iter().map(row)).collect())
+    align_columns(
+        [head.map(String::from).to_vec()].into_iter().chain(items.iter().map(row)).collect(),
+    )
 }
 
-fn show(
-    Story { now: Listed { account, reservation: one, .. }, history, values_missing }: &Story,
+fn format_detail(
+    ReservationDetail {
+        now: AccountReservation { account, reservation: one, .. },
+        history,
+        values_missing,
+    }: &ReservationDetail,
 ) -> String {
     let contact = one.contact.as_ref();
     let facts = [
@@ -277,27 +299,27 @@ fn show(
         ("booking id", json!(one.booking_id)),
     ];
     let facts = facts.iter().filter(|(_, value)| !value.is_null());
-    let facts = facts.map(|(name, value)| vec![(*name).to_owned(), plain(value)]);
+    let facts = facts.map(|(name, value)| vec![(*name).to_owned(), unquoted_text(value)]);
     let steps = history.iter().map(|step| {
         let values = step.values.as_ref().map(|values| values.0.to_string());
         let by = step.by.as_ref().map(|by| format!("by {by}"));
         let by = by.map(|by| step.by_account.iter().fold(by, |by, of| format!("{by} of {of}")));
         let key = step.key.as_ref().filter(|_| step.result == "pending");
-        let stands = step.booking_stands.map(|_| "the booking stands".to_owned());
-        let more = [values, step.reason.clone(), step.text.clone(), stands, by];
+        let is_active = step.booking_stands.map(|_| "the booking stands".to_owned());
+        let more = [values, step.reason.clone(), step.text.clone(), is_active, by];
         let more = more.into_iter().flatten().chain(key.map(|key| format!("key {key}")));
         let more = more.collect::<Vec<_>>().join("; ");
-        vec![time(step.at), step.what.clone(), step.result.clone(), more]
+        vec![format_time(step.at), step.what.clone(), step.result.clone(), more]
     });
     let missing = values_missing.map_or("", |_| "\nsome earlier values were not kept\n");
-    format!("{}\n{}{missing}", columns(facts.collect()), columns(steps.collect()))
+    format!("{}\n{}{missing}", align_columns(facts.collect()), align_columns(steps.collect()))
 }
 
-fn plain(value: &Value) -> String {
+fn unquoted_text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), Into::into)
 }
 
-pub(super) fn time(at: DateTime<Utc>) -> String {
+pub(super) fn format_time(at: DateTime<Utc>) -> String {
     at.to_rfc3339_opts(SecondsFormat::Secs, true)
 }
 
@@ -307,7 +329,7 @@ fn pad(cell: &str, width: usize) -> String {
 }
 
 /// Aligns the cells. What a guest wrote must not act on the terminal.
-pub(super) fn columns(mut rows: Vec<Vec<String>>) -> String {
+pub(super) fn align_columns(mut rows: Vec<Vec<String>>) -> String {
     rows.iter_mut().flatten().for_each(|cell| *cell = printable(cell).into_owned());
     let width = |column: usize| rows.iter().map(|row| row[column].width()).max();
     let widths: Vec<_> = (0..rows.first().map_or(0, Vec::len)).filter_map(width).collect();

@@ -89,7 +89,7 @@ pub async fn run(
                         |one| one.token_sha256 == token.token_sha256
                     ).map(|one| one.last_used_at_ms).collect();
                 let last = uses.iter().copied().max();
-                // Each process notes its use once a minute, so an older note is of one that has
+                // Each process records its use once a minute, so an older note is of one that has
                 // stopped.
                 let processes = uses.iter().filter(
                     |at_ms| last.is_some_and(|last| **at_ms > last - 120_000)

@@ -5,13 +5,13 @@ use std::time::Duration;
 use clap::Subcommand;
 use entity::database::{Database, StoreError};
 use entity::tables::api_token::{self, LOCAL_ACCOUNT};
-use entity::tables::webhook::{self, Again, Event, EventFilter, Webhook};
+use entity::tables::webhook::{self, Event, EventFilter, ResendSelection, Webhook};
 use entity::timestamp::Timestamp;
 use program::terminal::printable;
 
 use crate::config::{account, duration};
 use crate::process::boot_clock::millis;
-use crate::webhooks::{self as sender, Receiver, Verdict};
+use crate::webhooks::{self as sender, DeliveryVerdict, Receiver};
 
 #[derive(Debug, Subcommand)]
 pub enum WebhookCommand {
@@ -94,7 +94,7 @@ pub async fn run(
     Ok(match command {
         WebhookCommand::Create { account, url, allow_private } => {
             let secret = sender::new_secret();
-            let hint = why_no_events(db, account).await?;
+            let hint = missing_token_hint(db, account).await?;
             let id = webhook::create(db, account, url, &secret, *allow_private).await?;
             let made = format!(
                 "webhook {id} gets the events of {account} from now on; try it with \
@@ -102,7 +102,7 @@ pub async fn run(
             );
             (format!("{secret}\n"), Some(made + hint))
         }
-        WebhookCommand::List => (webhook::all(db).await?.iter().map(line).collect(), None),
+        WebhookCommand::List => (webhook::all(db).await?.iter().map(webhook_line).collect(), None),
         WebhookCommand::Delete { id } => {
             changed(webhook::delete(db, *id).await?)?;
             (String::new(), Some("deleted".into()))
@@ -130,7 +130,7 @@ pub async fn run(
             )?;
             let event = webhook::test_event(db, &webhook).await?;
             let answer = Receiver::new(webhook)?.send(&event).await;
-            if answer.verdict != Verdict::Delivered {
+            if answer.verdict != DeliveryVerdict::Delivered {
                 return Err(format!("not delivered: {}", answer.text).into());
             }
             (format!("delivered: {}\n", answer.text), None)
@@ -150,9 +150,9 @@ pub async fn run(
         }
         WebhookCommand::SendAgain { event, webhook, since } => {
             let which = match (event, webhook, since) {
-                (Some(id), ..) => Again::One { id: *id },
+                (Some(id), ..) => ResendSelection::One { id: *id },
                 (None, Some(webhook_id), Some(since)) => {
-                    Again::Since { webhook_id: *webhook_id, ms_ago: millis(*since) }
+                    ResendSelection::Since { webhook_id: *webhook_id, ms_ago: millis(*since) }
                 }
                 _ => return Err("name an event, or a webhook and --since".into()),
             };
@@ -173,7 +173,7 @@ pub async fn run(
 }
 
 /// Says so if no reservation can belong to the account now. A misspelt account would go unnoticed.
-async fn why_no_events(db: &Database, account: &str) -> Result<&'static str, StoreError> {
+async fn missing_token_hint(db: &Database, account: &str) -> Result<&'static str, StoreError> {
     let tokens = api_token::all(db).await?;
     let has_token =
         tokens.iter().any(|token| token.account == account && token.revoked_at_ms.is_none());
@@ -186,15 +186,18 @@ async fn why_no_events(db: &Database, account: &str) -> Result<&'static str, Sto
     })
 }
 
-fn at(ms: i64) -> String {
+fn format_time(ms: i64) -> String {
     Timestamp::from_millis(ms).to_string()
 }
 
-fn line(webhook: &Webhook) -> String {
+fn webhook_line(webhook: &Webhook) -> String {
     let Webhook { id, account, url, created_at_ms, disabled_at_ms, waiting, .. } = webhook;
-    let state =
-        disabled_at_ms.map_or_else(|| "on".to_owned(), |off| format!("off since {}", at(off)));
-    format!("{id}  {account}  {url}  created {}  {state}  {waiting} waiting\n", at(*created_at_ms))
+    let state = disabled_at_ms
+        .map_or_else(|| "on".to_owned(), |off| format!("off since {}", format_time(off)));
+    format!(
+        "{id}  {account}  {url}  created {}  {state}  {waiting} waiting\n",
+        format_time(*created_at_ms)
+    )
 }
 
 fn event_line(event: &Event) -> String {
@@ -213,6 +216,6 @@ fn event_line(event: &Event) -> String {
     format!(
         "{id}  {}  webhook {webhook_id}  {event_type}  {reservation_id}  {state}  attempts: \
          {attempts}  last answer: {answer}\n",
-        at(*created_at_ms)
+        format_time(*created_at_ms)
     )
 }

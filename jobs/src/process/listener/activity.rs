@@ -15,7 +15,7 @@ use hyper::body::{Body, Frame, SizeHint};
 ///
 /// Relaxed atomics are enough: a reader that misses the latest change reads again soon.
 #[derive(Debug)]
-pub(super) struct Activity {
+pub(super) struct ConnectionActivity {
     began: Instant,
     /// Milliseconds after `began`.
     active_at_ms: AtomicU64,
@@ -31,7 +31,7 @@ pub(super) struct Activity {
     responding: AtomicUsize,
 }
 
-impl Activity {
+impl ConnectionActivity {
     pub(super) fn new() -> Self {
         Self {
             began: Instant::now(),
@@ -47,22 +47,22 @@ impl Activity {
 
     /// The handler of the request counts as running until the result is dropped or becomes a
     /// response.
-    pub(super) fn request_begins(self: &Arc<Self>, version: Version) -> Running {
+    pub(super) fn request_begins(self: &Arc<Self>, version: Version) -> HandlerGuard {
         self.head_began_ms.store(0, Ordering::Relaxed);
         self.is_http2.store(version == Version::HTTP_2, Ordering::Relaxed);
         self.saw_request.store(true, Ordering::Relaxed);
         self.running.fetch_add(1, Ordering::Relaxed);
-        Running(Arc::clone(self))
+        HandlerGuard(Arc::clone(self))
     }
 
     /// Until the result is dropped, the caller may send the body of a request.
-    pub(super) fn body_begins(self: &Arc<Self>) -> Receiving {
+    pub(super) fn body_begins(self: &Arc<Self>) -> ReceivingGuard {
         self.receiving.fetch_add(1, Ordering::Relaxed);
-        Receiving(Arc::clone(self))
+        ReceivingGuard(Arc::clone(self))
     }
 
     /// Called with the bytes that the caller sent. Between two requests they begin a head.
-    pub(super) fn received(&self, bytes: &[u8]) {
+    pub(super) fn on_bytes_received(&self, bytes: &[u8]) {
         let busy = [&self.running, &self.responding, &self.receiving]
             .iter()
             .any(|count| count.load(Ordering::Relaxed) > 0);
@@ -110,25 +110,25 @@ impl Activity {
     }
 }
 
-pub(super) struct Receiving(Arc<Activity>);
+pub(super) struct ReceivingGuard(Arc<ConnectionActivity>);
 
-impl Drop for Receiving {
+impl Drop for ReceivingGuard {
     fn drop(&mut self) {
         self.0.touch();
         self.0.receiving.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
-pub(super) struct Running(Arc<Activity>);
+pub(super) struct HandlerGuard(Arc<ConnectionActivity>);
 
-impl Running {
+impl HandlerGuard {
     pub(super) fn response_begins<B>(self, body: B) -> TrackedBody<B> {
         self.0.responding.fetch_add(1, Ordering::Relaxed);
         TrackedBody { body, activity: Arc::clone(&self.0) }
     }
 }
 
-impl Drop for Running {
+impl Drop for HandlerGuard {
     fn drop(&mut self) {
         self.0.touch();
         self.0.running.fetch_sub(1, Ordering::Relaxed);
@@ -138,7 +138,7 @@ impl Drop for Running {
 /// The body of a response. The response counts as unfinished until hyper has taken all of it.
 pub(super) struct TrackedBody<B> {
     body: B,
-    activity: Arc<Activity>,
+    activity: Arc<ConnectionActivity>,
 }
 
 impl<B: Body + Unpin> Body for TrackedBody<B> {

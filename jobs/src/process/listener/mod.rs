@@ -32,7 +32,7 @@ use tokio_util::io::InspectReader;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use activity::Activity;
+use activity::ConnectionActivity;
 use unread_body::UnreadBody;
 
 /// How long a connection may stay open while it closes and no request is running.
@@ -95,10 +95,10 @@ pub fn serve(
     grace: Duration,
 ) -> impl Future<Output = usize> {
     // With one type for all endpoints, the code of HTTP is compiled once.
-    accept(listener, endpoint.map_to_response().boxed(), limits, shutdown, grace)
+    run_accept_loop(listener, endpoint.map_to_response().boxed(), limits, shutdown, grace)
 }
 
-async fn accept(
+async fn run_accept_loop(
     listener: TcpListener,
     endpoint: BoxEndpoint<'static>,
     limits: Limits,
@@ -154,7 +154,7 @@ async fn accept(
 }
 
 /// These errors mean that one connection broke before it was accepted. The next one can be accepted
-/// at once.
+/// immediately.
 fn concerns_one_connection(error: &io::Error) -> bool {
     matches!(
         error.kind(),
@@ -178,7 +178,7 @@ impl Connection {
         let _ = stream.set_nodelay(true);
         let Ok(local) = stream.local_addr() else { return };
         let local = LocalAddr(local.into());
-        let activity = Arc::new(Activity::new());
+        let activity = Arc::new(ConnectionActivity::new());
 
         let service = hyper::service::service_fn(|mut request: hyper::Request<Incoming>| {
             let running = activity.request_begins(request.version());
@@ -207,8 +207,9 @@ impl Connection {
             })
         });
         let received = Arc::clone(&activity);
-        let stream = InspectReader::new(stream, move |bytes: &[u8]| received.received(bytes));
-        let builder = protocols();
+        let stream =
+            InspectReader::new(stream, move |bytes: &[u8]| received.on_bytes_received(bytes));
+        let builder = http_connection_builder();
         let mut http = pin!(builder.serve_connection(TokioIo::new(stream), service));
         let mut closing = false;
         let mut timer = pin!(sleep(self.limits.head_timeout));
@@ -252,7 +253,7 @@ impl Connection {
     }
 
     /// Returns how long the connection may stay idle from now on, or zero if it must close.
-    fn time_left(&self, activity: &Activity, closing: bool) -> Duration {
+    fn time_left(&self, activity: &ConnectionActivity, closing: bool) -> Duration {
         let (limit, since) = if activity.is_responding() {
             (self.limits.stall_timeout, activity.idle_for())
         } else if closing {
@@ -291,7 +292,7 @@ fn unknown_transfer_coding() -> poem::Response {
         .finish()
 }
 
-fn protocols() -> auto::Builder<TokioExecutor> {
+fn http_connection_builder() -> auto::Builder<TokioExecutor> {
     let mut builder = auto::Builder::new(TokioExecutor::new());
     builder.http1().timer(TokioTimer::new()).header_read_timeout(None);
     builder

@@ -13,7 +13,7 @@ use hyper::body::Bytes;
 use poem::http::header;
 use poem::{Body, Request};
 
-use super::activity::Receiving;
+use super::activity::ReceivingGuard;
 
 const LIMIT_BYTES: usize = 8 * 1024 * 1024;
 const LIMIT_TIME: Duration = Duration::from_secs(5);
@@ -24,13 +24,13 @@ type Chunks = Fuse<BoxStream<'static, std::io::Result<Bytes>>>;
 #[derive(Clone)]
 pub(super) struct UnreadBody {
     chunks: Arc<Mutex<Chunks>>,
-    _receiving: Arc<Receiving>,
+    _receiving: Arc<ReceivingGuard>,
 }
 
 impl UnreadBody {
     /// Returns `None` if there is no body, or if the caller waits for `100 Continue` before it
     /// sends the body.
-    pub(super) fn of(request: &mut Request, receiving: Receiving) -> Option<Self> {
+    pub(super) fn of(request: &mut Request, receiving: ReceivingGuard) -> Option<Self> {
         let headers = request.headers();
         let has_body = headers.contains_key(header::TRANSFER_ENCODING)
             || headers.get(header::CONTENT_LENGTH).is_some_and(|length| length.as_bytes() != b"0");

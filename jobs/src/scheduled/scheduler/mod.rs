@@ -4,7 +4,7 @@
 //! fires bursts after a pause, and does not wait for running jobs when it stops. So each job is
 //! wrapped in a [`ScheduledJob`]. Schedules are read in UTC, so no run is lost or repeated when
 //! clocks change. The library would also wait if the wall clock is set back, until that clock has
-//! caught up. So [`keep_going`] starts runs that are late by the steady clock.
+//! caught up. So [`start_missed_runs`] starts runs that are late by the steady clock.
 
 use std::error::Error;
 use std::future::Future;
@@ -21,7 +21,7 @@ use tokio::sync::Mutex;
 use tokio_cron_scheduler::{Job, JobScheduler, JobSchedulerError};
 use tokio_util::sync::CancellationToken;
 
-use crate::config::Follower;
+use crate::config::ServerSettingsReader;
 use crate::process::boot_clock::BootInstant;
 pub use crate::process::schedule::check_schedule;
 use crate::process::schedule::{parse, until_next};
@@ -37,15 +37,15 @@ pub const WEBHOOKS: &str = "deliver-webhooks";
 
 /// Schedules have a resolution of one second. Two ticks closer than this come from the library
 /// catching up.
-const LEAST_INTERVAL_MS: i64 = 750;
+const MIN_TICK_INTERVAL_MS: i64 = 750;
 /// A run counts as missed if the library has not started it after this time. The library polls
 /// twice per second.
-const TICKS_WITHIN: Duration = Duration::from_secs(2);
+const MISSED_TICK_GRACE: Duration = Duration::from_secs(2);
 /// The extra time that a run may wait for the database before it counts as hanging.
-const DATABASE_MAY_TAKE: Duration = Duration::from_secs(60);
+const DATABASE_GRACE_PERIOD: Duration = Duration::from_secs(60);
 
 /// What a run did.
-struct Report {
+struct RunReport {
     /// A summary for the log. `None` if nothing was due.
     sentence: Option<String>,
     /// Whether the booking system left every outcome open. The job itself works, so its run counts
@@ -53,19 +53,19 @@ struct Report {
     settled_nothing: bool,
 }
 
-type Ended = Result<Report, Box<dyn Error + Send + Sync>>;
-type Run =
-    Arc<dyn Fn(CancellationToken) -> Pin<Box<dyn Future<Output = Ended> + Send>> + Send + Sync>;
+type RunResult = Result<RunReport, Box<dyn Error + Send + Sync>>;
+type JobFunction =
+    Arc<dyn Fn(CancellationToken) -> Pin<Box<dyn Future<Output = RunResult> + Send>> + Send + Sync>;
 
-/// A job that never overlaps itself, notes its successes, and survives a panic, an error and a run
-/// that hangs.
+/// A job that never overlaps itself, records its successes, and survives a panic, an error and a
+/// run that hangs.
 #[derive(Clone)]
 pub struct ScheduledJob {
     name: &'static str,
-    run: Run,
+    run: JobFunction,
     db: Database,
     worker: String,
-    /// Locked while a run is under way. Holds when the last scheduled run began.
+    /// Locked while a run is in progress. Holds when the last scheduled run began.
     running: Arc<Mutex<Option<BootInstant>>>,
     /// After this long a run takes no more work.
     time_limit: Duration,
@@ -83,32 +83,32 @@ impl ScheduledJob {
         worker: String,
         stop: CancellationToken,
     ) -> Self {
-        Self::release_following(job, None, db, worker, stop)
+        Self::release_with_server_settings(job, None, db, worker, stop)
     }
 
     /// With a `follower`, each run first reads the settings of the server.
-    pub(crate) fn release_following(
+    pub(crate) fn release_with_server_settings(
         job: ReleaseStaleLeases,
-        follower: Option<Arc<Follower>>,
+        follower: Option<Arc<ServerSettingsReader>>,
         db: Database,
         worker: String,
         stop: CancellationToken,
     ) -> Self {
         let time_limit = job.time_limit;
-        let hangs_after = job.takes_at_most() + DATABASE_MAY_TAKE;
-        let run: Run = Arc::new(move |stop| {
+        let hangs_after = job.max_run_time() + DATABASE_GRACE_PERIOD;
+        let run: JobFunction = Arc::new(move |stop| {
             let mut job = job.clone();
             let follower = follower.clone();
             Box::pin(async move {
                 if let Some(follower) = follower {
-                    job.follow(&follower).await?;
+                    job.adopt_server_settings(&follower).await?;
                 }
                 let report = job.run_once(&stop).await?;
                 // Do not report a failure if the booking system has neither lookups nor
                 // deduplication. Unknown outcomes are expected there.
                 let settled_nothing = report.settled_nothing()
                     && job.settler.settings().capabilities.reveal_outcomes();
-                Ok(Report { sentence: report.sentence(), settled_nothing })
+                Ok(RunReport { sentence: report.sentence(), settled_nothing })
             })
         });
         Self {
@@ -132,12 +132,12 @@ impl ScheduledJob {
         stop: CancellationToken,
     ) -> Self {
         let time_limit = job.time_limit;
-        let hangs_after = job.time_limit.saturating_add(DATABASE_MAY_TAKE);
-        let run: Run = Arc::new(move |stop| {
+        let hangs_after = job.time_limit.saturating_add(DATABASE_GRACE_PERIOD);
+        let run: JobFunction = Arc::new(move |stop| {
             let job = job.clone();
             Box::pin(async move {
                 let deleted = job.run_once(&stop).await?;
-                Ok(Report {
+                Ok(RunReport {
                     sentence: (deleted > 0).then(|| format!("{deleted} deleted")),
                     settled_nothing: false,
                 })
@@ -160,11 +160,11 @@ impl ScheduledJob {
     pub fn webhooks(job: DeliverWebhooks, worker: String, stop: CancellationToken) -> Self {
         let db = job.db.clone();
         let time_limit = job.time_limit;
-        let hangs_after = job.time_limit + CALL_TIMEOUT + DATABASE_MAY_TAKE;
-        let run: Run = Arc::new(move |stop| {
+        let hangs_after = job.time_limit + CALL_TIMEOUT + DATABASE_GRACE_PERIOD;
+        let run: JobFunction = Arc::new(move |stop| {
             let job = job.clone();
             Box::pin(async move {
-                Ok(Report {
+                Ok(RunReport {
                     sentence: job.run_once(&stop).await?.sentence(),
                     settled_nothing: false,
                 })
@@ -182,14 +182,14 @@ impl ScheduledJob {
         }
     }
 
-    /// Starts a scheduled run. Skips it if the last one is still under way, or if the library is
+    /// Starts a scheduled run. Skips it if the last one is still in progress, or if the library is
     /// catching up after a pause of the process.
     async fn tick(&self) {
         let Ok(mut last_began) = self.running.try_lock() else {
             tracing::debug!(job = self.name, "skipped a run: the last one is still under way");
             return;
         };
-        if last_began.is_some_and(|at| at.elapsed_ms() < LEAST_INTERVAL_MS) {
+        if last_began.is_some_and(|at| at.elapsed_ms() < MIN_TICK_INTERVAL_MS) {
             tracing::debug!(job = self.name, "skipped a run: too soon after the last one");
             return;
         }
@@ -213,11 +213,11 @@ impl ScheduledJob {
     /// Runs the job now. Returns false if it failed, ran out of time, or settled nothing because
     /// the booking system gave no clear answer.
     pub async fn run(&self) -> bool {
-        self.run_and_tell().await.is_ok()
+        self.run_with_summary().await.is_ok()
     }
 
     /// Like [`ScheduledJob::run`], but returns a summary to print, for a success and for a failure.
-    pub(crate) async fn run_and_tell(&self) -> Result<String, String> {
+    pub(crate) async fn run_with_summary(&self) -> Result<String, String> {
         tracing::debug!(job = self.name, "run started");
         let began = BootInstant::now();
         // Called inside the future, so that a panic in its synchronous part is caught as well.
@@ -228,7 +228,7 @@ impl ScheduledJob {
             return Err("failed".into());
         };
         let is_out_of_time = began.elapsed() >= self.time_limit;
-        let Report { sentence, settled_nothing } = match self.note(ended).await {
+        let RunReport { sentence, settled_nothing } = match self.record_run(ended).await {
             Ok(report) => report,
             Err(error) => {
                 let fault =
@@ -253,7 +253,7 @@ impl ScheduledJob {
     }
 
     /// Logs a run that has not failed, and stores its time.
-    async fn note(&self, ended: Ended) -> Ended {
+    async fn record_run(&self, ended: RunResult) -> RunResult {
         let done = ended?;
         match &done.sentence {
             Some(report) if done.settled_nothing => {
@@ -270,7 +270,7 @@ impl ScheduledJob {
         Ok(done)
     }
 
-    async fn idle(&self) {
+    async fn wait_until_idle(&self) {
         drop(self.running.lock().await);
     }
 }
@@ -281,13 +281,13 @@ pub struct Scheduler {
 }
 
 /// Starts each run that the library has not started in time. `ticked` is set when it starts one.
-async fn keep_going(schedule: String, job: ScheduledJob, ticked: Arc<AtomicBool>) {
+async fn start_missed_runs(schedule: String, job: ScheduledJob, ticked: Arc<AtomicBool>) {
     let Some(pattern) = parse(&schedule) else { return };
     while let Some(until_next) = until_next(&pattern) {
         ticked.store(false, Ordering::Relaxed);
         tokio::select! {
             () = job.stop.cancelled() => return,
-            () = tokio::time::sleep(until_next + TICKS_WITHIN) => {}
+            () = tokio::time::sleep(until_next + MISSED_TICK_GRACE) => {}
         }
         if !ticked.load(Ordering::Relaxed) {
             tracing::debug!(
@@ -309,7 +309,7 @@ impl Scheduler {
         let inner = JobScheduler::new().await?;
         for (schedule, job) in &jobs {
             let ticked = Arc::new(AtomicBool::new(false));
-            tokio::spawn(keep_going(schedule.clone(), job.clone(), Arc::clone(&ticked)));
+            tokio::spawn(start_missed_runs(schedule.clone(), job.clone(), Arc::clone(&ticked)));
             let job = job.clone();
             // The closure runs in the library's only loop, so it must neither block nor panic.
             let tick = move |_, _| -> Pin<Box<dyn Future<Output = ()> + Send>> {
@@ -325,14 +325,14 @@ impl Scheduler {
         Ok(Self { inner, jobs: jobs.into_iter().map(|(_, job)| job).collect() })
     }
 
-    /// Starts no more runs, and waits for those under way.
+    /// Starts no more runs, and waits for those in progress.
     pub async fn stop(mut self) {
         if let Err(error) = self.inner.shutdown().await {
             tracing::warn!(%error, "the scheduler did not stop");
         }
         for job in &self.jobs {
             job.stop.cancel();
-            job.idle().await;
+            job.wait_until_idle().await;
         }
     }
 }

@@ -7,15 +7,15 @@ use tokio::sync::Notify;
 use super::*;
 
 /// The timeout of these tests, generous enough for a slow machine.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-const NOTHING_DUE: Report = Report { sentence: None, settled_nothing: false };
+const NOTHING_DUE: RunReport = RunReport { sentence: None, settled_nothing: false };
 
-type Ending = Pin<Box<dyn Future<Output = Ended> + Send>>;
+type Ending = Pin<Box<dyn Future<Output = RunResult> + Send>>;
 
 async fn database(folder: &TempDir) -> Database {
     let url = format!("sqlite://{}?mode=rwc", folder.path().join("jobs.db").display());
-    let db = Database::connect(&DatabaseSettings { url, pool: 2, acquire_timeout: PATIENCE })
+    let db = Database::connect(&DatabaseSettings { url, pool: 2, acquire_timeout: TEST_TIMEOUT })
         .await
         .unwrap();
     db.migrate().await.unwrap();
@@ -29,7 +29,7 @@ async fn job(
 ) -> (ScheduledJob, Arc<AtomicUsize>) {
     let runs = Arc::new(AtomicUsize::new(0));
     let counted = Arc::clone(&runs);
-    let run: Run = Arc::new(move |_| run(counted.fetch_add(1, Ordering::SeqCst)));
+    let run: JobFunction = Arc::new(move |_| run(counted.fetch_add(1, Ordering::SeqCst)));
     let name = RELEASE;
     let db = database(folder).await;
     let stop = CancellationToken::new();
@@ -40,8 +40,8 @@ async fn job(
             db,
             worker: "w".into(),
             running: Arc::default(),
-            time_limit: PATIENCE,
-            hangs_after: PATIENCE,
+            time_limit: TEST_TIMEOUT,
+            hangs_after: TEST_TIMEOUT,
             stop,
         },
         runs,
@@ -53,7 +53,7 @@ async fn tick(job: &ScheduledJob) {
     if let Ok(mut last_began) = job.running.try_lock() {
         *last_began = None;
     }
-    tokio::time::timeout(PATIENCE, job.tick()).await.expect("a run ends, or is left behind");
+    tokio::time::timeout(TEST_TIMEOUT, job.tick()).await.expect("a run ends, or is left behind");
 }
 
 async fn has_succeeded(job: &ScheduledJob) -> bool {
@@ -85,7 +85,9 @@ async fn a_panic_or_an_error_costs_one_run() {
 async fn a_run_counts_even_if_the_booking_system_left_everything_open() {
     let folder = TempDir::new().unwrap();
     let (job, _) = job(&folder, |_| {
-        Box::pin(async { Ok(Report { sentence: Some("1 unknown".into()), settled_nothing: true }) })
+        Box::pin(async {
+            Ok(RunReport { sentence: Some("1 unknown".into()), settled_nothing: true })
+        })
     })
     .await;
     assert!(!job.run().await, "`jobs --once` would say that all is well");
@@ -102,7 +104,7 @@ async fn a_run_that_hangs_is_left_behind() {
     .await;
     job.hangs_after = Duration::from_millis(50);
     tick(&job).await;
-    job.hangs_after = PATIENCE;
+    job.hangs_after = TEST_TIMEOUT;
     tick(&job).await;
     assert!(has_succeeded(&job).await);
     assert_eq!(runs.load(Ordering::SeqCst), 2);
@@ -151,7 +153,7 @@ async fn a_job_that_always_panics_stops_neither_itself_nor_the_other() {
     let every_second = || "* * * * * *".to_owned();
     let scheduler =
         Scheduler::start(vec![(every_second(), panics), (every_second(), works)]).await.unwrap();
-    tokio::time::timeout(PATIENCE, async {
+    tokio::time::timeout(TEST_TIMEOUT, async {
         while panicked.load(Ordering::SeqCst) < 2 || worked.load(Ordering::SeqCst) < 3 {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
@@ -166,8 +168,8 @@ async fn a_job_that_always_panics_stops_neither_itself_nor_the_other() {
 async fn runs_go_on_while_the_library_starts_none() {
     let folder = TempDir::new().unwrap();
     let (job, runs) = job(&folder, |_| Box::pin(async { Ok(NOTHING_DUE) })).await;
-    let going = tokio::spawn(keep_going("* * * * * *".into(), job.clone(), Arc::default()));
-    tokio::time::timeout(PATIENCE, async {
+    let going = tokio::spawn(start_missed_runs("* * * * * *".into(), job.clone(), Arc::default()));
+    tokio::time::timeout(TEST_TIMEOUT, async {
         while runs.load(Ordering::SeqCst) < 2 {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }

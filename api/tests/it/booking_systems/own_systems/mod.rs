@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use crate::common::mock;
-use crate::common::wire::{Message, Unframed, Wire, response};
+use crate::common::wire::{HttpConnection, Message, UnframedBody, response};
 use crate::support::prelude::*;
 use crate::support::real_systems::Edits;
 use crate::support::service::{Exit, Setup};
@@ -159,8 +159,8 @@ impl MockState {
     }
 }
 
-async fn serve(state: Arc<Mutex<MockState>>, mut wire: Wire) {
-    while let Ok(request) = wire.read(Unframed::Empty).await {
+async fn serve(state: Arc<Mutex<MockState>>, mut wire: HttpConnection) {
+    while let Ok(request) = wire.read(UnframedBody::Empty).await {
         let Some((status, body)) = state.lock().unwrap().respond(&request) else { continue };
         let count = state.lock().unwrap().rows.len();
         let headers = [
@@ -229,7 +229,7 @@ impl<'a> OwnSystem<'a> {
             .await;
         service.kill_9();
         let _ = waiting.await;
-        self.case.lapse_leases().await;
+        self.case.expire_leases().await;
     }
 
     /// Runs the release job as cron does, and returns the states of all keys, oldest first.

@@ -106,7 +106,7 @@ async fn without_cancel_a_cancellation_is_refused_after_a_crash(case: &Case) {
     let crashing = server().set("CRASH_AT", "read past:before").start().await;
     let _ = crashing.delete(&id).attempt().await;
     crashing.wait_for_exit().await;
-    case.lapse_leases().await;
+    case.expire_leases().await;
     assert_eq!(system.cron(&[]).await, ["completed", "outcome_unknown"]);
     end_in_flight_window(case).await;
     assert_eq!(system.cron(&[]).await, ["completed"; 2]);

@@ -5,7 +5,8 @@ use std::time::Duration;
 use super::MOVE;
 use crate::rooms::simulation::Protocol::{self, Mapping, Octo};
 use crate::rooms::simulation::{
-    Caller, Change, Fault, Ids, Keyed, Kind, Profile, Search, Simulation, Staff, Status, System,
+    CallKind, Caller, Change, Fault, IdBehaviour, KeyedRequest, Profile, SearchBehaviour,
+    Simulation, StaffAction, Status, System,
 };
 use crate::support::prelude::*;
 
@@ -33,50 +34,50 @@ fn padding() -> Profile {
     Profile { adds_minutes: 15, ..Profile::with_approval(Mapping) }
 }
 
-/// From the send on, the search shows a `moment` at which the booking had the requested times.
+/// From the call on, the search shows a `moment` at which the booking had the requested times.
 async fn decline_behind_an_old_search(caller: &Caller<'_>, change: Change, moment: Duration) {
-    caller.simulation.system().on_next(Kind::Change, move |system, _| {
-        system.profile.search = Search::StuckAt(moment);
+    caller.simulation.system().on_next(CallKind::Change, move |system, _| {
+        system.profile.search = SearchBehaviour::StuckAt(moment);
         None
     });
     let change = caller.waiting_change(change).await;
     caller.expect_to_wait(&change, 2).await;
-    caller.staff(Staff::End(Status::Refused));
+    caller.staff(StaffAction::End(Status::Refused));
     caller.expect(&change, 422).await;
 }
 
 async fn times_that_staff_had_set_before_a_move_do_not_confirm_it(case: &Case) {
     let simulation = Simulation::start(case, lagging()).await;
     let caller = simulation.booked().await;
-    caller.staff(Staff::Move(10));
+    caller.staff(StaffAction::Move(10));
     decline_behind_an_old_search(&caller, MOVE, System::now()).await;
 }
 
 async fn times_that_staff_had_set_before_a_repeated_move_do_not_confirm_it(case: &Case) {
     let simulation = Simulation::start(case, lagging()).await;
     let caller = simulation.booked().await;
-    simulation.system().on_each(Kind::Change, |system, order| {
-        if system.order(order).count(Kind::Change) == 0 {
+    simulation.system().on_each(CallKind::Change, |system, order| {
+        if system.order(order).count(CallKind::Change) == 0 {
             return Some(Fault::LostBefore);
         }
-        system.profile.search = Search::StuckAt(System::now());
+        system.profile.search = SearchBehaviour::StuckAt(System::now());
         None
     });
     // Until the repetition, every second lookup shows the edit: the one that prepares the write.
     let at_eight = System::now();
-    simulation.system().on_each(Kind::Lookup, move |system, order| {
-        if system.order(order).count(Kind::Change) == 1 {
-            system.staff(order, Staff::Move(10));
+    simulation.system().on_each(CallKind::Lookup, move |system, order| {
+        if system.order(order).count(CallKind::Change) == 1 {
+            system.staff(order, StaffAction::Move(10));
             system.profile.search = match system.profile.search {
-                Search::Current => Search::StuckAt(at_eight),
-                _ => Search::Current,
+                SearchBehaviour::Current => SearchBehaviour::StuckAt(at_eight),
+                _ => SearchBehaviour::Current,
             };
         }
         None
     });
     let change = caller.waiting_change(MOVE).await;
     caller.expect_to_wait(&change, 2).await;
-    caller.staff(Staff::End(Status::Refused));
+    caller.staff(StaffAction::End(Status::Refused));
     caller.expect(&change, 422).await;
 }
 
@@ -84,18 +85,18 @@ async fn an_approved_move_whose_response_was_lost_is_not_repeated(case: &Case) {
     let simulation = Simulation::start(case, lagging()).await;
     let caller = simulation.booked().await;
     let at_eight = System::now();
-    simulation.system().on_each(Kind::Change, |_, _| Some(Fault::LostAfter));
+    simulation.system().on_each(CallKind::Change, |_, _| Some(Fault::LostAfter));
     // Only the first lookup after the call lags.
-    simulation.system().on_each(Kind::Lookup, move |system, order| {
-        system.staff(order, Staff::Approve);
+    simulation.system().on_each(CallKind::Lookup, move |system, order| {
+        system.staff(order, StaffAction::Approve);
         system.profile.search = match system.order(order).calls.last() {
-            Some((Kind::Change, _)) => Search::StuckAt(at_eight),
-            _ => Search::Current,
+            Some((CallKind::Change, _)) => SearchBehaviour::StuckAt(at_eight),
+            _ => SearchBehaviour::Current,
         };
         None
     });
-    caller.expect(&Keyed::change(MOVE), 200).await;
-    caller.require(caller.calls(Kind::Change) == 1, "the move was sent again");
+    caller.expect(&KeyedRequest::change(MOVE), 200).await;
+    caller.require(caller.calls(CallKind::Change) == 1, "the move was sent again");
 }
 
 async fn times_from_before_the_last_move_do_not_confirm_a_move_back(case: &Case) {
@@ -103,7 +104,7 @@ async fn times_from_before_the_last_move_do_not_confirm_a_move_back(case: &Case)
     let caller = simulation.booked().await;
     let at_eight = System::now();
     let change = caller.waiting_change(MOVE).await;
-    caller.staff(Staff::Approve);
+    caller.staff(StaffAction::Approve);
     caller.expect(&change, 200).await;
     decline_behind_an_old_search(&caller, Change::Move(8), at_eight).await;
 }
@@ -115,57 +116,58 @@ async fn a_search_that_still_shows_a_declined_move_confirms_no_other(case: &Case
     let declined = caller.waiting_change(MOVE).await;
     tokio::time::sleep(lagging().in_flight_window()).await;
     let pending = System::now();
-    caller.staff(Staff::Restore);
+    caller.staff(StaffAction::Restore);
     caller.expect(&declined, 422).await;
-    simulation.system().profile.search = Search::StuckAt(pending);
+    simulation.system().profile.search = SearchBehaviour::StuckAt(pending);
     let change = caller.waiting_change(Change::Move(12)).await;
-    caller.staff(Staff::Approve);
+    caller.staff(StaffAction::Approve);
     caller.expect(&change, 200).await;
 }
 
 async fn a_withdrawal_does_not_go_to_the_pending_booking_of_an_earlier_move(case: &Case) {
-    let simulation = Simulation::start(case, Profile { ids: Ids::Replaced, ..lagging() }).await;
+    let simulation =
+        Simulation::start(case, Profile { ids: IdBehaviour::Replaced, ..lagging() }).await;
     let caller = simulation.booked().await;
     let first = caller.waiting_change(MOVE).await;
     let pending = System::now();
-    caller.staff(Staff::Approve);
+    caller.staff(StaffAction::Approve);
     caller.expect(&first, 200).await;
-    simulation.system().on_next(Kind::Change, move |system, _| {
-        system.profile.search = Search::StuckAt(pending);
+    simulation.system().on_next(CallKind::Change, move |system, _| {
+        system.profile.search = SearchBehaviour::StuckAt(pending);
         None
     });
     caller.waiting_change(Change::Move(12)).await;
     caller.expect_delete(204).await;
-    caller.require(caller.calls(Kind::Cancel) == 1, "the replaced booking got a cancellation");
+    caller.require(caller.calls(CallKind::Cancel) == 1, "the replaced booking got a cancellation");
 }
 
 async fn an_approval_confirms_the_times_that_the_response_showed(case: &Case) {
     let simulation = Simulation::start(case, padding()).await;
     let caller = simulation.booked().await;
     let change = caller.waiting_change(MOVE).await;
-    caller.staff(Staff::Approve);
+    caller.staff(StaffAction::Approve);
     caller.expect(&change, 200).await;
 }
 
 async fn an_approval_confirms_a_move_with_the_quantity_that_staff_had_set(case: &Case) {
     let simulation = Simulation::start(case, Profile::with_approval(Mapping)).await;
     let caller = simulation.booked().await;
-    caller.staff(Staff::Resize(1));
+    caller.staff(StaffAction::Resize(1));
     let change = caller.waiting_change(MOVE).await;
-    caller.staff(Staff::Approve);
+    caller.staff(StaffAction::Approve);
     caller.require(caller.finish(&change).await == 200, "expected 200");
 }
 
 async fn an_approval_that_differs_from_the_response_is_listed(case: &Case) {
     let simulation = Simulation::start(case, padding()).await;
-    let moving = (simulation.booked().await, Keyed::change(MOVE), Staff::Resize(1));
-    let booking = (simulation.caller("other"), Keyed::creation(), Staff::Move(9));
+    let moving = (simulation.booked().await, KeyedRequest::change(MOVE), StaffAction::Resize(1));
+    let booking = (simulation.caller("other"), KeyedRequest::creation(), StaffAction::Move(9));
     for (caller, keyed, edit) in [moving, booking] {
         caller.leave_waiting(&keyed).await;
         caller.staff(edit);
         // A lookup of the pending booking must not replace what the response showed.
         caller.expect_to_wait(&keyed, 2).await;
-        caller.staff(Staff::Approve);
+        caller.staff(StaffAction::Approve);
         let cause = caller.until("it is listed", async || caller.listed().await).await;
         caller.require(cause == "approved_otherwise", &cause);
     }
@@ -175,7 +177,7 @@ async fn end_a_pending_move(case: &Case, protocol: Protocol, status: Status) {
     let simulation = Simulation::start(case, Profile::with_approval(protocol)).await;
     let caller = simulation.booked().await;
     let change = caller.waiting_change(MOVE).await;
-    caller.staff(Staff::End(status));
+    caller.staff(StaffAction::End(status));
     caller.expect(&change, 422).await;
 }
 
@@ -194,9 +196,9 @@ async fn a_move_that_expires_at_an_octo_supplier_cancels_the_reservation(case: &
 async fn a_run_fails_if_every_lookup_of_a_waiting_key_fails(case: &Case) {
     let simulation = Simulation::start(case, Profile::with_approval(Mapping)).await;
     let caller = simulation.caller("order");
-    caller.leave_waiting(&Keyed::creation()).await;
+    caller.leave_waiting(&KeyedRequest::creation()).await;
     simulation.servers[0].kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
     let run = async || {
         let due = "UPDATE idempotency_key SET next_look_at_ms = 1 WHERE state = 'outcome_unknown'";
         case.database.execute(due).await;
@@ -206,7 +208,7 @@ async fn a_run_fails_if_every_lookup_of_a_waiting_key_fails(case: &Case) {
 
     simulation
         .system()
-        .on_each(Kind::Lookup, |_, order| (order == "order").then_some(Fault::LostBefore));
+        .on_each(CallKind::Lookup, |_, order| (order == "order").then_some(Fault::LostBefore));
     let an_hour_passes = "UPDATE waiting_key SET since_ms = since_ms - 3600000, \
          slow_from_ms = slow_from_ms - 3600000";
     case.database.execute(an_hour_passes).await;

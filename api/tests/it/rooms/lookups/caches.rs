@@ -5,7 +5,9 @@ use std::time::Duration;
 use super::MOVE;
 use crate::rooms::simulation::Change::Resize;
 use crate::rooms::simulation::Protocol::{self, Mapping, Octo, Own};
-use crate::rooms::simulation::{Caller, Fault, Keyed, Kind, Profile, Search, Simulation, Staff};
+use crate::rooms::simulation::{
+    CallKind, Caller, Fault, KeyedRequest, Profile, SearchBehaviour, Simulation, StaffAction,
+};
 use crate::support::prelude::*;
 
 tests!("slow": sqlite [
@@ -29,37 +31,37 @@ const LIFETIME: Duration = Duration::from_secs(12);
 /// The booking is for three, and the cache has a copy for two with at least this `Age`.
 async fn resized<'a>(simulation: &'a Simulation<'a>, age: u64) -> Caller<'a> {
     let caller = simulation.booked().await;
-    simulation.system().profile.search = Search::Cache(LIFETIME);
+    simulation.system().profile.search = SearchBehaviour::Cache(LIFETIME);
     caller.refresh().await;
-    caller.expect(&Keyed::change(Resize(3)), 200).await;
+    caller.expect(&KeyedRequest::change(Resize(3)), 200).await;
     sleep_ms(age * 1000).await;
     caller
 }
 
 async fn a_copy_with_the_requested_quantity_skips_no_write(case: &Case) {
     let simulation = Simulation::start(case, Profile::of(Octo)).await;
-    resized(&simulation, 2).await.expect(&Keyed::change(Resize(2)), 200).await;
+    resized(&simulation, 2).await.expect(&KeyedRequest::change(Resize(2)), 200).await;
 }
 
 async fn a_copy_from_this_second_skips_no_write(case: &Case) {
     let simulation = Simulation::start(case, Profile::of(Octo)).await;
-    resized(&simulation, 0).await.expect(&Keyed::change(Resize(2)), 200).await;
+    resized(&simulation, 0).await.expect(&KeyedRequest::change(Resize(2)), 200).await;
 }
 
 async fn a_copy_with_the_requested_quantity_overrules_no_refusal(case: &Case) {
     let simulation = Simulation::start(case, Profile::of(Own)).await;
     let caller = resized(&simulation, 2).await;
-    simulation.system().on_each(Kind::Change, |_, _| Some(Fault::Refused(Duration::ZERO)));
-    caller.expect(&Keyed::change(Resize(2)), 422).await;
+    simulation.system().on_each(CallKind::Change, |_, _| Some(Fault::Refused(Duration::ZERO)));
+    caller.expect(&KeyedRequest::change(Resize(2)), 422).await;
 }
 
 async fn a_copy_with_the_old_quantity_refuses_no_pending_change(case: &Case) {
     let simulation = Simulation::start(case, Profile::with_approval(Octo)).await;
     let caller = simulation.booked().await;
-    simulation.system().profile.search = Search::Cache(LIFETIME);
+    simulation.system().profile.search = SearchBehaviour::Cache(LIFETIME);
     let change = caller.waiting_change(Resize(3)).await;
     tokio::time::sleep(LIFETIME).await;
-    caller.staff(Staff::Approve);
+    caller.staff(StaffAction::Approve);
     caller.expect(&change, 200).await;
 }
 
@@ -81,10 +83,11 @@ async fn a_refresh_undoes_no_change_with_our_protocol(case: &Case) {
 
 /// The lookup after the lost call leaves a copy without the booking.
 async fn an_absence_from_this_second_overrules_no_refused_cancellation(case: &Case) {
-    let profile = Profile { search: Search::Cache(Duration::from_secs(3)), ..Profile::of(Own) };
+    let profile =
+        Profile { search: SearchBehaviour::Cache(Duration::from_secs(3)), ..Profile::of(Own) };
     let simulation = Simulation::start(case, profile).await;
-    simulation.system().on_next(Kind::Create, |_, _| Some(Fault::LostBefore));
-    simulation.system().on_each(Kind::Cancel, |_, _| Some(Fault::Refused(Duration::ZERO)));
+    simulation.system().on_next(CallKind::Create, |_, _| Some(Fault::LostBefore));
+    simulation.system().on_each(CallKind::Cancel, |_, _| Some(Fault::Refused(Duration::ZERO)));
     let caller = simulation.booked().await;
     assert_ne!(caller.refresh().await.as_deref(), Some("not_found"));
     caller.expect_delete(422).await;
@@ -109,25 +112,27 @@ async fn a_copy_from_before_a_change_is_no_ticket(case: &Case) {
 }
 
 async fn a_copy_from_before_the_booking_does_not_report_it_missing(case: &Case) {
-    let profile = Profile { search: Search::OldCopy(4), ..Profile::of(Own) };
+    let profile = Profile { search: SearchBehaviour::OldCopy(4), ..Profile::of(Own) };
     let simulation = Simulation::start(case, profile).await;
     assert_eq!(ticket(&simulation.booked().await).await["status"], "confirmed");
 }
 
 /// The id of the cancelled booking may be a stranger's by then.
 async fn a_copy_from_before_a_lost_cancellation_does_not_repeat_it(case: &Case) {
-    let profile = Profile { search: Search::OldCopy(3), ..Profile::of(Mapping) };
+    let profile = Profile { search: SearchBehaviour::OldCopy(3), ..Profile::of(Mapping) };
     let simulation = Simulation::start(case, profile).await;
-    simulation.system().on_next(Kind::Cancel, |_, _| Some(Fault::LostAfter));
+    simulation.system().on_next(CallKind::Cancel, |_, _| Some(Fault::LostAfter));
     let caller = simulation.booked().await;
     caller.expect_delete(204).await;
-    caller.require(caller.calls(Kind::Cancel) == 1, "the cancellation was sent again");
+    caller.require(caller.calls(CallKind::Cancel) == 1, "the cancellation was sent again");
 }
 
 async fn a_slow_refusal_of_a_cancellation_reaches_its_caller(case: &Case) {
-    let profile = Profile { search: Search::Cache(LIFETIME), ..Profile::of(Mapping) };
+    let profile = Profile { search: SearchBehaviour::Cache(LIFETIME), ..Profile::of(Mapping) };
     let simulation = Simulation::start(case, profile).await;
-    simulation.system().on_each(Kind::Cancel, |_, _| Some(Fault::Refused(Duration::from_secs(2))));
+    simulation
+        .system()
+        .on_each(CallKind::Cancel, |_, _| Some(Fault::Refused(Duration::from_secs(2))));
     simulation.booked().await.expect_delete(422).await;
 }
 
@@ -136,7 +141,8 @@ async fn a_copy_that_is_older_than_absent_after_confirms_an_approved_move(case: 
     let simulation = Simulation::start(case, profile).await;
     let caller = simulation.booked().await;
     let change = caller.waiting_change(MOVE).await;
-    simulation.system().profile.search = Search::OldCopy(profile.absent_after.as_secs() + 2);
-    caller.staff(Staff::Approve);
+    simulation.system().profile.search =
+        SearchBehaviour::OldCopy(profile.absent_after.as_secs() + 2);
+    caller.staff(StaffAction::Approve);
     caller.expect(&change, 200).await;
 }

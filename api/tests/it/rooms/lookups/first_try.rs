@@ -5,7 +5,8 @@ use std::time::Duration;
 use super::MOVE;
 use crate::rooms::simulation::Protocol::{self, Mapping, Octo, Own};
 use crate::rooms::simulation::{
-    Cancel, Change, Fault, Keyed, Kind, Profile, Search, Simulation, Staff,
+    CallKind, CancelRoute, Change, Fault, KeyedRequest, Profile, SearchBehaviour, Simulation,
+    StaffAction,
 };
 use crate::support::prelude::*;
 
@@ -20,66 +21,66 @@ tests!("slow": sqlite [
 ]);
 
 /// Varnish keeps a response for two minutes by default.
-const VARNISH: Search = Search::Cache(Duration::from_secs(120));
+const VARNISH: SearchBehaviour = SearchBehaviour::Cache(Duration::from_secs(120));
 
-async fn start(case: &Case, protocol: Protocol, search: Search) -> Simulation<'_> {
+async fn start(case: &Case, protocol: Protocol, search: SearchBehaviour) -> Simulation<'_> {
     let profile = Profile::of(protocol).with_default_settings();
     Simulation::start(case, Profile { search, always_sends_age: true, ..profile }).await
 }
 
 async fn a_refused_change_needs_one_lookup_behind_an_empty_cache(case: &Case) {
     let simulation = start(case, Own, VARNISH).await;
-    simulation.system().on_each(Kind::Change, |_, _| Some(Fault::Refused(Duration::ZERO)));
+    simulation.system().on_each(CallKind::Change, |_, _| Some(Fault::Refused(Duration::ZERO)));
     let caller = simulation.booked().await;
-    assert_eq!(caller.try_once(&Keyed::change(MOVE)).await, Some(422));
-    assert_eq!(caller.calls(Kind::Lookup), 1);
+    assert_eq!(caller.try_once(&KeyedRequest::change(MOVE)).await, Some(422));
+    assert_eq!(caller.calls(CallKind::Lookup), 1);
 }
 
 async fn a_refused_cancellation_needs_one_lookup_behind_an_empty_cache(case: &Case) {
     let simulation = start(case, Own, VARNISH).await;
-    simulation.system().on_each(Kind::Cancel, |_, _| Some(Fault::Refused(Duration::ZERO)));
+    simulation.system().on_each(CallKind::Cancel, |_, _| Some(Fault::Refused(Duration::ZERO)));
     let caller = simulation.booked().await;
-    assert_eq!(caller.try_cancel(Cancel::ById).await, Some(422));
-    assert_eq!(caller.calls(Kind::Lookup), 1);
+    assert_eq!(caller.try_cancel(CancelRoute::ById).await, Some(422));
+    assert_eq!(caller.calls(CallKind::Lookup), 1);
 }
 
 async fn the_first_change_with_octo_needs_one_lookup_behind_an_empty_cache(case: &Case) {
     let simulation = start(case, Octo, VARNISH).await;
     let caller = simulation.booked().await;
-    assert_eq!(caller.try_once(&Keyed::change(MOVE)).await, Some(200));
-    assert_eq!(caller.calls(Kind::Lookup), 1);
+    assert_eq!(caller.try_once(&KeyedRequest::change(MOVE)).await, Some(200));
+    assert_eq!(caller.calls(CallKind::Lookup), 1);
 }
 
 async fn a_lookup_that_comes_too_soon_is_no_failed_call(case: &Case) {
-    let simulation = start(case, Octo, Search::ConstantAge(0)).await;
+    let simulation = start(case, Octo, SearchBehaviour::ConstantAge(0)).await;
     let caller = simulation.booked().await;
-    assert_eq!(caller.try_once(&Keyed::change(MOVE)).await, Some(200));
+    assert_eq!(caller.try_once(&KeyedRequest::change(MOVE)).await, Some(200));
     // The delay of a second is too short for this `Age`.
-    simulation.system().profile.search = Search::ConstantAge(2);
-    assert_eq!(caller.try_once(&Keyed::change(Change::Move(12))).await, Some(200));
+    simulation.system().profile.search = SearchBehaviour::ConstantAge(2);
+    assert_eq!(caller.try_once(&KeyedRequest::change(Change::Move(12))).await, Some(200));
     assert_eq!(simulation.failed_calls().await, [""; 0]);
 }
 
-async fn read_after_a_change(case: &Case, protocol: Protocol, search: Search) {
-    let simulation = start(case, protocol, Search::Current).await;
+async fn read_after_a_change(case: &Case, protocol: Protocol, search: SearchBehaviour) {
+    let simulation = start(case, protocol, SearchBehaviour::Current).await;
     let caller = simulation.booked().await;
-    caller.expect(&Keyed::change(Change::Resize(3)), 200).await;
+    caller.expect(&KeyedRequest::change(Change::Resize(3)), 200).await;
     simulation.system().profile.search = search;
     assert_eq!(caller.read_booking().await.expect("a 200")["quantity"], 3);
 }
 
 async fn a_booking_is_read_right_after_its_change_despite_a_small_age(case: &Case) {
-    read_after_a_change(case, Own, Search::ConstantAge(2)).await;
+    read_after_a_change(case, Own, SearchBehaviour::ConstantAge(2)).await;
 }
 
 async fn a_booking_is_read_right_after_its_change_despite_a_young_copy(case: &Case) {
-    read_after_a_change(case, Mapping, Search::OldCopy(2)).await;
+    read_after_a_change(case, Mapping, SearchBehaviour::OldCopy(2)).await;
 }
 
 async fn a_booking_that_staff_have_edited_is_read_right_after_its_change(case: &Case) {
-    let simulation = start(case, Own, Search::ConstantAge(0)).await;
+    let simulation = start(case, Own, SearchBehaviour::ConstantAge(0)).await;
     let caller = simulation.booked().await;
-    caller.expect(&Keyed::change(MOVE), 200).await;
-    caller.staff(Staff::Resize(1));
+    caller.expect(&KeyedRequest::change(MOVE), 200).await;
+    caller.staff(StaffAction::Resize(1));
     assert_eq!(caller.read_booking().await.expect("a 200")["quantity"], 1);
 }

@@ -9,18 +9,20 @@ mod operators;
 mod proxies;
 mod withdrawals;
 
-use super::simulation::{Caller, Cancel, Change, Keyed, Kind, Simulation, Staff};
+use super::simulation::{
+    CallKind, Caller, CancelRoute, Change, KeyedRequest, Simulation, StaffAction,
+};
 
 const MOVE: Change = Change::Move(10);
 
 impl Simulation<'_> {
     /// The caller of a confirmed reservation for two at 08:00.
     async fn booked(&self) -> Caller<'_> {
-        let (caller, creation) = (self.caller("order"), Keyed::creation());
+        let (caller, creation) = (self.caller("order"), KeyedRequest::creation());
         let decides_later = self.system().profile.decides_later;
         if decides_later {
             caller.leave_waiting(&creation).await;
-            caller.staff(Staff::Approve);
+            caller.staff(StaffAction::Approve);
         }
         caller.expect(&creation, 201).await;
         caller
@@ -29,7 +31,7 @@ impl Simulation<'_> {
 
 impl Caller<'_> {
     /// Sends the request, and returns when its key waits for approval.
-    async fn leave_waiting(&self, keyed: &Keyed) {
+    async fn leave_waiting(&self, keyed: &KeyedRequest) {
         self.hand_in(keyed).await;
         self.until("the request waits for approval", async || {
             let reply = self.send(keyed, None).await?;
@@ -39,20 +41,20 @@ impl Caller<'_> {
         .await;
     }
 
-    async fn waiting_change(&self, change: Change) -> Keyed {
-        let keyed = Keyed::change(change);
+    async fn waiting_change(&self, change: Change) -> KeyedRequest {
+        let keyed = KeyedRequest::change(change);
         self.leave_waiting(&keyed).await;
         keyed
     }
 
     /// Expects this final status, and a reservation that is what the system holds.
-    async fn expect(&self, keyed: &Keyed, status: u16) {
+    async fn expect(&self, keyed: &KeyedRequest, status: u16) {
         self.require(self.finish(keyed).await == status, &format!("expected {status}"));
         self.expect_agreement().await;
     }
 
     async fn expect_delete(&self, status: u16) {
-        self.require(self.cancel(Cancel::ById).await == status, &format!("expected {status}"));
+        self.require(self.cancel(CancelRoute::ById).await == status, &format!("expected {status}"));
         self.expect_agreement().await;
     }
 
@@ -60,17 +62,17 @@ impl Caller<'_> {
         self.require(self.agrees().await, "the reservation is not what the system holds");
     }
 
-    fn calls(&self, kind: Kind) -> usize {
+    fn calls(&self, kind: CallKind) -> usize {
         self.simulation.system().order(&self.order).count(kind)
     }
 
     /// Expects that the key stays unsettled until so many more lookups have begun.
-    async fn expect_to_wait(&self, keyed: &Keyed, lookups: usize) {
-        let enough = self.calls(Kind::Lookup) + lookups;
+    async fn expect_to_wait(&self, keyed: &KeyedRequest, lookups: usize) {
+        let enough = self.calls(CallKind::Lookup) + lookups;
         self.until("the service has looked again", async || {
             let is_settled = self.record(keyed).await["state"] == "completed";
             self.require(!is_settled, "the request has not waited for the decision");
-            (self.calls(Kind::Lookup) >= enough).then_some(())
+            (self.calls(CallKind::Lookup) >= enough).then_some(())
         })
         .await;
     }

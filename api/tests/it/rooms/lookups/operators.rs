@@ -1,6 +1,6 @@
 //! A command acts on no old copy, and names the cache.
 
-use crate::rooms::simulation::{Kind, Profile, Protocol, Search, Simulation};
+use crate::rooms::simulation::{CallKind, Profile, Protocol, SearchBehaviour, Simulation};
 use crate::support::prelude::*;
 use crate::support::service::Exit;
 
@@ -9,7 +9,7 @@ tests!(sqlite [
     a_refresh_names_the_cache,
 ]);
 
-const A_DAY_OLD: Search = Search::ConstantAge(86_400);
+const A_DAY_OLD: SearchBehaviour = SearchBehaviour::ConstantAge(86_400);
 
 async fn run(simulation: &Simulation<'_>, words: &str) -> Exit {
     simulation.program("reservation-ctl").arguments(words.split(' ')).run().await
@@ -26,10 +26,10 @@ async fn no_booking_is_adopted_from_an_old_copy(case: &Case) {
         caller.id()
     );
     // One lookup finds the booking, and a second one reads its values.
-    let recent = Search::ConstantAge(1);
+    let recent = SearchBehaviour::ConstantAge(1);
     for (first, second) in [(A_DAY_OLD, recent), (recent, A_DAY_OLD)] {
         simulation.system().profile.search = first;
-        simulation.system().on_next(Kind::Lookup, move |system, _| {
+        simulation.system().on_next(CallKind::Lookup, move |system, _| {
             system.profile.search = second;
             None
         });

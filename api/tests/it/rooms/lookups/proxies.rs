@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use super::MOVE;
 use crate::rooms::simulation::Protocol::{self, Mapping, Octo, Own};
-use crate::rooms::simulation::{Fault, Keyed, Kind, Profile, Search, Simulation};
+use crate::rooms::simulation::{
+    CallKind, Fault, KeyedRequest, Profile, SearchBehaviour, Simulation,
+};
 use crate::support::prelude::*;
 
 tests!("slow": sqlite [
@@ -19,13 +21,13 @@ tests!("slow": sqlite [
 ]);
 
 fn with_age(protocol: Protocol, age: u64) -> Profile {
-    Profile { search: Search::ConstantAge(age), ..Profile::of(protocol) }
+    Profile { search: SearchBehaviour::ConstantAge(age), ..Profile::of(protocol) }
 }
 
 async fn deploy_before_the_send(case: &Case, protocol: Protocol) {
     let simulation = Simulation::start(case, with_age(protocol, 1)).await;
-    let (caller, creation) = (simulation.caller("order"), Keyed::creation());
-    simulation.system().on_each(Kind::Create, |_, _| Some(Fault::Busy));
+    let (caller, creation) = (simulation.caller("order"), KeyedRequest::creation());
+    simulation.system().on_each(CallKind::Create, |_, _| Some(Fault::Busy));
     caller.hand_in(&creation).await;
     let server = &simulation.servers[0];
     server.terminate();
@@ -50,12 +52,12 @@ async fn a_202_is_sent_after_a_deploy_with_our_protocol(case: &Case) {
 
 async fn a_final_check_ends(case: &Case) {
     let simulation = Simulation::start(case, with_age(Own, 1)).await;
-    let (caller, creation) = (simulation.caller("order"), Keyed::creation());
-    simulation.system().on_each(Kind::Create, |_, _| Some(Fault::LostBefore));
+    let (caller, creation) = (simulation.caller("order"), KeyedRequest::creation());
+    simulation.system().on_each(CallKind::Create, |_, _| Some(Fault::LostBefore));
     caller
         .until("the booking is sent", async || {
             caller.send(&creation, None).await;
-            (caller.calls(Kind::Create) > 0).then_some(())
+            (caller.calls(CallKind::Create) > 0).then_some(())
         })
         .await;
     caller.require(!caller.watch(&creation).await, "expected a released key");
@@ -65,7 +67,7 @@ async fn a_final_check_ends(case: &Case) {
 
 async fn a_lost_hold_is_made_again(case: &Case) {
     let simulation = Simulation::start(case, with_age(Octo, 1)).await;
-    simulation.system().on_next(Kind::Create, |_, _| Some(Fault::LostBefore));
+    simulation.system().on_next(CallKind::Create, |_, _| Some(Fault::LostBefore));
     simulation.booked().await;
 }
 
@@ -79,14 +81,14 @@ async fn the_booking_check_passes(case: &Case) {
 
 async fn move_and_cancel(simulation: &Simulation<'_>) {
     let caller = simulation.booked().await;
-    caller.expect(&Keyed::change(MOVE), 200).await;
+    caller.expect(&KeyedRequest::change(MOVE), 200).await;
     caller.expect_delete(204).await;
 }
 
 async fn an_age_that_is_the_duration_of_the_search_prevents_no_write(case: &Case) {
     let simulation = Simulation::start(case, with_age(Mapping, 2)).await;
     let slow = Fault::Slow(Duration::from_millis(2100));
-    simulation.system().on_each(Kind::Lookup, move |_, _| Some(slow));
+    simulation.system().on_each(CallKind::Lookup, move |_, _| Some(slow));
     move_and_cancel(&simulation).await;
 }
 

@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 use super::MOVE;
 use crate::rooms::simulation::Protocol::{Mapping, Octo};
 use crate::rooms::simulation::{
-    Caller, Cancel, Fault, Keyed, Kind, Profile, Search, Simulation, Staff, System,
+    CallKind, Caller, CancelRoute, Fault, KeyedRequest, Profile, SearchBehaviour, Simulation,
+    StaffAction, System,
 };
 use crate::support::prelude::*;
 
@@ -22,9 +23,9 @@ fn deleting() -> Profile {
     Profile { deletes_cancelled: true, ..Profile::with_approval(Mapping) }
 }
 
-async fn withdraw_without_response(caller: &Caller<'_>, waiting: &Keyed) {
+async fn withdraw_without_response(caller: &Caller<'_>, waiting: &KeyedRequest) {
     caller.leave_waiting(waiting).await;
-    caller.simulation.system().on_next(Kind::Cancel, |_, _| Some(Fault::LostAfter));
+    caller.simulation.system().on_next(CallKind::Cancel, |_, _| Some(Fault::LostAfter));
     let began = Instant::now();
     caller.expect_delete(204).await;
     let has_waited = began.elapsed() >= deleting().in_flight_window();
@@ -34,22 +35,22 @@ async fn withdraw_without_response(caller: &Caller<'_>, waiting: &Keyed) {
 
 async fn a_withdrawal_that_deletes_the_booking_needs_no_response(case: &Case) {
     let simulation = Simulation::start(case, deleting()).await;
-    withdraw_without_response(&simulation.caller("order"), &Keyed::creation()).await;
+    withdraw_without_response(&simulation.caller("order"), &KeyedRequest::creation()).await;
 }
 
 async fn a_withdrawal_that_deletes_a_pending_move_needs_no_response(case: &Case) {
     let simulation = Simulation::start(case, deleting()).await;
-    withdraw_without_response(&simulation.booked().await, &Keyed::change(MOVE)).await;
+    withdraw_without_response(&simulation.booked().await, &KeyedRequest::change(MOVE)).await;
 }
 
 async fn an_approval_from_before_our_withdrawal_confirms_nothing(case: &Case) {
     let profile = Profile { absent_after: Duration::from_secs(6), ..deleting() };
     let simulation = Simulation::start(case, profile).await;
-    let (caller, creation) = (simulation.caller("order"), Keyed::creation());
+    let (caller, creation) = (simulation.caller("order"), KeyedRequest::creation());
     caller.leave_waiting(&creation).await;
-    simulation.system().on_next(Kind::Cancel, |system, order| {
-        system.staff(order, Staff::Approve);
-        system.profile.search = Search::StuckAt(System::now());
+    simulation.system().on_next(CallKind::Cancel, |system, order| {
+        system.staff(order, StaffAction::Approve);
+        system.profile.search = SearchBehaviour::StuckAt(System::now());
         Some(Fault::LostAfter)
     });
     tokio::join!(caller.expect_delete(204), caller.expect(&creation, 422));
@@ -58,14 +59,14 @@ async fn an_approval_from_before_our_withdrawal_confirms_nothing(case: &Case) {
 async fn an_operator_is_shown_no_approval_from_before_our_withdrawal(case: &Case) {
     let simulation = Simulation::start(case, Profile::with_approval(Octo)).await;
     let caller = simulation.caller("order");
-    caller.leave_waiting(&Keyed::creation()).await;
-    simulation.system().on_each(Kind::Cancel, |system, order| {
-        system.staff(order, Staff::Approve);
-        system.profile.search = Search::ConstantAge(600);
+    caller.leave_waiting(&KeyedRequest::creation()).await;
+    simulation.system().on_each(CallKind::Cancel, |system, order| {
+        system.staff(order, StaffAction::Approve);
+        system.profile.search = SearchBehaviour::ConstantAge(600);
         Some(Fault::LostBefore)
     });
-    caller.try_cancel(Cancel::ById).await;
-    caller.until("it is sent", async || (caller.calls(Kind::Cancel) > 0).then_some(())).await;
+    caller.try_cancel(CancelRoute::ById).await;
+    caller.until("it is sent", async || (caller.calls(CallKind::Cancel) > 0).then_some(())).await;
     let ask = simulation.program("reservation-ctl").arguments(["keys", "lookup", &caller.id()]);
     let exit = ask.run().await;
     assert!(exit.stdout.contains("no clear answer"), "{exit:?}");
@@ -74,8 +75,8 @@ async fn an_operator_is_shown_no_approval_from_before_our_withdrawal(case: &Case
 async fn a_waiting_key_is_withdrawn_although_its_mapping_never_names_pending(case: &Case) {
     let profile = Profile { passes_states_on: true, ..Profile::with_approval(Mapping) };
     let simulation = Simulation::start(case, profile).await;
-    for (order, way) in [("first", Cancel::ById), ("second", Cancel::ByOrder)] {
-        let (caller, creation) = (simulation.caller(order), Keyed::creation());
+    for (order, way) in [("first", CancelRoute::ById), ("second", CancelRoute::ByOrder)] {
+        let (caller, creation) = (simulation.caller(order), KeyedRequest::creation());
         caller.hand_in(&creation).await;
         caller.expect_to_wait(&creation, 1).await;
         caller.require(caller.cancel(way).await == 204, "expected 204");
@@ -87,21 +88,25 @@ async fn a_closed_order_whose_move_cannot_be_withdrawn_waits_for_the_decision(ca
     let simulation = Simulation::start(case, Profile::with_approval(Mapping)).await;
     let caller = simulation.booked().await;
     let change = caller.waiting_change(MOVE).await;
-    simulation.system().on_each(Kind::Cancel, |_, _| Some(Fault::Refused(Duration::ZERO)));
-    caller.require(caller.try_cancel(Cancel::ByOrder).await.is_none(), "expected 503");
-    caller.until("it is refused", async || (caller.calls(Kind::Cancel) > 0).then_some(())).await;
+    simulation.system().on_each(CallKind::Cancel, |_, _| Some(Fault::Refused(Duration::ZERO)));
+    caller.require(caller.try_cancel(CancelRoute::ByOrder).await.is_none(), "expected 503");
+    caller
+        .until("it is refused", async || (caller.calls(CallKind::Cancel) > 0).then_some(()))
+        .await;
     // A check of the order that began before the refusal may ask once more.
     caller.expect_to_wait(&change, 4).await;
-    let refusals = caller.calls(Kind::Cancel);
+    let refusals = caller.calls(CallKind::Cancel);
     for _ in 0..3 {
         case.database.execute("UPDATE closed_order SET next_check_at_ms = 1").await;
         caller.expect_to_wait(&change, 2).await;
     }
-    caller
-        .require(caller.calls(Kind::Cancel) == refusals, "the refused cancellation was sent again");
+    caller.require(
+        caller.calls(CallKind::Cancel) == refusals,
+        "the refused cancellation was sent again",
+    );
 
     simulation.system().stop_faults();
-    caller.staff(Staff::Approve);
+    caller.staff(StaffAction::Approve);
     caller
         .until("the order is cancelled without its caller", async || {
             let is_cancelled = simulation.system().order("order").active().is_none();

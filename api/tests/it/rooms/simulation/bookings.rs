@@ -4,7 +4,7 @@ use std::fmt;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use super::profile::{Ids, Profile, Protocol};
+use super::profile::{IdBehaviour, Profile, Protocol};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {
@@ -45,15 +45,15 @@ impl Values {
     }
 }
 
-/// The members that a write names.
+/// The fields that a write names.
 #[derive(Clone, Debug, Default)]
-pub struct Members {
+pub struct WrittenFields {
     pub quantity: Option<u64>,
     pub start: Option<DateTime<Utc>>,
     pub note: Option<String>,
 }
 
-impl Members {
+impl WrittenFields {
     fn over(&self, old: Values) -> Values {
         Values {
             quantity: self.quantity.unwrap_or(old.quantity).min(Values::CAPACITY),
@@ -63,7 +63,7 @@ impl Members {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Staff {
+pub enum StaffAction {
     Approve,
     /// They end a pending booking with this status.
     End(Status),
@@ -74,7 +74,7 @@ pub enum Staff {
     Cancel,
 }
 
-impl Staff {
+impl StaffAction {
     /// Whether no request of ours has asked them to act.
     pub fn is_edit(self) -> bool {
         matches!(self, Self::Move(_) | Self::Resize(_) | Self::Cancel)
@@ -95,14 +95,14 @@ pub struct Booking {
 }
 
 impl Booking {
-    pub fn new(id: u64, reference: &str, members: &Members) -> Self {
-        let values = members.over(Values::first());
+    pub fn new(id: u64, reference: &str, fields: &WrittenFields) -> Self {
+        let values = fields.over(Values::first());
         Self {
             id,
             reference: reference.to_owned(),
             status: Status::Held,
             values,
-            note: members.note.clone(),
+            note: fields.note.clone(),
             approved: None,
             asked_start: values.start,
         }
@@ -123,8 +123,13 @@ impl Booking {
     }
 
     /// Returns the cancelled predecessor, if the change leaves one.
-    pub fn change(&mut self, members: &Members, new_id: u64, profile: &Profile) -> Option<Self> {
-        let (old, new) = (self.clone(), members.over(self.values));
+    pub fn change(
+        &mut self,
+        fields: &WrittenFields,
+        new_id: u64,
+        profile: &Profile,
+    ) -> Option<Self> {
+        let (old, new) = (self.clone(), fields.over(self.values));
         let is_mapping = profile.protocol == Protocol::Mapping;
         // A room decides about times, also about those that staff have entered before we ask.
         let asks_anew = new == old.values && new.start != old.asked_start;
@@ -132,28 +137,28 @@ impl Booking {
             true => new.start != old.values.start || asks_anew,
             false => new != old.values,
         };
-        let is_reduced = members.quantity > Some(Values::CAPACITY);
+        let is_reduced = fields.quantity > Some(Values::CAPACITY);
         if profile.decides_later && (needs_approval || is_reduced) && old.status == Status::Accepted
         {
             (self.status, self.approved) = (Status::Pending, Some(old.values));
         }
-        (self.values, self.asked_start, self.note) = (new, new.start, members.note.clone());
-        if profile.ids == Ids::Replaced && (is_mapping || new != old.values) {
+        (self.values, self.asked_start, self.note) = (new, new.start, fields.note.clone());
+        if profile.ids == IdBehaviour::Replaced && (is_mapping || new != old.values) {
             self.id = new_id;
         }
         (is_mapping && self.id != old.id).then_some(Self { status: Status::Cancelled, ..old })
     }
 
-    pub fn undergo(&mut self, act: Staff) {
+    pub fn undergo(&mut self, act: StaffAction) {
         match (act, self.approved) {
-            (Staff::Move(hour), _) => self.values.start = Values::hour(hour),
-            (Staff::Resize(quantity), _) => self.values.quantity = quantity,
-            (Staff::Cancel, _) => self.status = Status::Cancelled,
+            (StaffAction::Move(hour), _) => self.values.start = Values::hour(hour),
+            (StaffAction::Resize(quantity), _) => self.values.quantity = quantity,
+            (StaffAction::Cancel, _) => self.status = Status::Cancelled,
             _ if self.status != Status::Pending => {}
-            (Staff::Approve, _) => self.status = Status::Accepted,
-            (Staff::End(status), _) => self.status = status,
-            (Staff::Restore, None) => self.status = Status::Refused,
-            (Staff::Restore, Some(old)) => {
+            (StaffAction::Approve, _) => self.status = Status::Accepted,
+            (StaffAction::End(status), _) => self.status = status,
+            (StaffAction::Restore, None) => self.status = Status::Refused,
+            (StaffAction::Restore, Some(old)) => {
                 (self.status, self.values, self.asked_start) = (Status::Accepted, old, old.start);
             }
         }

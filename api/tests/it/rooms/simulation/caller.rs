@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 
 use super::oracle::{Answer, values_of};
-use super::{Simulation, Staff, System, Values};
+use super::{Simulation, StaffAction, System, Values};
 use crate::support::client::Request;
 use crate::support::prelude::*;
 
@@ -25,10 +25,10 @@ pub enum Change {
 }
 
 impl Change {
-    pub(super) fn by_staff(self) -> Staff {
+    pub(super) fn by_staff(self) -> StaffAction {
         match self {
-            Self::Move(hour) => Staff::Move(hour),
-            Self::Resize(quantity) => Staff::Resize(quantity),
+            Self::Move(hour) => StaffAction::Move(hour),
+            Self::Resize(quantity) => StaffAction::Resize(quantity),
         }
     }
 
@@ -41,18 +41,18 @@ impl Change {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub enum Cancel {
+pub enum CancelRoute {
     ById,
     ByOrder,
 }
 
 /// A creation or a change, with its idempotency key.
-pub struct Keyed {
+pub struct KeyedRequest {
     key: String,
     change: Option<Change>,
 }
 
-impl Keyed {
+impl KeyedRequest {
     pub fn creation() -> Self {
         Self { key: uuid::Uuid::new_v4().to_string(), change: None }
     }
@@ -99,7 +99,7 @@ impl<'a> Caller<'a> {
         self.id.borrow().clone()
     }
 
-    pub fn staff(&self, act: Staff) {
+    pub fn staff(&self, act: StaffAction) {
         self.simulation.system().staff(&self.order, act);
     }
 
@@ -133,7 +133,7 @@ impl<'a> Caller<'a> {
     }
 
     /// Sends the request once. `None`: the connection broke.
-    pub async fn send(&self, keyed: &Keyed, prefer: Option<&str>) -> Option<Reply> {
+    pub async fn send(&self, keyed: &KeyedRequest, prefer: Option<&str>) -> Option<Reply> {
         let period = |start: chrono::DateTime<chrono::Utc>| {
             let end = Values { start, ..Values::first() }.end();
             json!({"starts_at": start.to_rfc3339(), "ends_at": end.to_rfc3339()})
@@ -162,7 +162,7 @@ impl<'a> Caller<'a> {
     }
 
     /// Repeats the request until it has a 202 or a final response.
-    pub async fn hand_in(&self, keyed: &Keyed) {
+    pub async fn hand_in(&self, keyed: &KeyedRequest) {
         self.until("the request is accepted", async || {
             let reply = self.send(keyed, Some("respond-async")).await?;
             (reply.status == 202 || reply.is_final()).then_some(())
@@ -174,7 +174,7 @@ impl<'a> Caller<'a> {
     }
 
     /// Repeats the request until its response is final, and returns the status if that was true.
-    pub async fn finish(&self, keyed: &Keyed) -> u16 {
+    pub async fn finish(&self, keyed: &KeyedRequest) -> u16 {
         let what = format!("{} has a final response", keyed.name());
         let ask = async || self.send(keyed, None).await.filter(Reply::is_final);
         let reply = self.until(&what, ask).await;
@@ -182,12 +182,12 @@ impl<'a> Caller<'a> {
     }
 
     /// Sends the request once, and returns its status if it is final and true.
-    pub async fn try_once(&self, keyed: &Keyed) -> Option<u16> {
+    pub async fn try_once(&self, keyed: &KeyedRequest) -> Option<u16> {
         let reply = self.send(keyed, None).await.filter(Reply::is_final)?;
         Some(self.judge_final(keyed, &reply).await)
     }
 
-    async fn judge_final(&self, keyed: &Keyed, reply: &Reply) -> u16 {
+    async fn judge_final(&self, keyed: &KeyedRequest, reply: &Reply) -> u16 {
         // The response may be a replay. It had to be true when it was stored.
         let stored = self.record(keyed).await["completed_at"].as_str().map(|at| {
             let at = chrono::DateTime::parse_from_rfc3339(at).unwrap();
@@ -210,7 +210,7 @@ impl<'a> Caller<'a> {
     }
 
     /// Waits until the service has settled the key by itself. Returns whether it has a response.
-    pub async fn watch(&self, keyed: &Keyed) -> bool {
+    pub async fn watch(&self, keyed: &KeyedRequest) -> bool {
         self.until(&format!("the key of {} is settled", keyed.name()), async || {
             match self.record(keyed).await["state"].as_str() {
                 Some("in_progress" | "outcome_unknown") => None,
@@ -221,11 +221,13 @@ impl<'a> Caller<'a> {
     }
 
     /// Sends a cancellation once, and returns its status if it is final.
-    pub async fn try_cancel(&self, way: Cancel) -> Option<u16> {
+    pub async fn try_cancel(&self, way: CancelRoute) -> Option<u16> {
         let order = json!({"client_reference": self.order});
         let request = match way {
-            Cancel::ById => self.server().delete(&self.id()),
-            Cancel::ByOrder => self.server().request("POST", "/reservations/cancel").json(&order),
+            CancelRoute::ById => self.server().delete(&self.id()),
+            CancelRoute::ByOrder => {
+                self.server().request("POST", "/reservations/cancel").json(&order)
+            }
         };
         let sent = System::now();
         let reply = self.exchange(&format!("cancel {way:?}"), request).await;
@@ -237,7 +239,7 @@ impl<'a> Caller<'a> {
         Some(status)
     }
 
-    pub async fn cancel(&self, way: Cancel) -> u16 {
+    pub async fn cancel(&self, way: CancelRoute) -> u16 {
         let what = "the cancellation has a final response";
         self.until(what, async || self.try_cancel(way).await).await
     }
@@ -283,7 +285,7 @@ impl<'a> Caller<'a> {
     }
 
     /// The record of the key, or the problem that says that there is none.
-    pub async fn record(&self, keyed: &Keyed) -> Value {
+    pub async fn record(&self, keyed: &KeyedRequest) -> Value {
         let operation = if keyed.change.is_some() { "change" } else { "create" };
         let target = format!("/idempotency-keys/{}?operation={operation}Reservation", keyed.key);
         let record = self.read(&target).await;

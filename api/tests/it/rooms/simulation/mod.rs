@@ -11,10 +11,10 @@ mod system;
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
-pub use bookings::{Staff, Status, Values};
-pub use caller::{Caller, Cancel, Change, Keyed};
-pub use profile::{Ids, Profile, Protocol, Search};
-pub use system::{Fault, Kind, System};
+pub use bookings::{StaffAction, Status, Values};
+pub use caller::{Caller, CancelRoute, Change, KeyedRequest};
+pub use profile::{IdBehaviour, Profile, Protocol, SearchBehaviour};
+pub use system::{CallKind, Fault, System};
 
 use crate::common::mock;
 use crate::support::prelude::*;

@@ -8,15 +8,15 @@ use std::os::fd::AsFd;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use super::profile::Search;
+use super::profile::SearchBehaviour;
 use super::protocols;
 use super::system::{Call, Fault, Outcome, System};
-use crate::common::wire::{Unframed, Wire, response};
+use crate::common::wire::{HttpConnection, UnframedBody, response};
 
 const LOST: (Outcome, Option<u64>) = (Outcome::Failed(504), None);
 
-pub async fn serve(system: Arc<Mutex<System>>, mut wire: Wire) {
-    while let Ok(request) = wire.read(Unframed::Empty).await {
+pub async fn serve(system: Arc<Mutex<System>>, mut wire: HttpConnection) {
+    while let Ok(request) = wire.read(UnframedBody::Empty).await {
         let profile = system.lock().unwrap().profile;
         let deadline = System::now() + profile.longest_delay();
         if has_hung_up(&wire) {
@@ -31,7 +31,7 @@ pub async fn serve(system: Arc<Mutex<System>>, mut wire: Wire) {
                 (protocols::write(&outcome, &profile), age)
             }
         };
-        if let Search::ConstantAge(constant) = profile.search {
+        if let SearchBehaviour::ConstantAge(constant) = profile.search {
             age = Some(constant);
         } else if profile.always_sends_age {
             age = age.or(Some(0));
@@ -45,7 +45,7 @@ pub async fn serve(system: Arc<Mutex<System>>, mut wire: Wire) {
 
 /// While the service still listens, its call began less than `BOOKING_TIMEOUT` ago. This asks the
 /// kernel, because tokio may not have noticed the end yet.
-fn has_hung_up(wire: &Wire) -> bool {
+fn has_hung_up(wire: &HttpConnection) -> bool {
     let socket = std::net::TcpStream::from(wire.stream.as_fd().try_clone_to_owned().unwrap());
     !socket.peek(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
 }

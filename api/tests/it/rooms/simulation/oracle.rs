@@ -6,10 +6,10 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use serde_json::Value;
 
-use super::bookings::{Booking, Staff, Status, Values};
+use super::bookings::{Booking, StaffAction, Status, Values};
 use super::caller::Change;
 use super::profile::Protocol;
-use super::system::{Kind, Order, Version};
+use super::system::{CallKind, Order, Version};
 
 /// A worker decides on its last calls: a lookup, a write, and the lookup that checks it.
 const DECIDING_CALLS: usize = 3;
@@ -78,7 +78,7 @@ impl Order {
 
     /// Whether staff made this edit, and the lookup before our next write could not show it yet. If
     /// that write asks for the same values, nothing tells the edit from its approval.
-    fn hid_edit(&self, edit: Staff) -> bool {
+    fn hid_edit(&self, edit: StaffAction) -> bool {
         let mut later = self.versions.iter().skip_while(|version| version.staff != Some(edit));
         let (Some(edit), Some(write)) = (later.next(), later.find(|one| one.staff.is_none()))
         else {
@@ -92,7 +92,7 @@ impl Order {
     /// or an earlier change, the service may have had to discard that response.
     fn showed_edit(&self, edit: &Version, write: &Version) -> bool {
         let is_first =
-            self.count(Kind::Change) == 1 && self.calls.iter().all(|call| call.1.is_none());
+            self.count(CallKind::Change) == 1 && self.calls.iter().all(|call| call.1.is_none());
         let asked = self.requests.iter().copied().rfind(|at| *at < write.since);
         let period = asked.unwrap_or(write.since)..write.since;
         is_first
@@ -106,10 +106,10 @@ impl Order {
     /// had arrived. One lookup does not prove that, because its server may have been killed.
     pub(super) fn has_declined(&self, start: DateTime<Utc>) -> bool {
         let [.., write, decision] = self.versions.as_slice() else { return false };
-        let lookups = self.calls.iter().rev().take_while(|call| **call == (Kind::Lookup, None));
+        let lookups = self.calls.iter().rev().take_while(|call| **call == (CallKind::Lookup, None));
         let responses = self.responses.iter().rev().take(lookups.count());
         let pending = responses.filter(|(_, shows)| (write.since..decision.since).contains(shows));
-        decision.staff == Some(Staff::Restore)
+        decision.staff == Some(StaffAction::Restore)
             && self.judged_at < write.since
             && !self.was_edited()
             && write.bookings.iter().any(|one| one.is_active() && one.values.start == start)
@@ -117,7 +117,7 @@ impl Order {
     }
 
     pub fn was_edited(&self) -> bool {
-        self.acts().any(Staff::is_edit)
+        self.acts().any(StaffAction::is_edit)
     }
 
     /// Whether the reservation is what the system holds now.

@@ -16,7 +16,7 @@ pub enum Protocol {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ids {
+pub enum IdBehaviour {
     Kept,
     /// Each change gives the booking a new id.
     Replaced,
@@ -25,7 +25,7 @@ pub enum Ids {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Search {
+pub enum SearchBehaviour {
     Current,
     Lags(Duration),
     /// One replica is current, and the other lags.
@@ -43,10 +43,10 @@ pub enum Search {
 #[derive(Clone, Copy, Debug)]
 pub struct Profile {
     pub protocol: Protocol,
-    pub search: Search,
+    pub search: SearchBehaviour,
     /// A response that no cache has kept has `Age: 0`, as behind Varnish.
     pub always_sends_age: bool,
-    pub ids: Ids,
+    pub ids: IdBehaviour,
     pub deletes_cancelled: bool,
     pub decides_later: bool,
     pub deduplicates: bool,
@@ -66,9 +66,9 @@ impl Profile {
     pub fn of(protocol: Protocol) -> Self {
         Self {
             protocol,
-            search: Search::Current,
+            search: SearchBehaviour::Current,
             always_sends_age: false,
-            ids: Ids::Kept,
+            ids: IdBehaviour::Kept,
             deletes_cancelled: false,
             decides_later: false,
             deduplicates: protocol != Protocol::Mapping,
@@ -108,8 +108,8 @@ impl Profile {
     /// its way here, and for the lag that no `Age` reveals.
     pub fn longest_delay(&self) -> Duration {
         self.absent_after.saturating_sub(match self.search {
-            Search::Lags(lag) | Search::Replicas(lag) => lag,
-            Search::Cache(_) => Duration::from_secs(1),
+            SearchBehaviour::Lags(lag) | SearchBehaviour::Replicas(lag) => lag,
+            SearchBehaviour::Cache(_) => Duration::from_secs(1),
             _ => Duration::ZERO,
         })
     }

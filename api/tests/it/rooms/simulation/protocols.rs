@@ -3,9 +3,9 @@
 use chrono::TimeDelta;
 use serde_json::{Value, json};
 
-use super::bookings::{Booking, Members, Status, Values};
+use super::bookings::{Booking, Status, Values, WrittenFields};
 use super::profile::{Profile, Protocol};
-use super::system::{Call, Kind, Outcome};
+use super::system::{Call, CallKind, Outcome};
 use crate::common::wire::Message;
 
 /// Answers the questions of OCTO that concern no booking.
@@ -29,14 +29,14 @@ pub fn read(request: &Message) -> Call {
     let words = Vec::from_iter(request.start_line.split(' '));
     let path = Vec::from_iter(words[1].split(['/', '=']).skip(2));
     let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
-    let member = |pointers: &[&str]| pointers.iter().find_map(|pointer| body.pointer(pointer));
-    let text = |pointers: &[&str]| member(pointers)?.as_str().map(str::to_owned);
+    let field = |pointers: &[&str]| pointers.iter().find_map(|pointer| body.pointer(pointer));
+    let text = |pointers: &[&str]| field(pointers)?.as_str().map(str::to_owned);
     let kind = match (words[0], &path[..]) {
-        ("GET", [_]) => Kind::Lookup,
-        ("POST", []) => Kind::Create,
-        ("POST", [_, "confirm"]) => Kind::Confirm,
-        ("PATCH", [_]) => Kind::Change,
-        ("DELETE", [_]) | ("POST", [_, "cancel"]) => Kind::Cancel,
+        ("GET", [_]) => CallKind::Lookup,
+        ("POST", []) => CallKind::Create,
+        ("POST", [_, "confirm"]) => CallKind::Confirm,
+        ("PATCH", [_]) => CallKind::Change,
+        ("DELETE", [_]) | ("POST", [_, "cancel"]) => CallKind::Cancel,
         _ => panic!("no protocol has {}", request.start_line),
     };
     let units = body["unitItems"].as_array().map(|units| units.len() as u64);
@@ -45,8 +45,8 @@ pub fn read(request: &Message) -> Call {
         target: text(&["/reference", "/uuid"]).unwrap_or_else(|| path[0].to_owned()),
         guest: text(&["/reserved_by", "/contact/fullName"]),
         key: request.header("Idempotency-Key").map(str::to_owned),
-        members: Members {
-            quantity: member(&["/people", "/quantity"]).and_then(Value::as_u64).or(units),
+        fields: WrittenFields {
+            quantity: field(&["/people", "/quantity"]).and_then(Value::as_u64).or(units),
             start: text(&["/from", "/starts_at", "/availabilityId"]).map(|at| at.parse().unwrap()),
             note: text(&["/note", "/notes"]),
         },

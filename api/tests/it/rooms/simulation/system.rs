@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, UNIX_EPOCH};
 
-use super::bookings::{Booking, Members, Staff, Status};
-use super::profile::{Ids, Profile, Protocol, Search};
-use crate::common::dice::Dice;
+use super::bookings::{Booking, StaffAction, Status, WrittenFields};
+use super::profile::{IdBehaviour, Profile, Protocol, SearchBehaviour};
+use crate::common::seeded_rng::SeededRng;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
+pub enum CallKind {
     Lookup,
     Create,
     Confirm,
@@ -37,13 +37,13 @@ pub enum Fault {
 /// A request, whatever its protocol.
 #[derive(Clone)]
 pub struct Call {
-    pub kind: Kind,
+    pub kind: CallKind,
     /// Our reference, or the system's id in a change or a cancellation of a mapping.
     pub target: String,
     /// The guest of a creation, whose name is that of the order.
     pub guest: Option<String>,
     pub key: Option<String>,
-    pub members: Members,
+    pub fields: WrittenFields,
 }
 
 #[derive(Clone, Debug)]
@@ -58,14 +58,14 @@ pub enum Outcome {
 pub struct Version {
     pub since: Duration,
     /// `None`: a write of ours has made it.
-    pub staff: Option<Staff>,
+    pub staff: Option<StaffAction>,
     pub bookings: Vec<Booking>,
 }
 
 #[derive(Default)]
 pub struct Order {
     pub versions: Vec<Version>,
-    pub calls: Vec<(Kind, Option<Fault>)>,
+    pub calls: Vec<(CallKind, Option<Fault>)>,
     /// When each response was made, and the moment that it showed.
     pub responses: Vec<(Duration, Duration)>,
     /// When the caller sent each request.
@@ -89,25 +89,26 @@ impl Order {
         self.at(Duration::MAX).iter().find(|booking| booking.is_active())
     }
 
-    pub fn acts(&self) -> impl Iterator<Item = Staff> {
+    pub fn acts(&self) -> impl Iterator<Item = StaffAction> {
         self.versions.iter().filter_map(|version| version.staff)
     }
 
-    pub fn count(&self, kind: Kind) -> usize {
+    pub fn count(&self, kind: CallKind) -> usize {
         self.calls.iter().filter(|call| call.0 == kind).count()
     }
 
     /// Whether a booking has expired that only one response had shown, which may have been lost. In
     /// OCTO, it then looks like an expired hold.
     fn has_expired_unseen(&self) -> bool {
-        let expiry = self.versions.iter().find(|it| it.staff == Some(Staff::End(Status::Expired)));
+        let expiry =
+            self.versions.iter().find(|it| it.staff == Some(StaffAction::End(Status::Expired)));
         expiry.is_some_and(|expiry| {
             let moments = self.responses.iter().map(|it| it.1).filter(|at| *at < expiry.since);
             moments.filter(|at| self.at(*at).iter().any(Booking::is_active)).count() <= 1
         })
     }
 
-    fn store(&mut self, bookings: Vec<Booking>, staff: Option<Staff>) {
+    fn store(&mut self, bookings: Vec<Booking>, staff: Option<StaffAction>) {
         if bookings != self.at(Duration::MAX) {
             self.versions.push(Version { since: System::now(), staff, bookings });
         }
@@ -126,7 +127,7 @@ pub struct System {
     copies: BTreeMap<String, Duration>,
     /// The changes that the system recognises by their key.
     replays: BTreeMap<String, (Outcome, Duration)>,
-    scripts: BTreeMap<Kind, Script>,
+    scripts: BTreeMap<CallKind, Script>,
     log: Vec<(Duration, String, String)>,
     last_id: u64,
 }
@@ -155,7 +156,7 @@ impl System {
 
     pub fn on_each(
         &mut self,
-        kind: Kind,
+        kind: CallKind,
         script: impl FnMut(&mut Self, &str) -> Option<Fault> + Send + 'static,
     ) {
         self.scripts.insert(kind, Box::new(script));
@@ -163,7 +164,7 @@ impl System {
 
     pub fn on_next(
         &mut self,
-        kind: Kind,
+        kind: CallKind,
         script: impl FnOnce(&mut Self, &str) -> Option<Fault> + Send + 'static,
     ) {
         let mut script = Some(script);
@@ -175,7 +176,7 @@ impl System {
     }
 
     /// Staff act on the active booking of the order, if it has one.
-    pub fn staff(&mut self, order: &str, act: Staff) {
+    pub fn staff(&mut self, order: &str, act: StaffAction) {
         let mut bookings = self.order(order).at(Duration::MAX).to_vec();
         if let Some(booking) = bookings.iter_mut().find(|booking| booking.is_active()) {
             booking.undergo(act);
@@ -217,9 +218,9 @@ impl System {
             self.assign(&call.target, guest);
         }
         let order = self.owner(&call.target);
-        if call.kind == Kind::Change
+        if call.kind == CallKind::Change
             && self.profile.protocol == Protocol::Mapping
-            && call.members.start.is_some_and(|start| self.order(&order).has_declined(start))
+            && call.fields.start.is_some_and(|start| self.order(&order).has_declined(start))
         {
             self.order(&order).violation = Some("a declined move was sent again");
         }
@@ -239,7 +240,7 @@ impl System {
     pub(super) fn carry_out(&mut self, call: &Call) -> (Outcome, Option<u64>) {
         let order = self.owner(&call.target);
         let key = call.key.as_ref().filter(|_| self.profile.deduplicates);
-        let (outcome, shows, age) = if call.kind == Kind::Lookup {
+        let (outcome, shows, age) = if call.kind == CallKind::Lookup {
             let ((shows, age), profile) = (self.search(&order, &call.target), self.profile);
             let mut found = self.order(&order).at(shows).to_vec();
             found.retain(|one| one.reference == call.target && !one.is_deleted(&profile));
@@ -249,7 +250,7 @@ impl System {
         } else {
             (self.write(&order, call), Self::now(), None)
         };
-        if let (Some(key), Kind::Change, Outcome::Done(_)) = (key, call.kind, &outcome) {
+        if let (Some(key), CallKind::Change, Outcome::Done(_)) = (key, call.kind, &outcome) {
             self.replays.insert(key.clone(), (outcome.clone(), shows));
         }
         self.order(&order).responses.push((Self::now(), shows));
@@ -264,23 +265,25 @@ impl System {
     fn search(&mut self, order: &str, reference: &str) -> (Duration, Option<u64>) {
         let now = Self::now();
         match self.profile.search {
-            Search::Current | Search::ConstantAge(_) => (now, None),
-            Search::Lags(lag) => (now - lag, None),
-            Search::Replicas(lag) => {
-                // The old replica does most harm while a decision is open, or after staff have set values.
+            SearchBehaviour::Current | SearchBehaviour::ConstantAge(_) => (now, None),
+            SearchBehaviour::Lags(lag) => (now - lag, None),
+            SearchBehaviour::Replicas(lag) => {
+                // The old replica does most harm while a decision is open, or after staff have set
+                // values.
                 let status = self.order(order).active().map(|booking| booking.status);
                 let act = self.order(order).versions.last().and_then(|version| version.staff);
                 let chance = match (status, act) {
                     (Some(Status::Pending), _) => 70,
-                    (_, Some(Staff::Restore | Staff::Move(_))) => 55,
+                    (_, Some(StaffAction::Restore | StaffAction::Move(_))) => 55,
                     _ => 25,
                 };
-                let lags = Dice::of(self.order(order).calls.len() as u64, order).percent(chance);
+                let lags =
+                    SeededRng::of(self.order(order).calls.len() as u64, order).percent(chance);
                 (if lags { now - lag } else { now }, None)
             }
-            Search::StuckAt(moment) => (moment.max(now - self.profile.absent_after), None),
-            Search::OldCopy(age) => (now - Duration::from_secs(age), Some(age)),
-            Search::Cache(lifetime) => {
+            SearchBehaviour::StuckAt(moment) => (moment.max(now - self.profile.absent_after), None),
+            SearchBehaviour::OldCopy(age) => (now - Duration::from_secs(age), Some(age)),
+            SearchBehaviour::Cache(lifetime) => {
                 let made = self.copies.entry(reference.to_owned()).or_insert(now);
                 if *made + lifetime <= now {
                     *made = now;
@@ -299,8 +302,10 @@ impl System {
         let is_target =
             |one: &Booking| one.reference == call.target || one.id.to_string() == call.target;
         let mut bookings = order.at(Duration::MAX).to_vec();
-        if call.kind == Kind::Create && !(profile.deduplicates && bookings.iter().any(is_target)) {
-            bookings.push(Booking::new(new_id, &call.target, &call.members));
+        if call.kind == CallKind::Create
+            && !(profile.deduplicates && bookings.iter().any(is_target))
+        {
+            bookings.push(Booking::new(new_id, &call.target, &call.fields));
         }
         let Some(booking) = bookings.iter_mut().rfind(|one| is_target(one)) else {
             return Outcome::Gone;
@@ -309,28 +314,31 @@ impl System {
             (booking.status == Status::Held, profile.protocol == Protocol::Octo);
         let mut predecessor = None;
         match call.kind {
-            Kind::Create if is_octo => {}
-            Kind::Create => booking.confirm(&profile),
+            CallKind::Create if is_octo => {}
+            CallKind::Create => booking.confirm(&profile),
             _ if booking.is_deleted(&profile) => {
                 let long_ago = order.at(Self::now() - profile.reuses_ids_after());
-                if profile.ids == Ids::Reused && long_ago.contains(booking) {
+                if profile.ids == IdBehaviour::Reused && long_ago.contains(booking) {
                     order.violation = Some("a write has hit a stranger's booking");
                 }
                 return Outcome::Gone;
             }
-            Kind::Confirm => booking.confirm(&profile),
-            Kind::Change if is_octo && booking.status == Status::Pending => {
+            CallKind::Confirm => booking.confirm(&profile),
+            CallKind::Change if is_octo && booking.status == Status::Pending => {
                 return Outcome::Refused;
             }
-            Kind::Change if booking.is_active() => {
-                predecessor = booking.change(&call.members, new_id, &profile);
+            CallKind::Change if booking.is_active() => {
+                predecessor = booking.change(&call.fields, new_id, &profile);
             }
-            Kind::Cancel if booking.is_active() || was_held => booking.status = Status::Cancelled,
-            Kind::Change | Kind::Cancel | Kind::Lookup => return Outcome::Refused,
+            CallKind::Cancel if booking.is_active() || was_held => {
+                booking.status = Status::Cancelled
+            }
+            CallKind::Change | CallKind::Cancel | CallKind::Lookup => return Outcome::Refused,
         }
         order.bookings_made += usize::from(was_held && booking.is_active());
         // No search can show a booking that staff have deleted before anybody saw it.
-        let deleted = order.acts().filter(|act| *act == Staff::Cancel && profile.deletes_cancelled);
+        let deleted =
+            order.acts().filter(|act| *act == StaffAction::Cancel && profile.deletes_cancelled);
         let expired = usize::from(is_octo && had_fault && order.has_expired_unseen());
         if order.bookings_made > 1 + deleted.count() + expired {
             order.violation = Some("the order was booked twice");

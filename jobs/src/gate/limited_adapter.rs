@@ -10,19 +10,19 @@ use std::time::Duration;
 use async_trait::async_trait;
 use entity::tables::reservation::Details;
 
-use super::{CallResult, Gate, Kind, Lane, Priority, Turn};
-use crate::booking::adapter::{self, Adapter, Fault, Habits, Lookup, Sent};
+use super::{CallKind, CallResult, ConcurrencyLimiter, Lane, Priority, Slot};
+use crate::booking::adapter::{self, Adapter, AdapterProperties, Fault, Lookup, WriteReply};
 use crate::booking::{Booking, CheckError, Context, Created, NewBooking, Standing};
 
 #[derive(Debug)]
-struct Gated {
+struct LimitedAdapter {
     booking: Arc<dyn Adapter>,
-    gate: Gate,
+    limiter: ConcurrencyLimiter,
     priority: Priority,
     within: Duration,
 }
 
-impl Gate {
+impl ConcurrencyLimiter {
     /// Wraps `booking` so that each call first waits for a slot. A call that gets none `within`
     /// that time is not made, and its result is inconclusive.
     #[must_use]
@@ -32,27 +32,27 @@ impl Gate {
         priority: Priority,
         within: Duration,
     ) -> Arc<dyn crate::booking::BookingSystem> {
-        Arc::new(self.gated(adapter::of(booking), priority, within))
+        Arc::new(self.limited_adapter(adapter::of(booking), priority, within))
     }
 
-    pub(crate) fn gated(
+    pub(crate) fn limited_adapter(
         &self,
         booking: Arc<dyn Adapter>,
         priority: Priority,
         within: Duration,
     ) -> impl Adapter + use<> {
-        Gated { booking, gate: self.clone(), priority, within }
+        LimitedAdapter { booking, limiter: self.clone(), priority, within }
     }
 }
 
 /// Operators queue under the empty account name, which no client can have.
-fn lane_of_operators(kind: Kind) -> Lane {
+fn lane_of_operators(kind: CallKind) -> Lane {
     Lane::new("", "", kind)
 }
 
-impl Gated {
+impl LimitedAdapter {
     async fn call<R: CallResult>(&self, call: impl Future<Output = R>) -> Result<R, Fault> {
-        Ok(self.turn(lane_of_operators(R::KIND)).await?.call(call).await)
+        Ok(self.wait_for_slot(lane_of_operators(R::KIND)).await?.call(call).await)
     }
 
     /// Runs a read of an existing booking, such as for a ticket or a refresh, in the account's lane
@@ -62,21 +62,21 @@ impl Gated {
         context: &Context<'_>,
         call: impl Future<Output = R>,
     ) -> Result<R, Fault> {
-        Ok(self.turn(Lane::of_reads(context.account)).await?.call(call).await)
+        Ok(self.wait_for_slot(Lane::of_reads(context.account)).await?.call(call).await)
     }
 
-    async fn turn(&self, lane: Lane) -> Result<Turn, Fault> {
-        let turn = self.gate.turn(lane, self.priority, self.within).await;
-        turn.ok_or_else(|| Fault::NoTurn { retry_after_s: self.gate.retry_after_s() })
+    async fn wait_for_slot(&self, lane: Lane) -> Result<Slot, Fault> {
+        let slot = self.limiter.slot(lane, self.priority, self.within).await;
+        slot.ok_or_else(|| Fault::NoTurn { retry_after_s: self.limiter.retry_after_s() })
     }
 }
 
 // A method that is not passed on would silently get the trait's default instead of the adapter's.
 #[deny(clippy::missing_trait_methods)]
 #[async_trait]
-impl Adapter for Gated {
-    fn habits(&self) -> Habits {
-        self.booking.habits()
+impl Adapter for LimitedAdapter {
+    fn properties(&self) -> AdapterProperties {
+        self.booking.properties()
     }
 
     fn form_of(&self, reference: &str) -> String {
@@ -88,22 +88,24 @@ impl Adapter for Gated {
         self.booking.check().await
     }
 
-    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> Sent<Created> {
-        self.call(self.booking.create(new, context)).await.unwrap_or_else(Sent::NoEffect)
+    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> WriteReply<Created> {
+        self.call(self.booking.create(new, context)).await.unwrap_or_else(WriteReply::NoEffect)
     }
 
-    async fn confirm(&self, held: &NewBooking<'_>, context: &Context<'_>) -> Sent<Booking> {
-        self.call(self.booking.confirm(held, context)).await.unwrap_or_else(Sent::NoEffect)
+    async fn confirm(&self, held: &NewBooking<'_>, context: &Context<'_>) -> WriteReply<Booking> {
+        self.call(self.booking.confirm(held, context)).await.unwrap_or_else(WriteReply::NoEffect)
     }
 
-    async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> Sent {
-        self.call(self.booking.change(context, key, details)).await.unwrap_or_else(Sent::NoEffect)
+    async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> WriteReply {
+        self.call(self.booking.change(context, key, details))
+            .await
+            .unwrap_or_else(WriteReply::NoEffect)
     }
 
-    async fn cancel(&self, context: &Context<'_>, key: &str) -> Sent {
-        match self.turn(lane_of_operators(Kind::Send)).await {
-            Ok(turn) => turn.cancel(self.booking.cancel(context, key)).await,
-            Err(why) => Sent::NoEffect(why),
+    async fn cancel(&self, context: &Context<'_>, key: &str) -> WriteReply {
+        match self.wait_for_slot(lane_of_operators(CallKind::Send)).await {
+            Ok(slot) => slot.run_cancellation_call(self.booking.cancel(context, key)).await,
+            Err(why) => WriteReply::NoEffect(why),
         }
     }
 
@@ -115,7 +117,10 @@ impl Adapter for Gated {
         self.read(context, self.booking.standing(context)).await?
     }
 
-    async fn inspect(&self, context: &Context<'_>) -> Result<Option<adapter::Inspected>, Fault> {
+    async fn inspect(
+        &self,
+        context: &Context<'_>,
+    ) -> Result<Option<adapter::InspectedBooking>, Fault> {
         self.read(context, self.booking.inspect(context)).await?
     }
 

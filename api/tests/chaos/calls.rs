@@ -1,15 +1,15 @@
-//! Records the sends for each reference and checks whether a repeated send was allowed.
+//! Records the writes for each reference and checks whether a repetition was allowed.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use super::booking::Mode;
+use super::booking::SystemCapabilities;
 use super::booking_request::BookingRequest;
 use super::settings::SETTLES_AFTER;
 
 /// A POST to the booking system.
 #[derive(Clone, Debug)]
-pub struct Sent {
+pub struct BookingCall {
     pub item: String,
     pub process: String,
     pub arrived: Instant,
@@ -18,28 +18,28 @@ pub struct Sent {
 }
 
 #[derive(Default)]
-struct Reference {
-    sent: Vec<Sent>,
-    /// The number of sends that have not taken effect yet.
+struct ReferenceHistory {
+    sent: Vec<BookingCall>,
+    /// The number of calls that have not taken effect yet.
     pending_effects: usize,
-    /// Since the last send that counts, a lookup got 404 while no effect was pending.
+    /// Since the last call that counts, a lookup got 404 while no effect was pending.
     not_found: bool,
-    /// The time of the last send whose outcome is unknown to its worker.
+    /// The time of the last call whose outcome is unknown to its worker.
     unknown_since: Option<Instant>,
     /// The time of the last lookup that got 404.
     not_found_at: Option<Instant>,
 }
 
 #[derive(Default)]
-pub struct Sends(BTreeMap<String, Reference>);
+pub struct BookingCalls(BTreeMap<String, ReferenceHistory>);
 
-impl Sends {
+impl BookingCalls {
     /// Records an arriving POST and returns the violated rule, if any. Without deduplication, a
-    /// repeated send must follow a conclusive lookup. Without lookup, it is never allowed. A send
-    /// that is turned away, as with 429, does not count, because a 202 then lines up again.
+    /// repeated send must follow a conclusive lookup. Without lookup, it is never allowed. A call
+    /// that is turned away, as with 429, does not count, because a 202 then queues again.
     pub fn record_send(
         &mut self,
-        mode: Mode,
+        mode: SystemCapabilities,
         request: &BookingRequest,
         process: &str,
         has_effect: bool,
@@ -65,7 +65,7 @@ impl Sends {
         if outcome_unknown {
             entry.unknown_since = Some(Instant::now());
         }
-        entry.sent.push(Sent {
+        entry.sent.push(BookingCall {
             item,
             process: process.to_owned(),
             arrived: Instant::now(),
@@ -74,9 +74,9 @@ impl Sends {
         violation
     }
 
-    /// Whether the sender may assume that no earlier send is under way, because a lookup got 404
-    /// long after the last unknown send. Half of the required time is enough here, so that delays
-    /// on the way do not matter.
+    /// Whether the sender may assume that no earlier call is in flight, because a lookup got 404
+    /// long after the last call with an unknown outcome. Half of the required time is enough here,
+    /// so that delays on the way do not matter.
     pub fn is_conclusive(&self, reference: &str) -> bool {
         let Some(entry) = self.0.get(reference) else { return true };
         let Some(sent) = entry.unknown_since else { return true };
@@ -85,7 +85,7 @@ impl Sends {
             .is_some_and(|lookup| lookup.saturating_duration_since(sent) >= SETTLES_AFTER / 2)
     }
 
-    pub fn all(&self) -> impl Iterator<Item = &Sent> {
+    pub fn all(&self) -> impl Iterator<Item = &BookingCall> {
         self.0.values().flat_map(|entry| &entry.sent)
     }
 
@@ -115,7 +115,7 @@ impl Sends {
     }
 
     /// The POST for this reference, or `None` if there were several.
-    pub fn only_one(&self, reference: &str) -> Option<Sent> {
+    pub fn only_one(&self, reference: &str) -> Option<BookingCall> {
         match self.0.get(reference)?.sent.as_slice() {
             [only] => Some(only.clone()),
             _ => None,

@@ -284,7 +284,7 @@ async fn hostaddr_replaces_the_host_but_pghostaddr_is_only_a_default(case: &Case
     let verified = url_of(&server, "sslmode=verify-full&sslrootcert=root.crt");
     status(verified).set("PGHOSTADDR", "::1").run().await.expect_success();
     status(url_of(&server, "hostaddr=::1&host=localhost")).run().await.expect_success();
-    // Without a host name, the address also wins over the default socket.
+    // Without a host name, the URL also wins over the default socket.
     let nameless = |parameters| {
         let url = url_of(&server, parameters).replace("localhost", "");
         status(url).set("PGHOST", case.folder().display())

@@ -105,7 +105,7 @@ impl Script {
     }
 
     /// The booking id in the body, if it is readable. `must_name` requires our reference. A
-    /// duplicate member makes the body unreadable.
+    /// duplicate field makes the body unreadable.
     fn booking_id(&self, must_name: bool) -> Option<String> {
         #[derive(serde::Deserialize)]
         struct Shown {

@@ -1,13 +1,13 @@
-//! The callers of a rush. Each retries under its key, as `Retry-After` says.
+//! The callers of a traffic spike. Each retries under its key, as `Retry-After` says.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::Outcome;
+use crate::BenchResult;
 use crate::common::reply::Reply;
-use crate::common::wire::{Unframed, Wire};
+use crate::common::wire::{HttpConnection, UnframedBody};
 use crate::connection::key_text;
 use crate::workload::new_key;
 
@@ -16,7 +16,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// What the callers have seen.
 #[derive(Clone, Default)]
-pub struct Counts {
+pub struct CallerCounts {
     pub requests: usize,
     pub confirmed_at: Vec<Duration>,
     /// Keys that got a 202.
@@ -30,7 +30,7 @@ pub struct Callers {
     ports: Mutex<Vec<Option<u16>>>,
     respond_async: bool,
     began: Instant,
-    counts: Mutex<Counts>,
+    counts: Mutex<CallerCounts>,
 }
 
 impl Callers {
@@ -43,7 +43,7 @@ impl Callers {
         })
     }
 
-    pub fn counts(&self) -> MutexGuard<'_, Counts> {
+    pub fn counts(&self) -> MutexGuard<'_, CallerCounts> {
         self.counts.lock().unwrap()
     }
 
@@ -52,7 +52,7 @@ impl Callers {
     }
 
     /// Plays one caller.
-    pub async fn call(self: Arc<Self>, number: usize, repeats: bool) -> Outcome<()> {
+    pub async fn call(self: Arc<Self>, number: usize, repeats: bool) -> BenchResult<()> {
         loop {
             self.reserve(number).await?;
             if !repeats {
@@ -61,7 +61,7 @@ impl Callers {
         }
     }
 
-    async fn reserve(&self, caller: usize) -> Outcome<()> {
+    async fn reserve(&self, caller: usize) -> BenchResult<()> {
         let key = key_text(new_key());
         let body = format!(r#"{{"item_code":"CONCERT","quantity":1,"reserved_by":"guest-{key}"}}"#);
         let prefer = if self.respond_async { "Prefer: respond-async\r\n" } else { "" };
@@ -107,7 +107,7 @@ impl Callers {
 
 /// Sends a request on a new connection. `None` if there is no response.
 pub async fn exchange(port: Option<u16>, request: &str) -> Option<Reply> {
-    let mut wire = Wire::connect(port?).await.ok()?;
+    let mut wire = HttpConnection::connect(port?).await.ok()?;
     wire.write(request.as_bytes()).await.ok()?;
-    wire.read(Unframed::UntilClose).await.ok().map(Reply::new)
+    wire.read(UnframedBody::UntilClose).await.ok().map(Reply::new)
 }

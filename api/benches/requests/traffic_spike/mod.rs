@@ -1,4 +1,4 @@
-//! Measures a rush: all callers come at once, and the booking system has limits.
+//! Measures a traffic spike: all callers come at the same time, and the booking system has limits.
 //!
 //! Each row is measured by a process of its own. Side by side, the rows would need more connections
 //! than one process may open.
@@ -16,39 +16,39 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tempfile::TempDir;
 use tokio::sync::oneshot;
 
-use case::Case;
-pub use case::Name;
+use case::SpikeCase;
+pub use case::SpikeCaseName;
 
-use crate::arguments::{Arguments, Build};
+use crate::arguments::{Arguments, ServerBuild};
 use crate::common::database::{Database, Engine};
-use crate::{Outcome, database, unless_stopped};
+use crate::{BenchResult, database, unless_stopped};
 
 /// Cases side by side begin this long after each other, so that their first requests do not compete
 /// for the processors.
 const HEAD_START: Duration = Duration::from_secs(2);
 
-struct Row {
-    name: Name,
-    build: Build,
+struct SpikeRun {
+    name: SpikeCaseName,
+    build: ServerBuild,
     engine: Engine,
 }
 
-fn rows(arguments: &Arguments) -> Vec<Row> {
+fn rows(arguments: &Arguments) -> Vec<SpikeRun> {
     let chosen = arguments
         .rush
         .as_deref()
         .filter(|names| !names.is_empty())
-        .unwrap_or(Name::value_variants());
+        .unwrap_or(SpikeCaseName::value_variants());
     let mut rows = Vec::new();
     for &engine in &arguments.database {
         for build in arguments.builds() {
-            rows.extend(chosen.iter().map(|&name| Row { name, build: build.clone(), engine }));
+            rows.extend(chosen.iter().map(|&name| SpikeRun { name, build: build.clone(), engine }));
         }
     }
     rows
 }
 
-pub async fn run(arguments: &Arguments) -> Outcome<()> {
+pub async fn run(arguments: &Arguments) -> BenchResult<()> {
     let rows = rows(arguments);
     if let Some(number) = arguments.rush_row {
         return measure_row(arguments, rows.get(number).ok_or("no such row")?).await;
@@ -59,7 +59,7 @@ pub async fn run(arguments: &Arguments) -> Outcome<()> {
     }
     println!("{}", report::HEAD);
     let mut timelines = String::new();
-    let together = |a: &Row, b: &Row| {
+    let together = |a: &SpikeRun, b: &SpikeRun| {
         arguments.side_by_side
             && (a.engine, &a.build.name) == (b.engine, &b.build.name)
             && a.name.mostly_waits()
@@ -85,13 +85,13 @@ pub async fn run(arguments: &Arguments) -> Outcome<()> {
 }
 
 /// Starts this program again, for one row.
-fn start(row: usize) -> Outcome<Child> {
+fn start(row: usize) -> BenchResult<Child> {
     let mut command = Command::new(std::env::current_exe()?);
     command.args(std::env::args_os().skip(1)).arg(format!("--rush-row={row}"));
     Ok(command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?)
 }
 
-fn output_of(mut child: Child) -> Outcome<String> {
+fn output_of(mut child: Child) -> BenchResult<String> {
     // Waiting would close it, and the child would stop.
     let _input = child.stdin.take();
     let output = child.wait_with_output()?;
@@ -104,7 +104,7 @@ fn output_of(mut child: Child) -> Outcome<String> {
 
 /// Prints the row and its timeline. It stops early if the process that started it ends, which
 /// closes its input.
-async fn measure_row(arguments: &Arguments, row: &Row) -> Outcome<()> {
+async fn measure_row(arguments: &Arguments, row: &SpikeRun) -> BenchResult<()> {
     // Each caller has a connection, and many systems allow 1,024 unless a process asks for more.
     let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
@@ -113,7 +113,7 @@ async fn measure_row(arguments: &Arguments, row: &Row) -> Outcome<()> {
         closed.send(std::io::copy(&mut std::io::stdin(), &mut std::io::sink()))
     });
     let case = if arguments.check { row.name.case().tiny() } else { row.name.case() };
-    let case = Case { limit: arguments.stop_after.unwrap_or(case.limit), ..case };
+    let case = SpikeCase { limit: arguments.stop_after.unwrap_or(case.limit), ..case };
     let label = [row.name.to_string(), row.engine.name().to_owned(), row.build.name.clone()];
 
     let folder = TempDir::with_prefix("reservation-bench-")?;

@@ -3,13 +3,13 @@
 
 use std::fmt::Write as _;
 
-use crate::common::dice::{Dice, seed};
+use crate::common::seeded_rng::{SeededRng, seed};
 use crate::support::prelude::*;
 
 tests!(sqlite[after_a_restore_by_the_manual_every_202_is_booked_once_or_listed: "slow"]);
 
 async fn after_a_restore_by_the_manual_every_202_is_booked_once_or_listed(case: &Case) {
-    let (upstream, mut dice) = (case.upstream().await, Dice::of(seed(), "restore"));
+    let (upstream, mut rng) = (case.upstream().await, SeededRng::of(seed(), "restore"));
     let try_ctl = async |words: &str| case.jobs(&upstream).arguments(words.split(' ')).run().await;
     let ctl = async |words: &str| try_ctl(words).await.expect_success().stdout.clone();
     let [backup, list] = ["backup.db", "list.csv"].map(|name| case.folder().join(name));
@@ -17,9 +17,9 @@ async fn after_a_restore_by_the_manual_every_202_is_booked_once_or_listed(case: 
     let ensure = |to: &Service, body| to.request("POST", "/reservations/ensure").json(body);
     let orders = Vec::from_iter((0..16).map(|number| {
         let body = changed(&case.body(), json!({"client_reference": format!("order-{number}")}));
-        // The send has its effect or none, or is turned away.
+        // The call has its effect or none, or is turned away.
         let scripts = [vec![Book, Close], vec![Close], vec![Status(429)]];
-        upstream.on_post(&body, [dice.one_of(&scripts).clone()]);
+        upstream.on_post(&body, [rng.one_of(&scripts).clone()]);
         body
     }));
     let service = case.api(&upstream).set("ON_ABSENT", "rebook").start().await;
@@ -28,12 +28,12 @@ async fn after_a_restore_by_the_manual_every_202_is_booked_once_or_listed(case: 
     upstream.on_lookup([vec![Status(500)]]);
     let ask = |body| ensure(&service, body).prefer("respond-async").unchecked();
     let replies = together(orders.iter().map(ask)).await;
-    let promised = orders.iter().zip(replies).filter(|(_, reply)| reply.status == 202);
-    let promised = Vec::from_iter(promised.map(|(body, _)| body));
-    assert!(!promised.is_empty());
+    let accepted = orders.iter().zip(replies).filter(|(_, reply)| reply.status == 202);
+    let accepted = Vec::from_iter(accepted.map(|(body, _)| body));
+    assert!(!accepted.is_empty());
     ctl(&format!("database backup {backup}")).await;
 
-    // The promises that booked nothing are given up, and some of their callers book again.
+    // Accepted requests that booked nothing are given up, and some of their callers book again.
     service.kill_9();
     upstream.on_lookup([]);
     for body in &orders {
@@ -44,9 +44,9 @@ async fn after_a_restore_by_the_manual_every_202_is_booked_once_or_listed(case: 
             case.database.execute(&format!("DELETE {key}")).await;
         }
     }
-    case.lapse_leases().await;
+    case.expire_leases().await;
     service.restart().await;
-    for body in orders.iter().filter(|_| dice.percent(60)) {
+    for body in orders.iter().filter(|_| rng.percent(60)) {
         ensure(&service, body).unchecked().until_final().await;
     }
     service.kill_9();
@@ -72,12 +72,12 @@ async fn after_a_restore_by_the_manual_every_202_is_booked_once_or_listed(case: 
     }
     let settle = format!("keys settle --bookings {csv} --complete --listed-at {listed_at}");
     try_ctl(&format!("{settle} --apply --reason r")).await;
-    case.lapse_leases().await;
+    case.expire_leases().await;
     service.restart().await;
     case.wait_for_jobs().await;
 
     let listed = ctl("attention list").await;
-    for body in promised.iter().filter(|body| upstream.bookings_of(body).is_empty()) {
+    for body in accepted.iter().filter(|body| upstream.bookings_of(body).is_empty()) {
         let order = body["client_reference"].as_str().unwrap();
         assert!(listed.split_whitespace().any(|word| word == order), "{order} is lost:\n{listed}");
     }

@@ -9,35 +9,35 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::callers::{self, Callers, exchange};
-use super::case::Case;
-use crate::Outcome;
+use super::case::SpikeCase;
+use crate::BenchResult;
 use crate::arguments::Arguments;
-use crate::common::booking_system::{self as system, Kind, System};
+use crate::common::booking_system::{self as system, System, SystemCapabilities};
 use crate::common::database::Database;
 use crate::common::process::Program;
 use crate::process::{Process, program};
 
-pub struct Figures {
+pub struct SpikeResult {
     pub took: Duration,
-    pub callers: callers::Counts,
-    pub system: system::Counts,
+    pub callers: callers::CallerCounts,
+    pub system: system::CallCounts,
     pub unknown_keys: i64,
     pub keys_in_progress: i64,
-    /// Of the largest process, before the rush and at most.
+    /// Of the largest process, before the traffic spike and at most.
     pub memory_mib: (f64, f64),
-    pub kill: Option<Kill>,
-    pub seconds: Vec<Second>,
+    pub kill: Option<StateAtKill>,
+    pub seconds: Vec<TimelineEntry>,
 }
 
 /// What had happened when the process was killed.
-pub struct Kill {
+pub struct StateAtKill {
     pub sends: usize,
     pub confirmed: usize,
     pub accepted: usize,
 }
 
 /// One line of the timeline.
-pub struct Second {
+pub struct TimelineEntry {
     pub at: Duration,
     pub confirmed: usize,
     pub being_served: usize,
@@ -45,14 +45,15 @@ pub struct Second {
     pub booked: usize,
     pub lookups: usize,
     pub refused_with_429: usize,
-    /// The limit of the gate and its waiting calls, as sums over the processes that show them.
-    pub gate: [Option<f64>; 2],
+    /// The limit of the concurrency limiter and its waiting calls, as sums over the processes that
+    /// show them.
+    pub limiter: [Option<f64>; 2],
 }
 
-impl Figures {
-    /// Fails if a promise was broken. With `all_served`, every caller must also have its final
+impl SpikeResult {
+    /// Fails if a guarantee was broken. With `all_served`, every caller must also have its final
     /// response.
-    pub fn check(&self, case: &Case, all_served: bool) -> Outcome<()> {
+    pub fn check(&self, case: &SpikeCase, all_served: bool) -> BenchResult<()> {
         let (confirmed, booked) = (self.callers.confirmed_at.len(), self.system.booked_at.len());
         if self.system.booked_twice > 0 || confirmed > booked {
             return Err(format!(
@@ -70,12 +71,12 @@ impl Figures {
 }
 
 pub async fn run(
-    case: &Case,
+    case: &SpikeCase,
     arguments: &Arguments,
     api: &Path,
     database: &Database,
     folder: &Path,
-) -> Outcome<Figures> {
+) -> BenchResult<SpikeResult> {
     let listener = system::listen()?;
     let mut settings = settings(case);
     settings.extend([
@@ -85,7 +86,7 @@ pub async fn run(
     settings.extend(arguments.set.iter().cloned());
     let api = || program(api.to_owned(), settings.clone(), folder);
     let mut processes =
-        (0..case.processes).map(|_| Process::start(api())).collect::<Outcome<Vec<_>>>()?;
+        (0..case.processes).map(|_| Process::start(api())).collect::<BenchResult<Vec<_>>>()?;
     let memory_before = peak_mib(&processes);
 
     let began = Instant::now();
@@ -95,7 +96,7 @@ pub async fn run(
     let mut calling: JoinSet<_> =
         (0..case.callers).map(|number| Arc::clone(&callers).call(number, case.repeats)).collect();
     let (mut kill, mut seconds, mut memory_of_killed) = (None, Vec::new(), 0.0);
-    let rush = async {
+    let spike = async {
         while let Some(ended) = calling.join_next().await {
             ended??;
             if case.kills
@@ -106,10 +107,10 @@ pub async fn run(
                 kill = Some(kill_and_restart(&mut processes, api(), &callers, &system).await?);
             }
         }
-        Outcome::Ok(())
+        BenchResult::Ok(())
     };
     tokio::select! {
-        ended = rush => ended?,
+        ended = spike => ended?,
         () = tokio::time::sleep(case.limit) => {}
         error = system.serve(listener) => return Err(
             format!("the booking system stopped: {error}").into()
@@ -128,15 +129,24 @@ pub async fn run(
     };
     let (unknown_keys, keys_in_progress) =
         (keys("outcome_unknown").await, keys("in_progress").await);
-    Ok(Figures { took, callers, system, unknown_keys, keys_in_progress, memory_mib, kill, seconds })
+    Ok(SpikeResult {
+        took,
+        callers,
+        system,
+        unknown_keys,
+        keys_in_progress,
+        memory_mib,
+        kill,
+        seconds,
+    })
 }
 
 /// Everything else keeps its default.
-fn settings(case: &Case) -> BTreeMap<String, String> {
+fn settings(case: &SpikeCase) -> BTreeMap<String, String> {
     let mut settings = vec![
         ("LISTEN", "127.0.0.1:0".to_owned()),
-        ("BOOKING_IDEMPOTENT", (case.kind == Kind::Both).to_string()),
-        ("BOOKING_LOOKUP", (case.kind != Kind::Neither).to_string()),
+        ("BOOKING_IDEMPOTENT", (case.kind == SystemCapabilities::Both).to_string()),
+        ("BOOKING_LOOKUP", (case.kind != SystemCapabilities::Neither).to_string()),
     ];
     if let Some(quota) = case.limits.quota.filter(|_| case.sets_rate) {
         settings.push((
@@ -157,14 +167,14 @@ async fn kill_and_restart(
     api: Program,
     callers: &Callers,
     system: &System,
-) -> Outcome<Kill> {
+) -> BenchResult<StateAtKill> {
     *callers.ports() = vec![None];
     processes.clear();
     // The booking system and the callers go on meanwhile, and read what the process had sent before
     // it died.
     let process = tokio::task::spawn_blocking(move || Process::start(api)).await??;
     let seen = callers.counts().clone();
-    let kill = Kill {
+    let kill = StateAtKill {
         sends: system.counts().sends,
         confirmed: seen.confirmed_at.len(),
         accepted: seen.accepted,
@@ -176,11 +186,11 @@ async fn kill_and_restart(
 
 /// Adds a line every second, and never ends.
 async fn watch(
-    case: &Case,
+    case: &SpikeCase,
     began: Instant,
     callers: &Callers,
     system: &System,
-    seconds: &mut Vec<Second>,
+    seconds: &mut Vec<TimelineEntry>,
 ) {
     let second = Duration::from_secs(1);
     let mut ticks = tokio::time::interval_at(began + second, second);
@@ -189,22 +199,24 @@ async fn watch(
         ticks.tick().await;
         let (at, confirmed, counts) =
             (began.elapsed(), callers.counts().confirmed_at.len(), system.counts());
-        let served = counts.under_way.min(case.limits.workers.unwrap_or(usize::MAX));
+        let served = counts.in_flight.min(case.limits.workers.unwrap_or(usize::MAX));
         let ports = callers.ports().clone();
-        seconds.push(Second {
+        seconds.push(TimelineEntry {
             at,
             confirmed,
             being_served: served,
-            queued: counts.under_way - served,
+            queued: counts.in_flight - served,
             booked: counts.booked_at.len(),
             lookups: counts.lookups,
             refused_with_429: counts.refused_with_429,
-            gate: tokio::time::timeout(second * 9 / 10, gate(&ports)).await.unwrap_or_default(),
+            limiter: tokio::time::timeout(second * 9 / 10, limiter(&ports))
+                .await
+                .unwrap_or_default(),
         });
     }
 }
 
-async fn gate(ports: &[Option<u16>]) -> [Option<f64>; 2] {
+async fn limiter(ports: &[Option<u16>]) -> [Option<f64>; 2] {
     let mut metrics = String::new();
     for port in ports {
         metrics.extend(

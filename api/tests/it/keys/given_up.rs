@@ -5,10 +5,10 @@ use crate::support::prelude::*;
 tests!(both [
     a_202_is_reported_if_its_order_was_closed_before_it,
     a_202_is_not_reported_if_its_order_is_closed_during_its_last_send,
-    a_broken_promise_is_listed_until_it_is_booked_closed_or_dismissed,
+    a_given_up_request_is_listed_until_it_is_booked_closed_or_dismissed,
 ] sqlite [
     a_202_is_not_reported_after_a_takeover,
-    a_promise_that_cron_breaks_is_listed_also_after_a_crash,
+    a_request_that_cron_gives_up_is_listed_also_after_a_crash,
 ]);
 
 fn order() -> Value {
@@ -22,10 +22,10 @@ async fn reports(service: &Service) -> usize {
     service.log().matches("gave up a request that got a 202").count()
 }
 
-/// Returns during a send that gets 401 when the test opens the gate "answer".
+/// Returns during a call that gets 401 when the test opens the barrier "answer".
 async fn during_the_last_send(case: &Case) -> (Upstream, Service) {
     let (upstream, body) = (case.upstream().await, changed(&case.body(), order()));
-    upstream.on_post(&body, [vec![Gate("answer"), Status(401)]]);
+    upstream.on_post(&body, [vec![Barrier("answer"), Status(401)]]);
     let setup = case.api(&upstream).set("SCHEDULER", "off").set("LEASE", "5m");
     let setup = setup.set("RETRY_ACCEPTED_FOR", "0s");
     let service = setup.set("BOOKING_TIMEOUT", "60s").set("ANSWER_WITHIN", "60s").start().await;
@@ -50,7 +50,7 @@ async fn a_202_is_not_reported_if_its_order_is_closed_during_its_last_send(case:
     let (upstream, service) = during_the_last_send(case).await;
     let cancel = service.request("POST", "/reservations/cancel").json(&order());
     cancel.await.expect_problem(503, "outcome-pending");
-    upstream.open_gate("answer");
+    upstream.open_barrier("answer");
     assert_eq!(reports(&service).await, 0);
     assert_eq!(case.database.number("SELECT count(*) AS n FROM idempotency_key").await, 0);
 }
@@ -58,7 +58,7 @@ async fn a_202_is_not_reported_if_its_order_is_closed_during_its_last_send(case:
 async fn a_202_is_not_reported_after_a_takeover(case: &Case) {
     let (upstream, service) = during_the_last_send(case).await;
     case.database.execute("UPDATE idempotency_key SET lease_token = 'another'").await;
-    upstream.open_gate("answer");
+    upstream.open_barrier("answer");
     assert_eq!(reports(&service).await, 0);
 }
 
@@ -77,7 +77,7 @@ async fn listed(service: &Service, count: usize) -> Vec<String> {
     entries
 }
 
-async fn a_broken_promise_is_listed_until_it_is_booked_closed_or_dismissed(case: &Case) {
+async fn a_given_up_request_is_listed_until_it_is_booked_closed_or_dismissed(case: &Case) {
     let (upstream, item) = (case.upstream().await, case.body());
     let setup = case.api(&upstream).set("SCHEDULER", "off").set("RETRY_ACCEPTED_FOR", "0s");
     let service = setup.start().await;
@@ -116,10 +116,10 @@ async fn a_broken_promise_is_listed_until_it_is_booked_closed_or_dismissed(case:
     assert_eq!(listed(&service, 1).await, ["elsewhere order_has_reservation"]);
 }
 
-async fn a_promise_that_cron_breaks_is_listed_also_after_a_crash(case: &Case) {
+async fn a_request_that_cron_gives_up_is_listed_also_after_a_crash(case: &Case) {
     let (_, service) = during_the_last_send(case).await;
     service.kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
     let upstream = case.upstream().await;
     let cron = case.jobs(&upstream).set("RETRY_ACCEPTED_FOR", "0s").set("CRASH_AT", "commit:after");
     let run = cron.arguments(["--once", "--job", "release"]).run().await;

@@ -1,11 +1,12 @@
-//! What a caller and staff do to one order in a storm, and what must hold in the end.
+//! What a caller and staff do to one order in a chaos test, and what must hold in the end.
 
 use std::time::{Duration, Instant};
 
 use super::FAULTS_LAST;
-use crate::common::dice::Dice;
+use crate::common::seeded_rng::SeededRng;
 use crate::rooms::simulation::{
-    Caller, Cancel, Change, Fault, Keyed, Kind, Search, Staff, Status, Values,
+    CallKind, Caller, CancelRoute, Change, Fault, KeyedRequest, SearchBehaviour, StaffAction,
+    Status, Values,
 };
 use crate::support::prelude::*;
 
@@ -22,16 +23,16 @@ enum Series {
 
 /// Returns the number of responses that were judged.
 pub async fn run(caller: Caller<'_>, seed: u64) -> usize {
-    let dice = |purpose: &str| Dice::of(seed, &format!("{} {purpose}", caller.order));
+    let rng = |purpose: &str| SeededRng::of(seed, &format!("{} {purpose}", caller.order));
     let calm = Instant::now() + FAULTS_LAST;
     // Withdrawals need slow decisions, and a series of changes needs quick ones.
-    let is_slow = Dice::of(seed, "pace").percent(40);
-    let is_ignored = dice("silence").percent(5);
-    let series = draw_series(&caller, dice("series"));
-    sleep_ms(dice("start").between(0, 4000)).await;
+    let is_slow = SeededRng::of(seed, "pace").percent(40);
+    let is_ignored = rng("silence").percent(5);
+    let series = draw_series(&caller, rng("series"));
+    sleep_ms(rng("start").between(0, 4000)).await;
     let decides_later = caller.simulation.system().profile.decides_later;
     let life = async {
-        if decides_later && series.is_none() && dice("capacity").percent(12) {
+        if decides_later && series.is_none() && rng("capacity").percent(12) {
             return exceed_capacity(&caller).await;
         }
         if let Some(series) = series {
@@ -39,10 +40,7 @@ pub async fn run(caller: Caller<'_>, seed: u64) -> usize {
                 return move_rounded(&caller).await;
             }
         } else {
-            tokio::join!(
-                call(&caller, dice("caller"), is_slow, calm),
-                edit(&caller, dice("edits"))
-            );
+            tokio::join!(call(&caller, rng("caller"), is_slow, calm), edit(&caller, rng("edits")));
         }
         settle(&caller).await;
         compare(&caller).await;
@@ -50,7 +48,7 @@ pub async fn run(caller: Caller<'_>, seed: u64) -> usize {
     tokio::select! {
         () = life => {}
         () = left_to_an_operator(&caller, is_ignored, calm) => {}
-        () = decide(&caller, dice("decisions"), is_slow && series.is_none(), series), if !is_ignored => {}
+        () = decide(&caller, rng("decisions"), is_slow && series.is_none(), series), if !is_ignored => {}
     }
     let is_back = caller.has_ended.get() && status(&caller).is_some();
     caller.require(!is_back, "the order has ended, but its booking is active");
@@ -63,26 +61,26 @@ fn status(caller: &Caller<'_>) -> Option<Status> {
 }
 
 /// Half of the pauses are so short that a search may still lag behind the last step.
-async fn pause(dice: &mut Dice) {
-    let longest = *dice.one_of(&[50, 300, 2000, 4000]);
-    sleep_ms(dice.between(0, longest)).await;
+async fn pause(rng: &mut SeededRng) {
+    let longest = *rng.one_of(&[50, 300, 2000, 4000]);
+    sleep_ms(rng.between(0, longest)).await;
 }
 
-async fn call(caller: &Caller<'_>, mut dice: Dice, is_slow: bool, calm: Instant) {
-    let way = *dice.one_of(&[Cancel::ById, Cancel::ByOrder]);
-    let (mut keyed, mut moves) = (Keyed::creation(), dice.percent(65));
-    for _ in 0..dice.between(3, 6) {
-        if dice.percent(if is_slow { 55 } else { 8 }) {
-            return withdraw(caller, &keyed, way, &mut dice).await;
+async fn call(caller: &Caller<'_>, mut rng: SeededRng, is_slow: bool, calm: Instant) {
+    let way = *rng.one_of(&[CancelRoute::ById, CancelRoute::ByOrder]);
+    let (mut keyed, mut moves) = (KeyedRequest::creation(), rng.percent(65));
+    for _ in 0..rng.between(3, 6) {
+        if rng.percent(if is_slow { 55 } else { 8 }) {
+            return withdraw(caller, &keyed, way, &mut rng).await;
         }
-        match dice.between(1, 10) {
+        match rng.between(1, 10) {
             1 => {
                 caller.hand_in(&keyed).await;
                 caller.watch(&keyed).await;
             }
             2 => {
                 caller.send(&keyed, None).await;
-                if !caller.watch(&keyed).await && dice.percent(50) {
+                if !caller.watch(&keyed).await && rng.percent(50) {
                     return;
                 }
             }
@@ -98,38 +96,38 @@ async fn call(caller: &Caller<'_>, mut dice: Dice, is_slow: bool, calm: Instant)
         }
         // A caller who regrets a change does so promptly, while a search may still lag behind it.
         if caller.values.get() == Values::first() {
-            sleep_ms(dice.between(0, 3000)).await;
-        } else if dice.percent(25) {
-            pause(&mut dice).await;
+            sleep_ms(rng.between(0, 3000)).await;
+        } else if rng.percent(25) {
+            pause(&mut rng).await;
         }
-        if dice.percent(15) {
+        if rng.percent(15) {
             caller.refresh().await;
         }
-        moves ^= dice.percent(20);
-        keyed = Keyed::change(next_change(caller, moves, &mut dice));
+        moves ^= rng.percent(20);
+        keyed = KeyedRequest::change(next_change(caller, moves, &mut rng));
     }
-    if dice.percent(50) {
+    if rng.percent(50) {
         caller.cancel(way).await;
     }
 }
 
-fn draw_series(caller: &Caller<'_>, mut dice: Dice) -> Option<Series> {
+fn draw_series(caller: &Caller<'_>, mut rng: SeededRng) -> Option<Series> {
     use Series::{Declined, Edited, Rounded};
     let profile = caller.simulation.system().profile;
-    let series = *dice.one_of(&[Edited(&[10]), Edited(&[12, 10]), Declined, Declined, Rounded]);
-    let has_replicas = matches!(profile.search, Search::Replicas(_));
-    (profile.decides_later && has_replicas && dice.percent(50)).then_some(series)
+    let series = *rng.one_of(&[Edited(&[10]), Edited(&[12, 10]), Declined, Declined, Rounded]);
+    let has_replicas = matches!(profile.search, SearchBehaviour::Replicas(_));
+    (profile.decides_later && has_replicas && rng.percent(50)).then_some(series)
 }
 
 /// Returns whether the last move got 200.
 async fn move_in_series(caller: &Caller<'_>, series: Series, calm: Instant) -> bool {
-    caller.finish(&Keyed::creation()).await;
+    caller.finish(&KeyedRequest::creation()).await;
     // Both replicas show the approval by then.
     let lag = caller.simulation.system().profile.absent_after;
     tokio::time::sleep(lag).await;
     let hours: &[u64] = match series {
         Series::Edited(hours) => {
-            caller.staff(Staff::Move(10));
+            caller.staff(StaffAction::Move(10));
             hours
         }
         Series::Declined => &[10, 8, 12],
@@ -141,7 +139,7 @@ async fn move_in_series(caller: &Caller<'_>, series: Series, calm: Instant) -> b
             return false;
         }
         if !change.shows_in(caller.values.get()) {
-            has_moved = caller.finish(&Keyed::change(change)).await == 200;
+            has_moved = caller.finish(&KeyedRequest::change(change)).await == 200;
         }
     }
     has_moved
@@ -150,7 +148,7 @@ async fn move_in_series(caller: &Caller<'_>, series: Series, calm: Instant) -> b
 /// Only the system's response tells the service of the rounding, and without it the key needs an
 /// operator. So this judges an early 200, and leaves the order as it is.
 async fn move_rounded(caller: &Caller<'_>) {
-    let keyed = Keyed::change(Change::Move(7));
+    let keyed = KeyedRequest::change(Change::Move(7));
     for _ in 0..3 {
         if caller.send(&keyed, None).await.is_some_and(|reply| reply.status == 200) {
             caller.finish(&keyed).await;
@@ -163,10 +161,10 @@ async fn move_rounded(caller: &Caller<'_>) {
 /// Asks for more places than the system has, so it offers fewer. The request must get a true final
 /// response, or be listed for an operator.
 async fn exceed_capacity(caller: &Caller<'_>) {
-    if caller.finish(&Keyed::creation()).await != 201 {
+    if caller.finish(&KeyedRequest::creation()).await != 201 {
         return;
     }
-    let keyed = Keyed::change(Change::Resize(Values::CAPACITY + 2));
+    let keyed = KeyedRequest::change(Change::Resize(Values::CAPACITY + 2));
     caller
         .until("the change has a final response or is listed", async || {
             let is_final = caller.try_once(&keyed).await.is_some();
@@ -176,19 +174,24 @@ async fn exceed_capacity(caller: &Caller<'_>) {
 }
 
 /// Most changes go back to the first values, if the reservation has others.
-fn next_change(caller: &Caller<'_>, moves: bool, dice: &mut Dice) -> Change {
+fn next_change(caller: &Caller<'_>, moves: bool, rng: &mut SeededRng) -> Change {
     let mut changes = match moves {
         true => [8, 8, 8, 10, 12].map(Change::Move).to_vec(),
         false => [2, 2, 2, 3, 4].map(Change::Resize).to_vec(),
     };
     changes.retain(|change| !change.shows_in(caller.values.get()));
-    *dice.one_of(&changes)
+    *rng.one_of(&changes)
 }
 
-/// Cancels while the request is under way. Repeating a released one would book anew.
-async fn withdraw(caller: &Caller<'_>, keyed: &Keyed, way: Cancel, dice: &mut Dice) {
+/// Cancels while the request is in flight. Repeating a released one would book anew.
+async fn withdraw(
+    caller: &Caller<'_>,
+    keyed: &KeyedRequest,
+    way: CancelRoute,
+    rng: &mut SeededRng,
+) {
     caller.hand_in(keyed).await;
-    pause(dice).await;
+    pause(rng).await;
     tokio::join!(caller.cancel(way), async {
         if caller.watch(keyed).await {
             caller.finish(keyed).await;
@@ -197,37 +200,37 @@ async fn withdraw(caller: &Caller<'_>, keyed: &Keyed, way: Cancel, dice: &mut Di
 }
 
 /// Staff decide about whatever is pending, until the order is over.
-async fn decide(caller: &Caller<'_>, mut dice: Dice, is_slow: bool, series: Option<Series>) {
+async fn decide(caller: &Caller<'_>, mut rng: SeededRng, is_slow: bool, series: Option<Series>) {
     loop {
         sleep_ms(100).await;
         if status(caller) == Some(Status::Pending) {
             if series == Some(Series::Declined) && caller.judged.get() == 2 {
                 // The 422 comes after the in-flight window, and a replica must still lag then.
-                sleep_ms(dice.between(2000, 6000)).await;
-                caller.staff(Staff::Restore);
+                sleep_ms(rng.between(2000, 6000)).await;
+                caller.staff(StaffAction::Restore);
                 continue;
             }
-            let is_prompt = !is_slow && dice.percent(50);
-            let longest = if is_prompt { 0 } else { *dice.one_of(&[2000, 4000, 7000]) };
-            sleep_ms(dice.between(0, longest)).await;
+            let is_prompt = !is_slow && rng.percent(50);
+            let longest = if is_prompt { 0 } else { *rng.one_of(&[2000, 4000, 7000]) };
+            sleep_ms(rng.between(0, longest)).await;
             // A declined creation leaves little to test.
             let outcomes = if caller.judged.get() == 0 { 50 } else { 20 };
-            caller.staff(match dice.between(1, outcomes) {
-                1 => Staff::End(Status::Expired),
-                2..=3 => Staff::End(Status::Refused),
-                4..=5 => Staff::Restore,
-                _ => Staff::Approve,
+            caller.staff(match rng.between(1, outcomes) {
+                1 => StaffAction::End(Status::Expired),
+                2..=3 => StaffAction::End(Status::Refused),
+                4..=5 => StaffAction::Restore,
+                _ => StaffAction::Approve,
             });
         }
     }
 }
 
 /// Staff edit some bookings, also to values that the caller may ask for.
-async fn edit(caller: &Caller<'_>, mut dice: Dice) {
-    use Staff::{Move, Resize};
-    if dice.percent(20) {
-        sleep_ms(dice.between(100, 10_000)).await;
-        caller.staff(*dice.one_of(&[Move(9), Move(10), Resize(1), Resize(3), Staff::Cancel]));
+async fn edit(caller: &Caller<'_>, mut rng: SeededRng) {
+    use StaffAction::{Move, Resize};
+    if rng.percent(20) {
+        sleep_ms(rng.between(100, 10_000)).await;
+        caller.staff(*rng.one_of(&[Move(9), Move(10), Resize(1), Resize(3), StaffAction::Cancel]));
     }
 }
 
@@ -248,8 +251,8 @@ async fn left_to_an_operator(caller: &Caller<'_>, is_ignored: bool, calm: Instan
         let has_reason = {
             let mut system = caller.simulation.system();
             let order = system.order(&caller.order);
-            let is_refusal = |call| matches!(call, &(Kind::Cancel, Some(Fault::Refused(_))));
-            order.acts().any(|act| act != Staff::Approve)
+            let is_refusal = |call| matches!(call, &(CallKind::Cancel, Some(Fault::Refused(_))));
+            order.acts().any(|act| act != StaffAction::Approve)
                 || (order.active().is_some() && order.calls.iter().any(is_refusal))
         };
         if (waits_forever || has_reason) && caller.listed().await.is_some() {

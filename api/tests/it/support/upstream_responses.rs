@@ -2,18 +2,18 @@
 
 use super::coding;
 use super::upstream::{Booking, Request, Step, Upstream};
-use crate::common::wire::{Wire, response};
+use crate::common::wire::{HttpConnection, response};
 use serde_json::{Value, json};
 use std::io::Result;
 use std::time::Duration;
 
-/// The members of a booking that a PATCH can change.
+/// The fields of a booking that a PATCH can change.
 const CHANGEABLE: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
 
 /// Runs a script and responds. Returns whether the connection stays open.
 pub(super) async fn play(
     upstream: &Upstream,
-    wire: &mut Wire,
+    wire: &mut HttpConnection,
     request: &Request,
     script: Vec<Step>,
 ) -> Result<bool> {
@@ -25,7 +25,7 @@ pub(super) async fn play(
             Step::Delay(milliseconds) => {
                 tokio::time::sleep(Duration::from_millis(milliseconds)).await
             }
-            Step::Gate(name) => upstream.pass_gate(name).await,
+            Step::Barrier(name) => upstream.pass_barrier(name).await,
             Step::Book if request.method == "POST" => made = Some(book(upstream, request)),
             Step::Book => change(upstream, request),
             Step::Answer | Step::Answer200 => {
@@ -57,14 +57,13 @@ pub(super) async fn play(
                 )
                 .await;
             }
-            Step::Showing(members) => {
+            Step::Showing(fields) => {
                 let (status, mut body) = carry_out(upstream, request, made, at_arrival);
                 for name in CHANGEABLE {
                     if let Some(booking) = body.as_object_mut() {
                         let _ = booking.remove(name);
-                        booking.extend(
-                            members.get(name).map(|value| (name.to_owned(), value.clone())),
-                        );
+                        booking
+                            .extend(fields.get(name).map(|value| (name.to_owned(), value.clone())));
                     }
                 }
                 return send_json(wire, status, &body, &[]).await;
@@ -235,7 +234,7 @@ fn to_json(booking: &Booking) -> Value {
 }
 
 async fn send_json(
-    wire: &mut Wire,
+    wire: &mut HttpConnection,
     status: u16,
     body: &Value,
     more: &[(&str, &str)],
@@ -244,7 +243,7 @@ async fn send_json(
 }
 
 async fn send(
-    wire: &mut Wire,
+    wire: &mut HttpConnection,
     status: u16,
     media_type: &str,
     more: &[(&str, &str)],

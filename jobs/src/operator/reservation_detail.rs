@@ -6,8 +6,8 @@ use chrono::{DateTime, Utc};
 use entity::database::StoreError;
 use entity::key::{KeyDigest, Operation, Record, State, StoredResponse};
 use entity::lifecycle::OrderId;
-use entity::search::Wanted;
-use entity::tables::failed_cancellation::{self, Failure, REFUSED};
+use entity::search::SearchQuery;
+use entity::tables::failed_cancellation::{self, CancellationFailure, REFUSED};
 use entity::tables::reservation::{self, Reservation, Status};
 use entity::tables::reservation_versions;
 use entity::tables::{api_token, attempt_journal, operator_action};
@@ -17,18 +17,18 @@ use poem_openapi::types::Any;
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
-use super::cancel::{CANCELLED_HERE, cause_of};
-use super::refresh::{FOLLOWED, REFRESHED};
+use super::cancel::{AUDIT_CANCELLED_LOCALLY, cancellation_failure_cause};
+use super::refresh::{AUDIT_CANCELLATION_SYNCED, AUDIT_CHANGE_SYNCED};
 use super::{Cause, Operator, OperatorError, versions};
 use crate::engine::representation::ReservationBody;
 
 /// A search returns at most this many reservations.
-const MATCHES: usize = 50;
+const MAX_MATCHES: usize = 50;
 
 /// A reservation as it is now.
 #[derive(Debug, Object)]
 #[oai(rename = "AccountReservation")]
-pub struct Listed {
+pub struct AccountReservation {
     pub account: String,
     pub reservation: ReservationBody,
     /// Send it with a cancellation: the reservation must still be as you saw it. Absent until it is
@@ -40,21 +40,21 @@ pub struct Listed {
 /// closest, and of equally close ones the newest.
 #[derive(Debug, Object)]
 #[oai(rename = "Matches")]
-pub struct Matches {
-    pub items: Vec<Listed>,
+pub struct SearchMatches {
+    pub items: Vec<AccountReservation>,
     /// More than these 50 match.
     pub more: bool,
     /// The accounts that have cancelled the order with this number, which closes it for good.
     pub closed_in: Vec<String>,
     /// The latest order with this number that has no reservation and is not closed.
     #[oai(skip_serializing_if_is_none)]
-    pub unsent: Option<Unsent>,
+    pub unsent: Option<UnsentOrder>,
 }
 
 /// The last request for an order had no effect, so it left no reservation.
 #[derive(Debug, Object)]
 #[oai(rename = "UnsentOrder")]
-pub struct Unsent {
+pub struct UnsentOrder {
     pub account: String,
     /// The history of its key has this reference.
     pub reference: String,
@@ -70,12 +70,12 @@ pub struct Unsent {
 /// A reservation and its history.
 #[derive(Debug, Object)]
 #[oai(rename = "ReservationDetail")]
-pub struct Story {
+pub struct ReservationDetail {
     #[oai(flatten)]
-    pub now: Listed,
+    pub now: AccountReservation,
     /// Oldest first. Once the key of a request has expired, only its quantity and its times are
     /// known, and only if it took effect.
-    pub history: Vec<Step>,
+    pub history: Vec<ReservationEvent>,
     /// Present if the values of some version were not kept, such as by a release before 0.6.0.
     #[oai(skip_serializing_if_is_none)]
     pub values_missing: Option<bool>,
@@ -84,7 +84,7 @@ pub struct Story {
 /// A request for a reservation, or what an operator did.
 #[derive(Debug, Default, Object)]
 #[oai(rename = "ReservationEvent")]
-pub struct Step {
+pub struct ReservationEvent {
     pub at: DateTime<Utc>,
     /// `create`, `change`, `cancel`, `close` (its order) or `operator`.
     pub what: String,
@@ -129,7 +129,7 @@ impl From<&Cause> for FailureCause {
     }
 }
 
-impl From<&Reservation> for Listed {
+impl From<&Reservation> for AccountReservation {
     fn from(reservation: &Reservation) -> Self {
         let account = reservation.account.clone();
         let version = Some(reservation.version);
@@ -137,7 +137,7 @@ impl From<&Reservation> for Listed {
     }
 }
 
-impl Listed {
+impl AccountReservation {
     fn of_key(creation: &Record) -> Result<Self, OperatorError> {
         let account = creation.account.clone();
         Ok(Self { account, reservation: creation.try_into()?, version: None })
@@ -145,7 +145,7 @@ impl Listed {
 
     /// The number may be typed in full width. Upper and lower case tell orders apart.
     pub(super) fn has_order(&self, number: &str) -> bool {
-        let [.., narrow] = Wanted::new(number).order_numbers();
+        let [.., narrow] = SearchQuery::new(number).order_number_spellings();
         let stored = self.reservation.client_reference.as_deref().map(str::trim);
         stored == Some(number) || stored == Some(&narrow)
     }
@@ -158,7 +158,7 @@ pub fn search_text(text: &str) -> Result<String, String> {
 }
 
 /// People copy an id in upper case, or with spaces around it.
-pub(super) fn id_of(typed: &str) -> String {
+pub(super) fn normalize_id(typed: &str) -> String {
     Uuid::parse_str(typed.trim()).map(|id| id.to_string()).unwrap_or_default()
 }
 
@@ -166,44 +166,54 @@ impl Operator {
     /// Finds reservations of all accounts by a name, an e-mail address, a telephone number, an
     /// order number or an id.
     #[doc(hidden)]
-    pub async fn search(&self, text: &str) -> Result<Matches, OperatorError> {
-        let ids = entity::search::search(self.keys.db(), text, MATCHES + 1).await?;
-        let mut found = self.matches(&ids).await?;
-        found.closed_in = entity::search::closed_in(self.keys.db(), text).await?;
+    pub async fn search(&self, text: &str) -> Result<SearchMatches, OperatorError> {
+        let ids = entity::search::search(self.keys.db(), text, MAX_MATCHES + 1).await?;
+        let mut found = self.load_matches(&ids).await?;
+        found.closed_in = entity::search::accounts_with_closed_order(self.keys.db(), text).await?;
         // A match that is left out could be the reservation of that order.
         if !found.more {
-            found.unsent = self.unsent(text, &found).await?;
+            found.unsent = self.find_unsent_order(text, &found).await?;
         }
         Ok(found)
     }
 
     /// Finds only those matches of [`Operator::search`] that need no scan.
     #[doc(hidden)]
-    pub async fn search_exactly(&self, text: &str) -> Result<Matches, OperatorError> {
-        self.matches(&entity::search::exact(self.keys.db(), text, MATCHES + 1).await?).await
+    pub async fn search_exactly(&self, text: &str) -> Result<SearchMatches, OperatorError> {
+        self.load_matches(&entity::search::exact(self.keys.db(), text, MAX_MATCHES + 1).await?)
+            .await
     }
 
-    async fn matches(&self, ids: &[String]) -> Result<Matches, OperatorError> {
+    async fn load_matches(&self, ids: &[String]) -> Result<SearchMatches, OperatorError> {
         let mut items = Vec::new();
-        for id in ids.iter().take(MATCHES) {
+        for id in ids.iter().take(MAX_MATCHES) {
             // The key first: one that is finalized between the two reads has a reservation.
             let key = self.keys.find_by_reference(id).await?;
             match (reservation::find_any(self.keys.db(), id).await?, key) {
-                (Some(reservation), _) => items.push(Listed::from(&reservation)),
-                (None, Some(key)) => items.push(Listed::of_key(&key)?),
+                (Some(reservation), _) => items.push(AccountReservation::from(&reservation)),
+                (None, Some(key)) => items.push(AccountReservation::of_key(&key)?),
                 (None, None) => {}
             }
         }
-        Ok(Matches { items, more: ids.len() > MATCHES, closed_in: Vec::new(), unsent: None })
+        Ok(SearchMatches {
+            items,
+            more: ids.len() > MAX_MATCHES,
+            closed_in: Vec::new(),
+            unsent: None,
+        })
     }
 
-    /// Only the journal remembers such an order, under a digest of its account and its number.
+    /// Only the call log remembers such an order, under a digest of its account and its number.
     /// Another account may use the same number, and a telephone number may contain it.
-    async fn unsent(&self, text: &str, found: &Matches) -> Result<Option<Unsent>, StoreError> {
+    async fn find_unsent_order(
+        &self,
+        text: &str,
+        found: &SearchMatches,
+    ) -> Result<Option<UnsentOrder>, StoreError> {
         let tokens = api_token::all(self.keys.db()).await?;
         let mut accounts = BTreeMap::new();
-        for number in Wanted::new(text).order_numbers() {
-            let is_it = |one: &Listed| one.has_order(&number) || one.has_order(text);
+        for number in SearchQuery::new(text).order_number_spellings() {
+            let is_it = |one: &AccountReservation| one.has_order(&number) || one.has_order(text);
             for account in tokens.iter().map(|token| &*token.account).chain(["local"]) {
                 let is_explained = found.closed_in.iter().any(|closed| closed == account)
                     || found.items.iter().any(|it| it.account == account && is_it(it));
@@ -219,7 +229,7 @@ impl Operator {
         let is_last = |digest: &KeyDigest| last.unclaimed.as_deref() == Some(digest.as_bytes());
         let account = accounts.into_iter().find(|(digest, _)| is_last(digest));
         let cause = self.history(&last.reference).await?.why_nothing_was_done();
-        Ok(cause.zip(account).map(|(cause, (_, account))| Unsent {
+        Ok(cause.zip(account).map(|(cause, (_, account))| UnsentOrder {
             account: account.into(),
             reference: last.reference,
             at: Timestamp::from_millis(last.at_ms).into(),
@@ -231,40 +241,43 @@ impl Operator {
 
     /// `None` if there is no such reservation, not even in a key.
     #[doc(hidden)]
-    pub async fn story(&self, id: &str) -> Result<Option<Story>, OperatorError> {
+    pub async fn reservation_detail(
+        &self,
+        id: &str,
+    ) -> Result<Option<ReservationDetail>, OperatorError> {
         let db = self.keys.db();
-        let id = id_of(id);
+        let id = normalize_id(id);
         let keys = self.keys.of_reservation(&id).await?;
         let reservation = reservation::find_any(db, &id).await?;
         let creation = keys.iter().find(|key| key.operation == Operation::Create);
-        let now: Listed = match (&reservation, creation) {
+        let now: AccountReservation = match (&reservation, creation) {
             (Some(reservation), _) => reservation.into(),
-            (None, Some(creation)) => Listed::of_key(creation)?,
+            (None, Some(creation)) => AccountReservation::of_key(creation)?,
             (None, None) => return Ok(None),
         };
-        let mut first = creation.map_or_else(Step::default, Step::of_key);
+        let mut first = creation.map_or_else(ReservationEvent::default, ReservationEvent::of_key);
         match &reservation {
             // The key may have expired, be erased, or have been read before it was finalized.
             Some(_) => (first.result, first.reason, first.text) = ("done".into(), None, None),
             None if first.result == "erased" => first.result = "refused".into(),
             None => {}
         }
-        let mut history = Vec::<Step>::new();
+        let mut history = Vec::<ReservationEvent>::new();
         for reference in keys.iter().map(|key| &key.reference).chain([&id]).collect::<BTreeSet<_>>()
         {
-            history.extend(self.actions(reference).await?);
+            history.extend(self.operator_events(reference).await?);
         }
         if let Some(number) = now.reservation.client_reference.clone() {
             let order = OrderId { account: now.account.clone(), number };
-            history.extend(self.keys.closed_order(&order).await?.map(|closed| Step {
+            history.extend(self.keys.closed_order(&order).await?.map(|closed| ReservationEvent {
                 at: Timestamp::from_millis(closed.closed_at_ms).into(),
                 what: "close".into(),
                 result: "done".into(),
-                ..Step::default()
+                ..ReservationEvent::default()
             }));
         }
         let failures = failed_cancellation::of(db, &id).await?;
-        history.extend(failures.iter().map(Step::of_failure));
+        history.extend(failures.iter().map(ReservationEvent::of_failure));
         // The key of a refused cancellation stays until the cleanup job comes.
         let is_noted = |key: &Record| {
             key.operation == Operation::Cancel
@@ -272,15 +285,18 @@ impl Operator {
                 && failures.iter().any(|(at_ms, _)| *at_ms >= key.created_at_ms)
         };
         let later = keys.iter().filter(|key| key.operation != Operation::Create && !is_noted(key));
-        history.extend(later.map(Step::of_key));
+        history.extend(later.map(ReservationEvent::of_key));
         let is_confirmed = reservation.as_ref().is_some_and(|one| one.status == Status::Confirmed);
         let mut values_missing = None;
         if let Some(reservation) = &reservation {
             let kept = reservation_versions::of(db, reservation).await?;
-            let lacks_some = versions::complete(reservation, &kept, &mut first, &mut history);
+            let lacks_some =
+                versions::backfill_history(reservation, &kept, &mut first, &mut history);
             values_missing = lacks_some.then_some(true);
         }
-        history.extend(reservation.and_then(|reservation| untold(&reservation, &history)));
+        history.extend(
+            reservation.and_then(|reservation| infer_missing_last_event(&reservation, &history)),
+        );
         if history.iter().any(|step| step.by.is_some()) {
             for token in api_token::all(db).await? {
                 let name = Some(format!("token {}", token.fingerprint()));
@@ -294,22 +310,26 @@ impl Operator {
             let last = history.iter_mut().rfind(|step| ["close", "cancel"].contains(&&*step.what));
             last.into_iter().for_each(|step| step.booking_stands = Some(true));
         }
-        history.insert(0, Step { at: now.reservation.created_at, what: "create".into(), ..first });
-        Ok(Some(Story { now, history, values_missing }))
+        history.insert(
+            0,
+            ReservationEvent { at: now.reservation.created_at, what: "create".into(), ..first },
+        );
+        Ok(Some(ReservationDetail { now, history, values_missing }))
     }
 
-    async fn actions(&self, reference: &str) -> Result<Vec<Step>, StoreError> {
+    async fn operator_events(&self, reference: &str) -> Result<Vec<ReservationEvent>, StoreError> {
         let step = |action: operator_action::Model| {
-            let values = (action.said == FOLLOWED).then(|| serde_json::from_str(&action.reason));
+            let values =
+                (action.said == AUDIT_CHANGE_SYNCED).then(|| serde_json::from_str(&action.reason));
             let values = values.and_then(Result::ok).map(Any);
-            Step {
+            ReservationEvent {
                 at: Timestamp::from_millis(action.at_ms).into(),
                 what: "operator".into(),
                 result: action.said,
                 text: values.is_none().then_some(action.reason),
                 values,
                 by: Some(action.operator),
-                ..Step::default()
+                ..ReservationEvent::default()
             }
         };
         let actions = operator_action::of_reference(self.keys.db(), reference).await?;
@@ -318,23 +338,31 @@ impl Operator {
 }
 
 /// The last change or the cancellation, if only the reservation itself still tells of it.
-fn untold(reservation: &Reservation, history: &[Step]) -> Option<Step> {
+fn infer_missing_last_event(
+    reservation: &Reservation,
+    history: &[ReservationEvent],
+) -> Option<ReservationEvent> {
     let at: DateTime<Utc> = Timestamp::from_millis(reservation.updated_at_ms).into();
     let (what, words) = match reservation.status {
-        Status::Cancelled => ("cancel", &[REFRESHED, CANCELLED_HERE][..]),
+        Status::Cancelled => ("cancel", &[AUDIT_CANCELLATION_SYNCED, AUDIT_CANCELLED_LOCALLY][..]),
         Status::Confirmed if reservation.updated_at_ms == reservation.created_at_ms => return None,
-        Status::Confirmed => ("change", &[FOLLOWED][..]),
+        Status::Confirmed => ("change", &[AUDIT_CHANGE_SYNCED][..]),
     };
-    let tells = |step: &Step| {
+    let tells = |step: &ReservationEvent| {
         (step.what == what && step.at == at) || (words.contains(&&*step.result) && step.at >= at)
     };
-    let step = Step { at, what: what.into(), result: "done".into(), ..Step::default() };
+    let step = ReservationEvent {
+        at,
+        what: what.into(),
+        result: "done".into(),
+        ..ReservationEvent::default()
+    };
     (!history.iter().any(tells)).then_some(step)
 }
 
-impl Step {
-    fn of_failure((at_ms, failure): &(i64, Failure)) -> Self {
-        let cause = cause_of(failure);
+impl ReservationEvent {
+    fn of_failure((at_ms, failure): &(i64, CancellationFailure)) -> Self {
+        let cause = cancellation_failure_cause(failure);
         Self {
             at: Timestamp::from_millis(*at_ms).into(),
             what: "cancel".into(),
@@ -359,9 +387,9 @@ impl Step {
                 "refused"
             }
         };
-        let member = |name: &str| refusal[name].as_str().map(str::to_owned);
+        let field = |name: &str| refusal[name].as_str().map(str::to_owned);
         // The later sentences of a `detail` advise the caller's program.
-        let own_words = || Some(member("detail")?.split_inclusive(". ").next()?.trim().to_owned());
+        let own_words = || Some(field("detail")?.split_inclusive(". ").next()?.trim().to_owned());
         let mut values: Map<String, Value> =
             serde_json::from_slice(&key.request).unwrap_or_default();
         values.retain(|name, _| ["quantity", "starts_at", "ends_at", "note"].contains(&&**name));
@@ -374,8 +402,8 @@ impl Step {
             },
             result: result.into(),
             values: (!values.is_empty()).then(|| Any(values.into())),
-            reason: member("reason"),
-            text: member("reason_text").or_else(own_words),
+            reason: field("reason"),
+            text: field("reason_text").or_else(own_words),
             key: Some(key.reference.clone()),
             ..Self::default()
         }

@@ -1,4 +1,4 @@
-//! The cases of a rush.
+//! The cases of a traffic spike.
 
 use std::fmt;
 use std::ops::Range;
@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 
-use crate::common::booking_system::{Kind, Limits, Quota, Trouble};
+use crate::common::booking_system::{Limits, Quota, Slowdown, SystemCapabilities};
 
 /// Unless a case says otherwise, 600 callers meet 4 workers that take 200 ms per call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Name {
+pub enum SpikeCaseName {
     /// 2 s per call and no limit; 1,000 callers book again and again
     Wide,
     /// Ten times the callers
@@ -42,12 +42,12 @@ pub enum Name {
     Kill,
 }
 
-pub struct Case {
+pub struct SpikeCase {
     pub callers: usize,
     /// A caller that has its 201 makes another reservation.
     pub repeats: bool,
     pub processes: usize,
-    pub kind: Kind,
+    pub kind: SystemCapabilities,
     pub limits: Limits,
     /// The service is told the quota of the booking system.
     pub sets_rate: bool,
@@ -64,19 +64,19 @@ const fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
 }
 
-impl Name {
-    pub fn case(self) -> Case {
+impl SpikeCaseName {
+    pub fn case(self) -> SpikeCase {
         let limits = Limits {
             workers: Some(4),
             takes: Duration::from_millis(200),
             trouble: None,
             quota: None,
         };
-        let usual = Case {
+        let usual = SpikeCase {
             callers: 600,
             repeats: false,
             processes: 1,
-            kind: Kind::Both,
+            kind: SystemCapabilities::Both,
             limits: limits.clone(),
             sets_rate: false,
             kills: false,
@@ -86,18 +86,20 @@ impl Name {
         };
         match self {
             Self::Both => usual,
-            Self::Lookup => Case { kind: Kind::Lookup, ..usual },
-            Self::Neither => Case { kind: Kind::Neither, ..usual },
-            Self::Both3 => Case { processes: 3, ..usual },
-            Self::Lookup3 => Case { processes: 3, kind: Kind::Lookup, ..usual },
-            Self::Neither3 => Case { processes: 3, kind: Kind::Neither, ..usual },
-            Self::Kill => Case { kills: true, kind: Kind::Neither, ..usual },
-            Self::Tenfold => Case { callers: 6000, limit: seconds(345), ..usual },
+            Self::Lookup => SpikeCase { kind: SystemCapabilities::Lookup, ..usual },
+            Self::Neither => SpikeCase { kind: SystemCapabilities::Neither, ..usual },
+            Self::Both3 => SpikeCase { processes: 3, ..usual },
+            Self::Lookup3 => SpikeCase { processes: 3, kind: SystemCapabilities::Lookup, ..usual },
+            Self::Neither3 => {
+                SpikeCase { processes: 3, kind: SystemCapabilities::Neither, ..usual }
+            }
+            Self::Kill => SpikeCase { kills: true, kind: SystemCapabilities::Neither, ..usual },
+            Self::Tenfold => SpikeCase { callers: 6000, limit: seconds(345), ..usual },
             Self::Tenth | Self::Hang => {
-                let trouble = if self == Self::Hang { Trouble::Hang } else { Trouble::Tenth };
+                let trouble = if self == Self::Hang { Slowdown::Hang } else { Slowdown::Tenth };
                 let limits =
                     Limits { trouble: Some((trouble, seconds(10)..seconds(70))), ..limits };
-                Case {
+                SpikeCase {
                     callers: 1500,
                     limits,
                     window: seconds(90)..seconds(100),
@@ -111,7 +113,7 @@ impl Name {
                 // Whole minutes, so that a burst at the start of a minute counts as much as an even
                 // pace.
                 let window = Duration::ZERO..seconds(180);
-                Case {
+                SpikeCase {
                     callers: 480,
                     limits,
                     sets_rate: self == Self::RateSet,
@@ -122,7 +124,7 @@ impl Name {
             }
             Self::Wide => {
                 let limits = Limits { workers: None, takes: seconds(2), ..limits };
-                Case {
+                SpikeCase {
                     callers: 1000,
                     repeats: true,
                     limits,
@@ -140,13 +142,13 @@ impl Name {
     }
 }
 
-impl fmt::Display for Name {
+impl fmt::Display for SpikeCaseName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.to_possible_value().ok_or(fmt::Error)?.get_name())
     }
 }
 
-impl Case {
+impl SpikeCase {
     /// The same events within seconds, for `--check`.
     pub fn tiny(self) -> Self {
         let limits = Limits {

@@ -6,22 +6,21 @@ use std::time::{Duration, Instant};
 
 /// How a fault affects a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum FaultEffect {
     /// The process is paused or dead, its connection to the booking system is disturbed, or the
-    /// machine has stalled.
-    /// Its sends may arrive late.
+    /// machine has stalled. Its calls may arrive late.
     Sending,
     /// The process cannot reach its database.
     Storing,
-    /// Its database connections have ended, but it can open new ones at once.
+    /// Its database connections have ended, but it can open new ones immediately.
     Sudden,
-    /// The database's clock has just stepped, so a lease may lapse earlier than its worker knows.
+    /// The database's clock has just stepped, so a lease may expire earlier than its worker knows.
     Stepped,
 }
 
 #[derive(Clone, Debug)]
-struct Trouble {
-    kind: Kind,
+struct FaultPeriod {
+    kind: FaultEffect,
     /// One process, or `None` for all of them.
     affected: Option<String>,
     from: Instant,
@@ -30,28 +29,28 @@ struct Trouble {
 }
 
 #[derive(Default)]
-pub struct Troubles(Mutex<Vec<Trouble>>);
+pub struct FaultPeriods(Mutex<Vec<FaultPeriod>>);
 
 /// The trouble lasts until this is dropped.
-pub struct Lasting<'a>(&'a Troubles, usize);
+pub struct FaultPeriodGuard<'a>(&'a FaultPeriods, usize);
 
-impl Troubles {
-    pub fn begin(&self, kind: Kind, affected: Option<&str>) -> Lasting<'_> {
+impl FaultPeriods {
+    pub fn begin(&self, kind: FaultEffect, affected: Option<&str>) -> FaultPeriodGuard<'_> {
         let mut all = self.0.lock().unwrap();
-        all.push(Trouble {
+        all.push(FaultPeriod {
             kind,
             affected: affected.map(str::to_owned),
             from: Instant::now(),
             to: None,
         });
-        Lasting(self, all.len() - 1)
+        FaultPeriodGuard(self, all.len() - 1)
     }
 
     /// Whether one of these kinds hit the process in this period.
-    pub fn hit(&self, kinds: &[Kind], process: &str, from: Instant, to: Instant) -> bool {
-        let overlaps = |t: &Trouble| t.from <= to && t.to.is_none_or(|end| end >= from);
+    pub fn hit(&self, kinds: &[FaultEffect], process: &str, from: Instant, to: Instant) -> bool {
+        let overlaps = |t: &FaultPeriod| t.from <= to && t.to.is_none_or(|end| end >= from);
         let hits_process =
-            |t: &Trouble| t.affected.as_deref().is_none_or(|affected| affected == process);
+            |t: &FaultPeriod| t.affected.as_deref().is_none_or(|affected| affected == process);
         self.0
             .lock()
             .unwrap()
@@ -70,8 +69,8 @@ impl Troubles {
             let late = from.elapsed().saturating_sub(TICK);
             if late > STALL {
                 let to = Some(Instant::now());
-                self.0.lock().unwrap().push(Trouble {
-                    kind: Kind::Sending,
+                self.0.lock().unwrap().push(FaultPeriod {
+                    kind: FaultEffect::Sending,
                     affected: None,
                     from,
                     to,
@@ -82,7 +81,7 @@ impl Troubles {
     }
 }
 
-impl Drop for Lasting<'_> {
+impl Drop for FaultPeriodGuard<'_> {
     fn drop(&mut self) {
         self.0.0.lock().unwrap()[self.1].to = Some(Instant::now());
     }

@@ -14,13 +14,14 @@ use futures_util::{FutureExt, StreamExt, stream};
 use tokio::sync::Mutex;
 
 use super::simulation::{Simulation, System};
-use crate::common::dice::Dice;
+use crate::common::seeded_rng::SeededRng;
 use crate::support::Engine;
 use crate::support::prelude::*;
 
 tests!("slow": both[every_answer_is_true_and_every_key_settles]);
 
-/// Our protocol and OCTO behind a cache, a mapping with lag and with replicas, and a constant `Age`.
+/// Our protocol and OCTO behind a cache, a mapping with lag and with replicas, and a constant
+/// `Age`.
 const USUAL_SEEDS: [u64; 5] = [2, 32, 34, 49, 59];
 const ORDERS: u64 = 24;
 const FAULTS_LAST: Duration = Duration::from_secs(24);
@@ -36,20 +37,21 @@ async fn every_answer_is_true_and_every_key_settles(case: &Case) {
     // A seed mostly waits. On PostgreSQL, the connections of its servers set the limit.
     let side_by_side = if case.engine == Engine::Sqlite { 20 } else { 3 };
     let next_start = Mutex::new(Instant::now());
-    let storms = stream::iter(seeds()).map(|seed| storm(case.engine, seed, &next_start));
-    let failures = storms.buffer_unordered(side_by_side).concat().await;
+    let chaos_runs = stream::iter(seeds()).map(|seed| chaos_run(case.engine, seed, &next_start));
+    let failures = chaos_runs.buffer_unordered(side_by_side).concat().await;
     assert!(failures.is_empty(), "the histories are above:\n{}", failures.join("\n"));
 }
 
 /// Returns one line per order that has failed.
-async fn storm(engine: Engine, seed: u64, next_start: &Mutex<Instant>) -> Vec<String> {
+async fn chaos_run(engine: Engine, seed: u64, next_start: &Mutex<Instant>) -> Vec<String> {
     let mut next_start = next_start.lock().await;
     tokio::time::sleep_until((*next_start).into()).await;
     let (case, began) = (Case::new(engine).await, Instant::now());
-    let mut dice = Dice::of(seed, "kills");
-    let kills = dice.percent(25);
+    let mut rng = SeededRng::of(seed, "kills");
+    let kills = rng.percent(25);
     let mut simulation = Simulation::start(&case, draw::profile(seed)).await;
-    // The slower a server starts, the busier is the machine, and the fewer storms run together.
+    // The slower a server starts, the busier is the machine, and the fewer chaos tests run
+    // together.
     *next_start = Instant::now() + began.elapsed() * 2;
     drop(next_start);
     if kills {
@@ -64,9 +66,9 @@ async fn storm(engine: Engine, seed: u64, next_start: &Mutex<Instant>) -> Vec<St
     let surroundings = async {
         let calm = Instant::now() + FAULTS_LAST;
         while Instant::now() < calm {
-            sleep_ms(dice.between(3000, 9000)).await;
+            sleep_ms(rng.between(3000, 9000)).await;
             if kills {
-                let server = dice.one_of(&simulation.servers);
+                let server = rng.one_of(&simulation.servers);
                 server.kill_9();
                 for name in &names {
                     simulation.system().note(name, "fault   a server is killed".into());

@@ -2,16 +2,16 @@
 
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::fold::{Folded, Marks, fold};
+use super::fold::{FoldedText, Punctuation, fold};
 
 /// A text with fewer digits is no telephone number.
-const FEWEST_DIGITS: usize = 6;
-/// What stands before the last digits depends on the country from which one calls.
+const MIN_PHONE_DIGITS: usize = 6;
+/// What appears before the last digits depends on the country from which one calls.
 const COMPARED_DIGITS: usize = 9;
 
 /// How well a text matches. The closest is the least.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Closeness {
+pub(super) enum MatchQuality {
     /// An id or an order number.
     Exact,
     /// The whole name, address or number.
@@ -22,28 +22,28 @@ pub(super) enum Closeness {
 }
 
 /// What an operator typed.
-pub struct Wanted {
+pub struct SearchQuery {
     typed: String,
     /// Folded with its punctuation, but without a leading `#`.
     id: String,
-    name: Folded,
+    name: FoldedText,
     /// If it has an `@`.
-    address: Option<Folded>,
+    address: Option<FoldedText>,
     /// Empty unless it is a telephone number.
     numbers: Vec<String>,
 }
 
-impl Wanted {
+impl SearchQuery {
     #[must_use]
     pub fn new(typed: &str) -> Self {
-        let (typed, mut name) = (typed.trim().to_owned(), fold(typed, Marks::AsGaps));
-        let address = fold(&typed, Marks::Kept);
+        let (typed, mut name) = (typed.trim().to_owned(), fold(typed, Punctuation::AsGaps));
+        let address = fold(&typed, Punctuation::Kept);
         // A Japanese keyboard gives the mark of a long vowel for the hyphen.
         let is_number = name.plain.chars().all(|c| matches!(c, '0'..='9' | ' ' | 'ー'));
-        let mut numbers = if is_number { digits(&address.plain) } else { Vec::new() };
-        numbers.retain(|number| number.len() >= FEWEST_DIGITS);
+        let mut numbers = if is_number { phone_digit_variants(&address.plain) } else { Vec::new() };
+        numbers.retain(|number| number.len() >= MIN_PHONE_DIGITS);
         if !numbers.is_empty() {
-            // Its groups of digits are no words, which could stand anywhere.
+            // Its groups of digits are no words, which could appear anywhere.
             name.plain.retain(|c| c != ' ');
         }
         let id = without_hash(&address.plain).to_owned();
@@ -51,17 +51,18 @@ impl Wanted {
     }
 
     /// With a gap, it may also be a name and an address.
-    fn only_address(&self) -> bool {
+    fn is_email_only(&self) -> bool {
         self.address.is_some() && !self.typed.trim().contains(char::is_whitespace)
     }
 
     /// Whether a text of any kind has this name, address or number in it.
     #[must_use]
-    pub fn is_in(&self, text: &str) -> bool {
-        if let Some(address) = self.address.as_ref().filter(|_| self.only_address()) {
+    pub fn occurs_in(&self, text: &str) -> bool {
+        if let Some(address) = self.address.as_ref().filter(|_| self.is_email_only()) {
             let has = |part: &str| {
-                let part = fold(part, Marks::Kept);
-                part.spellings().any(|it| address.spellings().any(|typed| has_address(it, typed)))
+                let part = fold(part, Punctuation::Kept);
+                part.spellings()
+                    .any(|it| address.spellings().any(|typed| contains_email(it, typed)))
             };
             // Folding drops other punctuation than that of ASCII, and joins what stood around it.
             let is_gap = |c: char| !c.is_ascii() && !c.is_alphanumeric();
@@ -77,15 +78,15 @@ impl Wanted {
                     || backwards == typed.replace(' ', "")
             })
         };
-        fold(text, Marks::AsGaps).spellings().any(has_words)
+        fold(text, Punctuation::AsGaps).spellings().any(has_words)
             || (self.name.plain.is_empty() && !self.typed.is_empty() && text.contains(&self.typed))
-            || self.in_name(text).or(self.in_phone(text)).is_some()
+            || self.match_name(text).or(self.match_phone(text)).is_some()
     }
 
     /// Whether a text is this name, address or number, and nothing more.
     #[must_use]
-    pub fn is_all_of(&self, text: &str) -> bool {
-        [self.in_name(text), self.in_phone(text)].contains(&Some(Closeness::Whole))
+    pub fn matches_whole(&self, text: &str) -> bool {
+        [self.match_name(text), self.match_phone(text)].contains(&Some(MatchQuality::Whole))
     }
 
     /// The id of a reservation, if one was typed.
@@ -94,21 +95,21 @@ impl Wanted {
     }
 
     /// Whether this whole id or order number was typed.
-    pub(super) fn is_id(&self, stored: &str) -> bool {
+    pub(super) fn matches_id(&self, stored: &str) -> bool {
         let stored = stored.trim();
         if self.id.is_empty() {
             !stored.is_empty() && stored == self.typed
         } else if stored.is_ascii() {
             without_hash(stored).eq_ignore_ascii_case(&self.id)
         } else {
-            without_hash(&fold(stored, Marks::Kept).plain) == self.id
+            without_hash(&fold(stored, Punctuation::Kept).plain) == self.id
         }
     }
 
     /// The likely spellings of an order number, for places where the stored one cannot be folded.
     /// The last one differs from the typed text only in its width.
     #[must_use]
-    pub fn order_numbers(&self) -> [String; 8] {
+    pub fn order_number_spellings(&self) -> [String; 8] {
         let narrow = self.typed.nfkc().collect::<String>().replace('ー', "-");
         let spellings = [&self.typed, &self.id, &self.id.to_ascii_uppercase(), &narrow];
         std::array::from_fn(|n| match (n < spellings.len(), spellings[n % spellings.len()]) {
@@ -119,59 +120,62 @@ impl Wanted {
         })
     }
 
-    /// Every typed word must stand in the name, in any order. An address is not split into words.
-    pub(super) fn in_name(&self, stored: &str) -> Option<Closeness> {
-        let as_address = self.in_address(stored);
-        if self.only_address() || as_address.is_some() {
-            return as_address;
+    /// Every typed word must appear in the name, in any order. An address is not split into words.
+    pub(super) fn match_name(&self, stored: &str) -> Option<MatchQuality> {
+        let as_url = self.match_email(stored);
+        if self.is_email_only() || as_url.is_some() {
+            return as_url;
         }
         if self.name.plain.is_empty() {
-            return self.is_id(stored).then_some(Closeness::Whole);
+            return self.matches_id(stored).then_some(MatchQuality::Whole);
         }
-        let stored = fold(stored, Marks::AsGaps);
-        let place = |word| stored.spellings().filter_map(|name| place_of(word, name)).min();
+        let stored = fold(stored, Punctuation::AsGaps);
+        let place = |word| stored.spellings().filter_map(|name| match_word(word, name)).min();
         // Each word has its own spelling: `Jörg Schröder` finds Jorg Schroeder.
-        let closeness = self.name.words().try_fold(Closeness::Words, |worst, spellings| {
+        let closeness = self.name.words().try_fold(MatchQuality::Words, |worst, spellings| {
             Some(worst.max(spellings.filter_map(place).min()?))
         });
         let letters = |text: &str| text.bytes().filter(|byte| *byte != b' ').count();
         let is_whole = |typed: &str| match closeness {
-            Some(Closeness::Words) => stored.spellings().any(|it| letters(it) == letters(typed)),
+            Some(MatchQuality::Words) => stored.spellings().any(|it| letters(it) == letters(typed)),
             // The typed name may have gaps that the stored one lacks, or the other order.
-            _ => stored.spellings().any(|name| is_same_but_for_gaps(typed, name)),
+            _ => stored.spellings().any(|name| equals_ignoring_spaces(typed, name)),
         };
-        if self.name.spellings().any(is_whole) { Some(Closeness::Whole) } else { closeness }
+        if self.name.spellings().any(is_whole) { Some(MatchQuality::Whole) } else { closeness }
     }
 
-    pub(super) fn in_address(&self, stored: &str) -> Option<Closeness> {
+    pub(super) fn match_email(&self, stored: &str) -> Option<MatchQuality> {
         let typed = self.address.as_ref()?;
-        let stored = fold(stored.trim(), Marks::Kept);
+        let stored = fold(stored.trim(), Punctuation::Kept);
         let any = |fits: fn(&str, &str) -> bool| {
             stored.spellings().any(|stored| typed.spellings().any(|typed| fits(stored, typed)))
         };
-        let closeness =
-            if any(|stored, typed| stored == typed) { Closeness::Whole } else { Closeness::Parts };
+        let closeness = if any(|stored, typed| stored == typed) {
+            MatchQuality::Whole
+        } else {
+            MatchQuality::Parts
+        };
         any(|stored, typed| stored.contains(typed)).then_some(closeness)
     }
 
     /// Either number may have a country code in the place of the other's leading zero.
-    pub(super) fn in_phone(&self, stored: &str) -> Option<Closeness> {
+    pub(super) fn match_phone(&self, stored: &str) -> Option<MatchQuality> {
         // Such as a short number, or one with the words for an extension.
-        if self.is_id(stored) {
-            return Some(Closeness::Whole);
+        if self.matches_id(stored) {
+            return Some(MatchQuality::Whole);
         }
         if self.numbers.is_empty() {
             return None;
         }
-        let stored = digits(&fold(stored, Marks::Kept).plain);
+        let stored = phone_digit_variants(&fold(stored, Punctuation::Kept).plain);
         let compare = |typed: &str, stored: &str| {
-            let wanted = national(typed);
+            let wanted = national_number(typed);
             let own = stored.trim_start_matches('0');
             let last = &wanted[wanted.len().saturating_sub(COMPARED_DIGITS)..];
-            if stored.ends_with(last) || (own.len() >= FEWEST_DIGITS && typed.ends_with(own)) {
-                Some(Closeness::Whole)
+            if stored.ends_with(last) || (own.len() >= MIN_PHONE_DIGITS && typed.ends_with(own)) {
+                Some(MatchQuality::Whole)
             } else {
-                stored.contains(last).then_some(Closeness::Parts)
+                stored.contains(last).then_some(MatchQuality::Parts)
             }
         };
         let pairs = self.numbers.iter().flat_map(|typed| stored.iter().map(move |it| (typed, it)));
@@ -185,7 +189,7 @@ fn without_hash(number: &str) -> &str {
 }
 
 /// The address `ito@example.com` is not in `m.ito@example.com`, which is somebody else's.
-fn has_address(text: &str, address: &str) -> bool {
+fn contains_email(text: &str, address: &str) -> bool {
     text.match_indices(address).any(|(start, _)| {
         let before = text[..start].strip_suffix(['.', '-', '_', '+']).unwrap_or(&text[..start]);
         address.starts_with('@') || !before.ends_with(|c: char| c.is_ascii_alphanumeric())
@@ -193,19 +197,19 @@ fn has_address(text: &str, address: &str) -> bool {
 }
 
 /// The digits of a folded number. `+49 (0)30` is dialled with and without its zero.
-fn digits(number: &str) -> Vec<String> {
+fn phone_digit_variants(number: &str) -> Vec<String> {
     let of = |text: &str| text.chars().filter(char::is_ascii_digit).collect();
     let mut forms = vec![of(number)];
     forms.extend(number.contains("(0)").then(|| of(&number.replace("(0)", ""))));
     forms
 }
 
-fn national(digits: &str) -> &str {
+fn national_number(digits: &str) -> &str {
     let rest = digits.trim_start_matches('0');
-    if rest.len() >= FEWEST_DIGITS { rest } else { digits.strip_prefix('0').unwrap_or(digits) }
+    if rest.len() >= MIN_PHONE_DIGITS { rest } else { digits.strip_prefix('0').unwrap_or(digits) }
 }
 
-fn is_same_but_for_gaps(typed: &str, name: &str) -> bool {
+fn equals_ignoring_spaces(typed: &str, name: &str) -> bool {
     let typed = || typed.bytes().filter(|byte| *byte != b' ');
     typed().eq(name.bytes().filter(|byte| *byte != b' '))
         || typed().eq(name.rsplit(' ').flat_map(str::bytes))
@@ -213,7 +217,7 @@ fn is_same_but_for_gaps(typed: &str, name: &str) -> bool {
 
 /// The best place of a word in a name. It may run across gaps, as `vanderberg` does. In Latin
 /// letters it must then begin with a word, or `anna` would find Jan Nagel.
-fn place_of(word: &str, name: &str) -> Option<Closeness> {
+fn match_word(word: &str, name: &str) -> Option<MatchQuality> {
     let (word, name, is_latin) = (word.as_bytes(), name.as_bytes(), word.is_ascii());
     let at = |start: usize| {
         let begins = start == 0 || name[start - 1] == b' ';
@@ -225,9 +229,9 @@ fn place_of(word: &str, name: &str) -> Option<Closeness> {
             rest = rest.strip_prefix(&[*byte])?;
         }
         Some(match (begins, rest.first()) {
-            (true, None | Some(b' ')) => Closeness::Words,
-            (true, _) => Closeness::Beginnings,
-            (false, _) => Closeness::Parts,
+            (true, None | Some(b' ')) => MatchQuality::Words,
+            (true, _) => MatchQuality::Beginnings,
+            (false, _) => MatchQuality::Parts,
         })
     };
     (0..name.len()).filter(|start| word.first() == name.get(*start)).filter_map(at).min()
@@ -271,9 +275,9 @@ mod tests {
             ("مُحَمَّد", &["محمد"]),
         ] {
             for typed in typed {
-                let wanted = Wanted::new(typed);
-                assert!(wanted.in_name(stored).is_some(), "{typed} in {stored}");
-                assert!(wanted.is_in(stored), "{typed} in {stored}");
+                let wanted = SearchQuery::new(typed);
+                assert!(wanted.match_name(stored).is_some(), "{typed} in {stored}");
+                assert!(wanted.occurs_in(stored), "{typed} in {stored}");
             }
         }
         for (stored, typed) in [
@@ -286,22 +290,23 @@ mod tests {
             ("x", " "),
             (" ", ""),
         ] {
-            assert_eq!(Wanted::new(typed).in_name(stored), None, "{typed} in {stored}");
+            assert_eq!(SearchQuery::new(typed).match_name(stored), None, "{typed} in {stored}");
         }
-        assert!(!Wanted::new(" ").is_in("x y"));
+        assert!(!SearchQuery::new(" ").occurs_in("x y"));
     }
 
     #[test]
     fn a_whole_word_is_closer_than_a_part() {
-        let found = ["林", "林 実", "林実", "小林 実"].map(|name| Wanted::new("林").in_name(name));
+        let found =
+            ["林", "林 実", "林実", "小林 実"].map(|name| SearchQuery::new("林").match_name(name));
         assert!(found[0].is_some() && found.is_sorted_by(|one, next| one < next), "{found:?}");
     }
 
     #[test]
     fn an_address_keeps_its_punctuation() {
-        let find = |typed| Wanted::new(typed).in_address("Jörg.M@Example.com");
-        assert_eq!(find("\u{200b}ｊｏｅｒｇ．ｍ＠example.com"), Some(Closeness::Whole));
-        assert_eq!(find("m@example"), Some(Closeness::Parts));
+        let find = |typed| SearchQuery::new(typed).match_email("Jörg.M@Example.com");
+        assert_eq!(find("\u{200b}ｊｏｅｒｇ．ｍ＠example.com"), Some(MatchQuality::Whole));
+        assert_eq!(find("m@example"), Some(MatchQuality::Parts));
         assert_eq!([find("jorgm@example.com"), find("jorg-m@example.com")], [None, None]);
     }
 
@@ -313,47 +318,57 @@ mod tests {
             ("090-1234-5678", "090-5678-1234"),
             ("03 12 34 56", "guest 56, room 1203, 34 nights"),
         ] {
-            let wanted = Wanted::new(typed);
-            assert!(!wanted.is_in(stranger) && wanted.in_name(stranger).is_none(), "{stranger}");
+            let wanted = SearchQuery::new(typed);
+            assert!(
+                !wanted.occurs_in(stranger) && wanted.match_name(stranger).is_none(),
+                "{stranger}"
+            );
         }
-        let wanted = Wanted::new("m.ito@example.com");
+        let wanted = SearchQuery::new("m.ito@example.com");
         for text in ["M.Ito@example.com", "mail:m.ito@example.com.", "090、m.ito@example.comです"]
         {
-            assert!(wanted.is_in(text), "{text}");
+            assert!(wanted.occurs_in(text), "{text}");
         }
-        assert!(wanted.is_in("０９０、ｍ．ｉｔｏ＠ｅｘａｍｐｌｅ．ｃｏｍ"));
-        assert!(wanted.is_in("連絡先はm.\u{200b}ito@example.com"));
+        assert!(wanted.occurs_in("０９０、ｍ．ｉｔｏ＠ｅｘａｍｐｌｅ．ｃｏｍ"));
+        assert!(wanted.occurs_in("連絡先はm.\u{200b}ito@example.com"));
         for text in
             ["kim.ito@example.com", "k.m.ito@example.com", "連絡先はkim.ito@example.comです"]
         {
-            assert!(!wanted.is_in(text), "{text}");
+            assert!(!wanted.occurs_in(text), "{text}");
         }
-        assert!(wanted.is_in("see below...m.ito@example.com"));
-        assert!(Wanted::new("Ito m.ito@example.com").is_in("Mika Ito <m.ito@example.com>"));
-        assert!(Wanted::new("@example.com").is_in("m.ito@example.com"));
+        assert!(wanted.occurs_in("see below...m.ito@example.com"));
+        assert!(
+            SearchQuery::new("Ito m.ito@example.com").occurs_in("Mika Ito <m.ito@example.com>")
+        );
+        assert!(SearchQuery::new("@example.com").occurs_in("m.ito@example.com"));
     }
 
     #[test]
     fn the_hash_before_an_order_number_does_not_matter() {
         let spellings = ["1042", "#1042", "＃１０４２"];
-        for typed in spellings.map(Wanted::new) {
-            assert!(spellings.iter().all(|stored| typed.is_id(stored)), "{}", typed.typed);
+        for typed in spellings.map(SearchQuery::new) {
+            assert!(spellings.iter().all(|stored| typed.matches_id(stored)), "{}", typed.typed);
             assert!(
-                ["1042", "#1042"].iter().all(|it| typed.order_numbers().contains(&(*it).into()))
+                ["1042", "#1042"]
+                    .iter()
+                    .all(|it| typed.order_number_spellings().contains(&(*it).into()))
             );
-            assert!(!typed.is_id("10#42") && !typed.is_id("#"));
+            assert!(!typed.matches_id("10#42") && !typed.matches_id("#"));
         }
     }
 
     #[test]
     fn an_order_number_is_found_from_any_keyboard() {
         let spellings = ["WEB-7731", "ｗｅｂー７７３１", "\u{202a}Web\u{2011}7731 \u{202c}"];
-        for typed in spellings.map(Wanted::new) {
-            assert!(spellings.iter().all(|stored| typed.is_id(stored)), "{}", typed.typed);
-            assert!(!typed.is_id("WEB7731") && !typed.is_id("WEB-773"));
+        for typed in spellings.map(SearchQuery::new) {
+            assert!(spellings.iter().all(|stored| typed.matches_id(stored)), "{}", typed.typed);
+            assert!(!typed.matches_id("WEB7731") && !typed.matches_id("WEB-773"));
         }
-        assert!(Wanted::new("Ｗｅｂー７").order_numbers().contains(&"Web-7".into()));
-        assert!(!Wanted::new("\u{202a}").is_id("") && !Wanted::new("😀").is_id("🙂"));
+        assert!(SearchQuery::new("Ｗｅｂー７").order_number_spellings().contains(&"Web-7".into()));
+        assert!(
+            !SearchQuery::new("\u{202a}").matches_id("")
+                && !SearchQuery::new("😀").matches_id("🙂")
+        );
     }
 
     #[test]
@@ -371,7 +386,10 @@ mod tests {
             for (stored, typed) in
                 spellings.iter().flat_map(|a| spellings.iter().map(move |b| (a, b)))
             {
-                assert!(Wanted::new(typed).in_phone(stored).is_some(), "{typed} in {stored}");
+                assert!(
+                    SearchQuery::new(typed).match_phone(stored).is_some(),
+                    "{typed} in {stored}"
+                );
             }
         }
         for (stored, typed) in [
@@ -380,7 +398,7 @@ mod tests {
             ("123456", "room 123456"),
             ("123456", "000000"),
         ] {
-            assert!(!Wanted::new(typed).is_in(stored), "{typed} in {stored}");
+            assert!(!SearchQuery::new(typed).occurs_in(stored), "{typed} in {stored}");
         }
     }
 
@@ -404,19 +422,19 @@ mod tests {
 
         #[test]
         fn every_name_address_and_number_finds_itself(text in text(), phone in "[0-9０-９ ()+ー-]{0,20}1") {
-            prop_assert_eq!(Wanted::new(&text).in_name(&text), Some(Closeness::Whole));
+            prop_assert_eq!(SearchQuery::new(&text).match_name(&text), Some(MatchQuality::Whole));
             let address = format!("{}@example.com", text.trim());
-            prop_assert_eq!(Wanted::new(&address).in_address(&address), Some(Closeness::Whole));
+            prop_assert_eq!(SearchQuery::new(&address).match_email(&address), Some(MatchQuality::Whole));
             for phone in [&phone, &text] {
-                prop_assert_eq!(Wanted::new(phone).in_phone(phone), Some(Closeness::Whole));
+                prop_assert_eq!(SearchQuery::new(phone).match_phone(phone), Some(MatchQuality::Whole));
             }
         }
 
         #[test]
         fn the_form_of_unicode_does_not_matter(name in "[A-zÀ-ɏΆ-ӿḀ-ỿぁ-ゖァ-ヺ가-갛]{1,12}") {
             let (name, decomposed) = (format!("x{name}"), format!("x{}", name.nfd()));
-            prop_assert_eq!(Wanted::new(&name).in_name(&decomposed), Some(Closeness::Whole));
-            prop_assert!(Wanted::new(&name.to_lowercase()).in_name(&name).is_some());
+            prop_assert_eq!(SearchQuery::new(&name).match_name(&decomposed), Some(MatchQuality::Whole));
+            prop_assert!(SearchQuery::new(&name.to_lowercase()).match_name(&name).is_some());
         }
     }
 }

@@ -3,18 +3,18 @@
 
 /// `SplitMix64`. A fixed algorithm keeps old seeds valid.
 #[derive(Clone)]
-pub struct Dice(u64);
+pub struct SeededRng(u64);
 
-impl Dice {
+impl SeededRng {
     /// Creates the dice for one purpose.
     pub fn of(seed: u64, purpose: &str) -> Self {
         // FNV-1a
         let hash = purpose.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
             (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
         });
-        let mut dice = Self(seed ^ hash);
-        dice.roll();
-        dice
+        let mut rng = Self(seed ^ hash);
+        rng.roll();
+        rng
     }
 
     fn roll(&mut self) -> u64 {
@@ -38,7 +38,7 @@ impl Dice {
     }
 }
 
-/// The seed of a storm among the black-box tests.
+/// The seed of a chaos test among the black-box tests.
 pub fn seed() -> u64 {
     std::env::var("CHAOS_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(1)
 }

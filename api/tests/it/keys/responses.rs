@@ -3,9 +3,9 @@
 use crate::support::prelude::*;
 
 tests!(both [
-    a_booking_request_carries_the_key_the_token_and_all_members,
+    a_booking_request_carries_the_key_the_token_and_all_fields,
     a_key_in_progress_gets_409_for_its_request_and_422_for_any_other,
-    the_next_retry_takes_over_a_lapsed_key,
+    the_next_retry_takes_over_a_stale_key,
     a_released_request_runs_again_under_its_reference,
     an_unknown_outcome_is_reported_and_never_sent_twice,
     a_caller_who_waits_too_long_gets_outcome_pending,
@@ -15,7 +15,7 @@ fn is_uuid_v7(id: &str) -> bool {
     uuid::Uuid::parse_str(id).is_ok_and(|id| id.get_version_num() == 7) && id.len() == 36
 }
 
-async fn a_booking_request_carries_the_key_the_token_and_all_members(case: &Case) {
+async fn a_booking_request_carries_the_key_the_token_and_all_fields(case: &Case) {
     let upstream = case.upstream().await;
     let service = case
         .api(&upstream)
@@ -76,7 +76,7 @@ async fn a_key_in_progress_gets_409_for_its_request_and_422_for_any_other(case: 
         .start()
         .await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
     let first = service.post(&key, &body).in_flight();
     let reference = upstream.wait_for_post(&body).await.body["reference"].clone();
     let again = service.post(&key, &body).await;
@@ -95,7 +95,7 @@ async fn a_key_in_progress_gets_409_for_its_request_and_422_for_any_other(case: 
         "{record}"
     );
     assert_eq!(service.reservation(reference.as_str().unwrap()).await.json()["status"], "pending");
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     let first = first.await.unwrap();
     assert_eq!(first.expect_created()["id"], reference);
     service.post(&key, &body).await.expect_replay_of(&first);
@@ -107,7 +107,7 @@ async fn a_key_in_progress_gets_409_for_its_request_and_422_for_any_other(case: 
     assert_eq!(upstream.posts(&body).len(), 1);
 }
 
-async fn the_next_retry_takes_over_a_lapsed_key(case: &Case) {
+async fn the_next_retry_takes_over_a_stale_key(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     let (key, body) = (case.key(), case.body());
@@ -119,7 +119,7 @@ async fn the_next_retry_takes_over_a_lapsed_key(case: &Case) {
     let early = service.post(&key, &body).await;
     early.expect_problem(409, "key-in-progress");
     assert!((1..=60).contains(&early.retry_after()), "{early:?}");
-    case.lapse_leases().await;
+    case.expire_leases().await;
     let reply = service.settle(&key, &body).await;
     assert_eq!(
         (reply.id(), reply.json()["booking_id"].as_str()),
@@ -144,7 +144,7 @@ async fn a_released_request_runs_again_under_its_reference(case: &Case) {
     let reference =
         upstream.wait_for_post(&body).await.body["reference"].as_str().unwrap().to_owned();
     service.kill_9();
-    case.lapse_leases().await;
+    case.expire_leases().await;
     service.restart().await;
     service.wait_for_state(&key, "released").await;
     assert_eq!(service.reservation(&reference).await.json()["status"], "released");

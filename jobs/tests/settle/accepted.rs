@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use entity::key::State;
-use entity::lifecycle::{LeasedKey, Mark, NewKey};
+use entity::lifecycle::{LeasedKey, NewKey, UnsentMark};
 use entity::tables::broken_promise;
 use entity::tables::reservation::Details;
 use jobs::engine::settle::policy::Trigger;
-use jobs::engine::settle::{Outcome, Promise, Settler};
-use jobs::gate::{Gate, GateSettings, Kind, Lane, Priority};
+use jobs::engine::settle::{AttemptSetup, Outcome, Settler};
+use jobs::gate::{CallKind, ConcurrencyLimiter, Lane, LimiterSettings, Priority};
 use jobs::process::boot_clock::{BootInstant, skip_for_test};
 use jobs::process::metrics::Exposition;
 use jobs::scheduled::release_stale_leases::{ReleaseReport, ReleaseStaleLeases};
@@ -34,19 +34,19 @@ fn start_job(settler: &Settler, calls: usize) -> JoinHandle<ReleaseReport> {
 /// A key with a 202, as a process leaves it that has not sent it.
 async fn handed_over(world: &World) -> LeasedKey {
     let leased = world.claim().await;
-    let mark = Mark::NotSent { has_failed: false, leave_for_ms: Some(0) };
-    world.keys.mark(&leased.lease, 1, mark).await.unwrap();
+    let mark = UnsentMark::NotSent { has_failed: false, leave_for_ms: Some(0) };
+    world.keys.write_unsent_mark(&leased.lease, 1, mark).await.unwrap();
     leased
 }
 
-/// Starts the worker of a request that got its 202 with a free turn.
+/// Starts the worker of a request that got its 202 with a free slot.
 async fn start_accepted(world: &World, settler: Settler, leased: LeasedKey) -> JoinHandle<Outcome> {
-    let promise = Promise::default();
-    assert!(promise.acceptance.accept());
+    let accepted_request = AttemptSetup::default();
+    assert!(accepted_request.acceptance.accept());
     world.keys.accept(&leased.lease).await.unwrap();
     let now = BootInstant::now();
     tokio::spawn(async move {
-        settler.run_claim(leased, now, Trigger::Request, None, promise).await.outcome
+        settler.run_attempt(leased, now, Trigger::Request, None, accepted_request).await.outcome
     })
 }
 
@@ -58,13 +58,16 @@ async fn broken(world: &World) -> i64 {
     broken_promise::count(world.keys.db()).await.unwrap()
 }
 
-fn gate(world: &mut World, concurrency: &str) -> Gate {
+fn limiter(world: &mut World, concurrency: &str) -> ConcurrencyLimiter {
     let (concurrency, timeout) = (concurrency.parse().unwrap(), Duration::from_secs(10));
-    world.gate.insert(Gate::new(&GateSettings { concurrency, rate: None, timeout })).clone()
+    world
+        .limiter
+        .insert(ConcurrencyLimiter::new(&LimiterSettings { concurrency, rate: None, timeout }))
+        .clone()
 }
 
 #[tokio::test]
-async fn a_promise_ends_after_its_time() {
+async fn an_accepted_request_ends_after_its_time() {
     let mut world = World::new().await;
     world.retry_accepted_for = Duration::from_secs(15);
     let worker = start_accepted(&world, world.settler(NEITHER), world.claim().await).await;
@@ -76,14 +79,14 @@ async fn a_promise_ends_after_its_time() {
     assert_eq!(broken(&world).await, 1);
 }
 
-/// It never gets a turn, so it never fails by itself.
+/// It never gets a slot, so it never fails by itself.
 #[tokio::test]
-async fn a_promise_ends_in_a_pause_that_lasts_too_long() {
+async fn an_accepted_request_ends_in_an_open_breaker_that_lasts_too_long() {
     let mut world = World::new().await;
     world.retry_accepted_for = Duration::from_secs(1);
     let rate = Some("1/h".parse::<jobs::gate::RateOrOff>().unwrap().0.unwrap());
     let (concurrency, timeout) = ("1".parse().unwrap(), Duration::from_secs(10));
-    world.gate = Some(Gate::new(&GateSettings { concurrency, rate, timeout }));
+    world.limiter = Some(ConcurrencyLimiter::new(&LimiterSettings { concurrency, rate, timeout }));
     let worker = start_accepted(&world, world.settler(NEITHER), world.claim().await).await;
     world.booking.respond(&[BUSY]).await;
     assert!(matches!(worker.await.unwrap(), Outcome::Unclaimed(_)));
@@ -91,7 +94,7 @@ async fn a_promise_ends_in_a_pause_that_lasts_too_long() {
 }
 
 #[tokio::test]
-async fn a_202_outlives_a_wrong_token_and_a_wrong_address() {
+async fn a_202_outlives_a_wrong_token_and_a_wrong_url() {
     let each = [401, 403, 404, 405, 407].map(async |status| {
         let mut world = World::new().await;
         let leased = world.claim().await;
@@ -201,9 +204,10 @@ async fn only_the_latest_closing_of_an_order_counts() {
 }
 
 #[tokio::test]
-async fn an_order_that_is_closed_during_the_wait_for_a_turn_is_not_sent() {
+async fn an_order_that_is_closed_during_the_wait_for_a_slot_is_not_sent() {
     let mut world = World::new().await;
-    let other = gate(&mut world, "1").line_up(Lane::new("a", "b", Kind::Send), Priority::New);
+    let other =
+        limiter(&mut world, "1").enqueue(Lane::new("a", "b", CallKind::Send), Priority::New);
     let leased = world.take_over(&world.claim_order(false).await, None).await;
     let settler = world.settler(NEITHER);
     let metrics = Exposition::new(settler.keys().clone(), settler.metrics().clone());
@@ -235,17 +239,17 @@ async fn a_repetition_settles_a_closed_order_but_never_one_with_a_reservation() 
     }
 }
 
-/// The pauses of the broken item last for minutes, and a key may wait as long for its turn.
+/// The pauses of the broken item last for minutes, and a key may wait as long for a slot.
 #[tokio::test]
 async fn a_broken_item_leaves_slots_to_others() {
     for kind in ["takeover", "recheck", "final check"] {
         let mut world = World::new().await;
-        let settings = GateSettings {
+        let settings = LimiterSettings {
             concurrency: "8".parse().unwrap(),
             rate: None,
             timeout: Duration::from_secs(6000),
         };
-        world.gate = Some(Gate::new(&settings));
+        world.limiter = Some(ConcurrencyLimiter::new(&settings));
         let mut last = None;
         for number in 0..=20 {
             let item_code = if number < 20 { "BROKEN" } else { "GOOD" }.into();

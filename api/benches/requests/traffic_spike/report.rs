@@ -1,9 +1,9 @@
-//! Prints the figures of a rush. `docs/reference/benchmarks.md` explains the columns.
+//! Prints the figures of a traffic spike. `docs/reference/benchmarks.md` explains the columns.
 
 use std::time::Duration;
 
-use super::case::Case;
-use super::measure::{Figures, Kill, Second};
+use super::case::SpikeCase;
+use super::measure::{SpikeResult, StateAtKill, TimelineEntry};
 
 pub const HEAD: &str = "| case | database | server | confirmed | booked | time, s | ÷ least | \
      sends + lookups | calls per booking | 429s \
@@ -12,8 +12,8 @@ pub const HEAD: &str = "| case | database | server | confirmed | booked | time, 
     |---|---|---|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---|";
 
 /// The cells of a row, from "confirmed" on.
-pub fn cells(case: &Case, figures: &Figures) -> Vec<String> {
-    let Figures { took, callers, system, memory_mib: (before, peak), .. } = figures;
+pub fn cells(case: &SpikeCase, figures: &SpikeResult) -> Vec<String> {
+    let SpikeResult { took, callers, system, memory_mib: (before, peak), .. } = figures;
     let (confirmed, booked) = (callers.confirmed_at.len(), system.booked_at.len());
     let least = case.least_time().filter(|_| confirmed == case.callers);
     let window = case.window.start..case.window.end.min(*took);
@@ -31,10 +31,10 @@ pub fn cells(case: &Case, figures: &Figures) -> Vec<String> {
         format!("{:.1}", took.as_secs_f64()),
         number(least.map(|least| took.div_duration_f64(least)), 2),
         format!("{} + {}", system.sends, system.lookups),
-        // Calls that are still under way at the end of an endless case would count as wasted.
+        // Calls that are still in progress at the end of an endless case would count as wasted.
         number(
             (booked > 0).then(|| {
-                (system.sends + system.lookups - if case.repeats { system.under_way } else { 0 })
+                (system.sends + system.lookups - if case.repeats { system.in_flight } else { 0 })
                     as f64
                     / booked as f64
             }),
@@ -57,18 +57,18 @@ pub fn cells(case: &Case, figures: &Figures) -> Vec<String> {
     ]
 }
 
-fn kill(&Kill { sends, confirmed, accepted }: &Kill) -> String {
+fn kill(&StateAtKill { sends, confirmed, accepted }: &StateAtKill) -> String {
     format!(
         "{sends} sends, {} of them without a 201; {accepted} keys had a 202",
         sends.saturating_sub(confirmed)
     )
 }
 
-pub fn timeline(seconds: &[Second]) -> String {
+pub fn timeline(seconds: &[TimelineEntry]) -> String {
     let mut lines =
         vec!["second confirmed  booked  served  queued lookups    429s   limit waiting".to_owned()];
     lines.extend(seconds.iter().map(
-        |Second {
+        |TimelineEntry {
              at,
              confirmed,
              booked,
@@ -76,9 +76,9 @@ pub fn timeline(seconds: &[Second]) -> String {
              queued,
              lookups,
              refused_with_429,
-             gate,
+             limiter,
          }| {
-            let (at, [limit, waiting]) = (at.as_secs(), gate.map(|value| number(value, 0)));
+            let (at, [limit, waiting]) = (at.as_secs(), limiter.map(|value| number(value, 0)));
             format!(
                 "{at:6} {confirmed:9} {booked:7} {being_served:7} {queued:7} {lookups:7} \
              {refused_with_429:7} {limit:>7} {waiting:>7}"

@@ -2,7 +2,7 @@
 
 use entity::lifecycle::ERASED_NAME;
 use entity::tables::reservation::Reservation;
-use jobs::booking::adapter::{self, Fault, Sent};
+use jobs::booking::adapter::{self, Fault, WriteReply};
 use tokio::io::AsyncWriteExt as _;
 
 use super::*;
@@ -16,17 +16,17 @@ const TIMED: [(&str, &str); 4] = [
     ("version = ", "at = \"= starts_at\", version = "),
 ];
 
-fn reservation(members: &Value) -> Reservation {
-    Reservation::new(ID.into(), "shop".into(), details(members), "1".into(), 0)
+fn reservation(fields: &Value) -> Reservation {
+    Reservation::new(ID.into(), "shop".into(), details(fields), "1".into(), 0)
 }
 
-fn row_with(id: u32, members: &Value) -> Value {
+fn row_with(id: u32, fields: &Value) -> Value {
     let mut row = row(id, "booked");
-    row.as_object_mut().unwrap().extend(members.as_object().unwrap().clone());
+    row.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
     row
 }
 
-impl Mapped {
+impl MappedSystem {
     /// Looks up, and gets 200 with these lines in its head.
     async fn look_up_raw(&mut self, head: &str, body: &[u8]) -> LookupResult {
         let respond = async {
@@ -59,7 +59,7 @@ impl Mapped {
 
 #[tokio::test]
 async fn a_system_that_keeps_cancelled_bookings_cannot_lose_one() {
-    let (mut mapped, ours) = (Mapped::with(&[KEEPS]).await, reservation(&json!({})));
+    let (mut mapped, ours) = (MappedSystem::with(&[KEEPS]).await, reservation(&json!({})));
     let (context, none) = (Context::of(ID, None, Some(&ours)), list(&[]));
     let absent = [(200, &*none)];
     assert!(matches!(mapped.cancel(&context, &absent).await, SendResult::NoEffect(_)));
@@ -75,7 +75,7 @@ async fn a_system_that_keeps_cancelled_bookings_cannot_lose_one() {
 #[tokio::test]
 async fn every_line_of_a_header_counts() {
     let complete = ("body.next is none", "'next' not in headers.link");
-    let (mut mapped, none) = (Mapped::with(&[complete]).await, list(&[]));
+    let (mut mapped, none) = (MappedSystem::with(&[complete]).await, list(&[]));
     let (next, last) = ("Link: </2>; rel=\"next\"\r\n", "Link: </9>; rel=\"last\"\r\n");
     let found = mapped.look_up_raw(&format!("{next}{last}"), none.as_bytes()).await;
     assert!(matches!(found, LookupResult::Unknown(_)), "{found:?}");
@@ -84,7 +84,7 @@ async fn every_line_of_a_header_counts() {
 
 #[tokio::test]
 async fn a_booking_with_another_id_is_left_to_a_person() {
-    let (mut mapped, ours) = (Mapped::with(&[]).await, reservation(&json!({})));
+    let (mut mapped, ours) = (MappedSystem::with(&[]).await, reservation(&json!({})));
     let mut context = Context::of(ID, None, Some(&ours));
     let both = list(&[row(2, "booked"), row(1, "booked")]);
     let first = mapped.cancel(&context, &[(200, &both), (200, "{}")]).await;
@@ -100,7 +100,7 @@ async fn a_booking_with_another_id_is_left_to_a_person() {
 async fn a_change_keeps_what_staff_have_changed() {
     let (three, five) = ("2031-07-01T15:00:00Z", "2031-07-01T17:00:00Z");
     let (mut mapped, mut ours) =
-        (Mapped::with(&TIMED).await, reservation(&json!({"starts_at": three})));
+        (MappedSystem::with(&TIMED).await, reservation(&json!({"starts_at": three})));
     let (moved, after) = (
         row_with(1, &json!({"at": five, "note": "hi"})),
         json!({"starts_at": three, "note": "hi"}),
@@ -124,7 +124,7 @@ async fn a_change_keeps_what_staff_have_changed() {
 
 #[tokio::test]
 async fn a_change_tells_the_new_id_of_the_booking() {
-    let Mapped { system, mut server } = Mapped::with(&[]).await;
+    let MappedSystem { system, mut server } = MappedSystem::with(&[]).await;
     let (system, ours) = (adapter::of(Arc::new(system)), reservation(&json!({})));
     let (context, after) = (Context::of(ID, None, Some(&ours)), details(&json!({"note": "hi"})));
     let new = row_with(2, &json!({"note": "hi"}));
@@ -135,7 +135,7 @@ async fn a_change_tells_the_new_id_of_the_booking() {
     {
         let (sent, ()) =
             tokio::join!(system.change(&context, "key", &after), server.respond(responses));
-        let Sent::Done { result, .. } = sent else { panic!("{sent:?}") };
+        let WriteReply::Done { result, .. } = sent else { panic!("{sent:?}") };
         assert_eq!(result.booking_id.as_deref(), Some("2"));
     }
 }
@@ -143,7 +143,7 @@ async fn a_change_tells_the_new_id_of_the_booking() {
 #[tokio::test]
 async fn a_day_stands_for_all_its_times() {
     let day = ("= row.at", "= row.at | read_time('%F', 'Africa/Cairo')");
-    let mut mapped = Mapped::with(&[&TIMED[..], &[day]].concat()).await;
+    let mut mapped = MappedSystem::with(&[&TIMED[..], &[day]].concat()).await;
     let ours = reservation(&json!({"starts_at": "2031-04-24T13:00:00Z"}));
     let context = Context::of(ID, None, Some(&ours));
     let found = list(&[row_with(1, &json!({"at": "2031-04-24"}))]);
@@ -161,7 +161,7 @@ async fn a_day_stands_for_all_its_times() {
 
 #[tokio::test]
 async fn an_odd_name_leaves_a_list_readable() {
-    let mut mapped = Mapped::with(&[]).await;
+    let mut mapped = MappedSystem::with(&[]).await;
     let text = list(&[row_with(1, &json!({"name": "NAME"}))]);
     let (before, after) = text.split_once("NAME").unwrap();
     for (head, name) in [
@@ -181,7 +181,7 @@ async fn a_post_without_a_body_says_so_and_a_semicolon_stays_in_its_segment() {
         ("json = { ref", "query = { ref"),
         (", seats = \"= [{'room': item.room}] * quantity\"", ", n = \"= quantity ~ item.room\""),
     ];
-    let mut mapped = Mapped::with(&edits).await;
+    let mut mapped = MappedSystem::with(&edits).await;
     mapped.create(&json!({"reserved_by": "..;a"}), &[(500, "")]).await;
     let request = mapped.server.seen().remove(0);
     assert!(
@@ -193,7 +193,7 @@ async fn a_post_without_a_body_says_so_and_a_semicolon_stays_in_its_segment() {
 
 #[tokio::test]
 async fn a_cancellation_says_why_its_lookup_did_not_help() {
-    let Mapped { system, mut server } = Mapped::with(&[]).await;
+    let MappedSystem { system, mut server } = MappedSystem::with(&[]).await;
     let (system, context) = (adapter::of(Arc::new(system)), Context::new(ID));
     for (body, expected) in [
         (json!({"rows": [], "next": "page 2"}).to_string(), Fault::ListIncomplete),
@@ -201,7 +201,7 @@ async fn a_cancellation_says_why_its_lookup_did_not_help() {
     ] {
         let responses = [(200, &*body)];
         let (sent, ()) = tokio::join!(system.cancel(&context, "key"), server.respond(&responses));
-        assert_eq!(sent, Sent::NoEffect(expected));
+        assert_eq!(sent, WriteReply::NoEffect(expected));
     }
 }
 
@@ -209,7 +209,7 @@ async fn a_cancellation_says_why_its_lookup_did_not_help() {
 async fn any_401_ends_a_token_and_its_lifetime_is_optional() {
     let no_rule = ("{ status = 401, is = \"misconfigured\" }, ", "");
     let mut mapped =
-        Mapped::with(&[("= secret.KEY", "= login.access_token"), LOGIN, no_rule]).await;
+        MappedSystem::with(&[("= secret.KEY", "= login.access_token"), LOGIN, no_rule]).await;
     let (token, absent) = ((200, r#"{"access_token": "t"}"#), (404, "{}"));
     // Without a rule, nobody knows whether it has booked, so it is not sent again.
     let created = mapped.create(&json!({}), &[token, (401, "")]).await;
@@ -222,18 +222,19 @@ async fn any_401_ends_a_token_and_its_lifetime_is_optional() {
 
 #[tokio::test]
 async fn a_default_text_stands_for_an_absent_note() {
-    let mut mapped = Mapped::with(&[("note or omit", "note | default('') ~ '!'")]).await;
+    let mut mapped = MappedSystem::with(&[("note or omit", "note | default('') ~ '!'")]).await;
     mapped.create(&json!({}), &[(500, "")]).await;
     assert_eq!(mapped.last_body()["note"], "!");
 }
 
 #[tokio::test]
-async fn a_text_that_is_no_number_is_the_mistake_of_whoever_wrote_it() {
+async fn a_text_that_is_no_number_is_the_error_of_whoever_wrote_it() {
     let caller = json!({"note": "seven"});
-    let sent = Mapped::with(&[("note or omit", "note | int")]).await.create(&caller, &[]).await;
+    let sent =
+        MappedSystem::with(&[("note or omit", "note | int")]).await.create(&caller, &[]).await;
     assert!(matches!(sent, SendResult::Refused(_)), "{sent:?}");
     let edits = [("note or omit", "[note, item.room | int]"), ("room = 7", "room = \"blue\"")];
-    let sent = Mapped::with(&edits).await.create(&caller, &[]).await;
+    let sent = MappedSystem::with(&edits).await.create(&caller, &[]).await;
     assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
 }
 
@@ -241,7 +242,7 @@ async fn a_text_that_is_no_number_is_the_mistake_of_whoever_wrote_it() {
 async fn the_booking_of_an_erased_person_can_be_cancelled() {
     let by_email = ("\"DELETE\"", "\"DELETE\"\nquery.by = \"= contact.email\"");
     let (mut mapped, ours) =
-        (Mapped::with(&[by_email]).await, reservation(&json!({"reserved_by": ERASED_NAME})));
+        (MappedSystem::with(&[by_email]).await, reservation(&json!({"reserved_by": ERASED_NAME})));
     let found = list(&[row(1, "booked")]);
     let sent =
         mapped.cancel(&Context::of(ID, None, Some(&ours)), &[(200, &found), (200, "{}")]).await;
@@ -251,7 +252,8 @@ async fn the_booking_of_an_erased_person_can_be_cancelled() {
 
 #[tokio::test]
 async fn our_reference_in_another_note_matters_only_without_our_own_row() {
-    let (mut mapped, quoting) = (Mapped::with(&[]).await, json!({"ref": "theirs", "note": ID}));
+    let (mut mapped, quoting) =
+        (MappedSystem::with(&[]).await, json!({"ref": "theirs", "note": ID}));
     let with_ours = list(&[quoting.clone(), row(1, "cancelled")]);
     assert!(matches!(mapped.look_up(&[(200, &with_ours)]).await, LookupResult::Refused(_)));
     assert!(matches!(mapped.look_up(&[(200, &list(&[quoting]))]).await, LookupResult::Unknown(_)));
@@ -259,7 +261,7 @@ async fn our_reference_in_another_note_matters_only_without_our_own_row() {
 
 #[tokio::test]
 async fn a_cancelled_predecessor_does_not_stand_for_our_booking() {
-    let mut mapped = Mapped::with(&[KEEPS]).await;
+    let mut mapped = MappedSystem::with(&[KEEPS]).await;
     let ours = Reservation { booking_id: "2".into(), ..reservation(&json!({})) };
     let context = Context::of(ID, None, Some(&ours));
     let edited = row_with(2, &json!({"ref": format!("{ID} called back")}));
@@ -280,7 +282,7 @@ async fn a_change_sends_the_values_and_the_period_that_its_caller_names() {
         ("[change]", "ends_at = \"= row.until\"\n[change]"),
         ("version = ", "until = \"= ends_at\", version = "),
     ];
-    let mut mapped = Mapped::with(&[&TIMED[..], &with_end].concat()).await;
+    let mut mapped = MappedSystem::with(&[&TIMED[..], &with_end].concat()).await;
     let ours = reservation(&json!({"starts_at": three}));
     // The system has chosen an end, and staff have moved the start.
     let found = list(&[row_with(1, &json!({"at": "2031-07-01T14:00:00Z", "until": four}))]);
@@ -295,7 +297,7 @@ async fn a_change_sends_the_values_and_the_period_that_its_caller_names() {
 
 #[tokio::test]
 async fn a_predecessor_that_still_shows_as_booked_is_not_cancelled_for_ours() {
-    let mut mapped = Mapped::with(&[]).await;
+    let mut mapped = MappedSystem::with(&[]).await;
     let ours = Reservation { booking_id: "2".into(), version: 2, ..reservation(&json!({})) };
     let mut context = Context::of(ID, None, Some(&ours));
     context.is_recent = true;
@@ -306,13 +308,13 @@ async fn a_predecessor_that_still_shows_as_booked_is_not_cancelled_for_ours() {
 /// The response to the last change did not show its new id, so the stored one is the predecessor's.
 #[tokio::test]
 async fn nothing_is_cancelled_until_the_search_shows_the_last_change() {
-    let mut mapped = Mapped::with(&[]).await;
+    let mut mapped = MappedSystem::with(&[]).await;
     let ours = Reservation { version: 2, ..reservation(&json!({"note": "new"})) };
     let mut context = Context::of(ID, None, Some(&ours));
     context.is_recent = true;
-    for members in [json!({"note": "old"}), json!({"note": "new", "state": "cancelled"})] {
-        let sent = mapped.cancel(&context, &[(200, &list(&[row_with(1, &members)]))]).await;
-        assert!(matches!(sent, SendResult::NoEffect(_)), "{members}: {sent:?}");
+    for fields in [json!({"note": "old"}), json!({"note": "new", "state": "cancelled"})] {
+        let sent = mapped.cancel(&context, &[(200, &list(&[row_with(1, &fields)]))]).await;
+        assert!(matches!(sent, SendResult::NoEffect(_)), "{fields}: {sent:?}");
     }
     let shown = list(&[row_with(1, &json!({"note": "new"}))]);
     let sent = mapped.cancel(&context, &[(200, &shown), (200, "{}")]).await;
@@ -337,7 +339,7 @@ async fn nothing_is_cancelled_until_the_search_shows_the_last_change() {
 /// After a refusal, the same outdated row would say that the change was made.
 #[tokio::test]
 async fn a_change_back_waits_until_the_search_shows_the_last_change() {
-    let mut mapped = Mapped::with(&[]).await;
+    let mut mapped = MappedSystem::with(&[]).await;
     let ours = Reservation { version: 2, ..reservation(&json!({"note": "new"})) };
     let mut context = Context::of(ID, None, Some(&ours));
     context.is_recent = true;
@@ -348,7 +350,7 @@ async fn a_change_back_waits_until_the_search_shows_the_last_change() {
 
 #[tokio::test]
 async fn a_repeated_change_waits_unless_the_search_shows_it_or_the_last_one() {
-    let mut mapped = Mapped::with(&[]).await;
+    let mut mapped = MappedSystem::with(&[]).await;
     let ours = Reservation { version: 2, ..reservation(&json!({"note": "second"})) };
     let mut context = Context::of(ID, None, Some(&ours));
     (context.is_recent, context.was_sent) = (true, true);
@@ -366,7 +368,7 @@ async fn a_repeated_change_waits_unless_the_search_shows_it_or_the_last_one() {
 /// The other copy has made the order. `make test-pretix` checks that pretix still uses these words.
 #[tokio::test]
 async fn no_array_of_pretix_is_a_refusal() {
-    let mut mapped = Mapped::of(include_str!("../../../../mappings/pretix.toml")).await;
+    let mut mapped = MappedSystem::of(include_str!("../../../../mappings/pretix.toml")).await;
     let ticket = json!({"item_code": "TICKET"});
     for text in ["Integrity error, possibly duplicate submission of same order.", "Other words."] {
         let sent = mapped.create(&ticket, &[(400, &json!([text]).to_string())]).await;
@@ -381,7 +383,7 @@ async fn no_array_of_pretix_is_a_refusal() {
 
 #[tokio::test]
 async fn a_change_of_nothing_is_not_sent() {
-    let (mut mapped, same) = (Mapped::with(&[]).await, json!({"note": "hi"}));
+    let (mut mapped, same) = (MappedSystem::with(&[]).await, json!({"note": "hi"}));
     let (ours, found) = (reservation(&same), list(&[row_with(1, &same)]));
     let sent = mapped.change(&Context::of(ID, None, Some(&ours)), &same, &[(200, &found)]).await;
     assert!(matches!(sent, SendResult::Done { .. }), "{sent:?}");
@@ -389,8 +391,8 @@ async fn a_change_of_nothing_is_not_sent() {
 }
 
 #[tokio::test]
-async fn a_member_that_tells_of_a_lag_must_be_readable() {
-    let mut mapped = Mapped::with(&TIMED).await;
+async fn a_field_that_tells_of_a_lag_must_be_readable() {
+    let mut mapped = MappedSystem::with(&TIMED).await;
     let moved = reservation(&json!({"starts_at": "2031-07-01T15:00:00Z"}));
     let ours = Reservation { version: 2, ..moved };
     let mut context = Context::of(ID, None, Some(&ours));

@@ -1,4 +1,4 @@
-//! Time passes while a worker waits for its turn, so it decides about a send only afterwards.
+//! Time passes while a worker waits for a slot, so it decides about a call only afterwards.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use entity::lifecycle::LeasedKey;
 use entity::tables::operator_action::OperatorAction;
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{Outcome, Settler};
-use jobs::gate::{Gate, GateSettings, Kind, Lane, Place, Priority};
+use jobs::gate::{CallKind, ConcurrencyLimiter, Lane, LimiterSettings, Priority, QueuePlace};
 use jobs::operator::{Finding, Operator};
 use jobs::process::boot_clock::skip_for_test;
 use jobs::process::metrics::Exposition;
@@ -20,20 +20,20 @@ use super::world::{
 /// Less than `ANSWER_WITHIN`.
 const WAIT: Duration = Duration::from_millis(19_500);
 
-/// Gives the world a gate, and returns its only turn.
-fn block_the_gate(world: &mut World) -> Place {
-    let gate = Gate::new(&GateSettings {
+/// Gives the world a concurrency limiter, and returns its only slot.
+fn block_the_limiter(world: &mut World) -> QueuePlace {
+    let limiter = ConcurrencyLimiter::new(&LimiterSettings {
         concurrency: "1".parse().unwrap(),
         rate: None,
         timeout: Duration::from_secs(10),
     });
-    world.gate.insert(gate).line_up(Lane::new("other", "item", Kind::Send), Priority::New)
+    world.limiter.insert(limiter).enqueue(Lane::new("other", "item", CallKind::Send), Priority::New)
 }
 
-/// Starts a worker, and lets it wait for its turn until its clock has moved by `wait`.
+/// Starts a worker, and lets it wait for a slot until its clock has moved by `wait`.
 async fn start_after(
     wait: Duration,
-    other: Place,
+    other: QueuePlace,
     settler: Settler,
     leased: LeasedKey,
     trigger: Trigger,
@@ -55,18 +55,18 @@ async fn a_lease_that_ended_during_the_wait_sends_nothing() {
     let leased = world.claim().await;
     let writer = world.connect().await;
     writer.execute_unprepared("BEGIN IMMEDIATE").await.unwrap();
-    let (other, leased) = (block_the_gate(&mut world), ends_in(leased, 20_000));
+    let (other, leased) = (block_the_limiter(&mut world), ends_in(leased, 20_000));
     let worker = start_after(WAIT, other, world.settler(LOOKUP), leased, Trigger::Request).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), [""; 0]);
 }
 
-/// Otherwise the next worker would trust "no such booking" while this send can still take effect.
+/// Otherwise the next worker would trust "no such booking" while this call can still take effect.
 #[tokio::test]
-async fn a_send_counts_from_its_turn() {
+async fn a_call_counts_from_its_slot() {
     let mut world = World::new().await;
     let leased = world.claim().await;
-    let (other, settler) = (block_the_gate(&mut world), world.settler(NEITHER));
+    let (other, settler) = (block_the_limiter(&mut world), world.settler(NEITHER));
     let worker = start_after(WAIT, other, settler, leased.clone(), Trigger::Request).await;
     world.booking.respond(&[(500, "{}")]).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
@@ -79,7 +79,7 @@ async fn a_send_counts_from_its_turn() {
 async fn nothing_is_sent_if_the_key_is_forgotten_during_the_wait() {
     let mut world = World::new().await;
     let leased = world.claim_and_take_over(100).await;
-    let other = block_the_gate(&mut world);
+    let other = block_the_limiter(&mut world);
     let settler = world.settler_with_key_retention(DEDUPLICATION, SETTLES_AFTER_MS + 19_000);
     let worker = start_after(WAIT, other, settler, leased, JOB).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
@@ -88,12 +88,12 @@ async fn nothing_is_sent_if_the_key_is_forgotten_during_the_wait() {
 
 /// The booking system might have shown the booking, although nobody relies on its lookups.
 #[tokio::test]
-async fn an_operator_is_not_believed_if_the_check_got_no_turn() {
+async fn an_operator_is_not_believed_if_the_check_got_no_slot() {
     let mut world = World::new().await;
     let leased = world.claim().await;
     world.keys.mark_unknown(&leased.lease, Some(SETTLES_AFTER_MS * 2), None).await.unwrap();
     let seen = world.record(&leased).await.unwrap();
-    let _other = block_the_gate(&mut world);
+    let _other = block_the_limiter(&mut world);
     let operator = Operator::of(
         &world.settler_with(NEITHER, |settings| settings.answer_within = Duration::from_millis(10)),
     );

@@ -1,11 +1,11 @@
-//! Requests wait for their turn here, and not in the booking system.
+//! Requests wait for a slot here, and not in the booking system.
 
 use crate::support::prelude::*;
 use crate::support::service::Setup;
 use tokio::task::JoinHandle;
 
 tests!(both [
-    a_request_without_a_turn_claims_nothing_and_may_come_again,
+    a_request_without_a_slot_claims_nothing_and_may_come_again,
     replays_conflicts_and_reads_do_not_wait,
     a_crash_leaves_no_key_of_a_request_that_waited,
     an_accepted_request_keeps_its_lease_and_is_sent_after_answer_within,
@@ -18,15 +18,15 @@ tests!(both [
     a_429_of_one_item_leaves_the_others_alone,
     an_outage_holds_the_queue_back,
     a_maintenance_page_holds_the_queue_back,
-    a_gate_that_is_too_narrow_says_so,
+    a_limiter_that_is_too_narrow_says_so,
     cancellations_that_time_out_lower_the_limit_and_the_log_says_why,
-    tickets_that_hang_leave_a_turn_to_those_of_another_account,
+    tickets_that_hang_leave_a_slot_to_those_of_another_account,
     the_429_of_a_lookup_holds_calls_back_too,
     a_probe_that_gets_429_undoes_no_202,
     a_duplicate_of_a_waiting_request_is_never_told_that_nothing_was_booked,
     a_refusal_is_stored_although_its_lookup_had_to_wait,
     the_rate_counts_calls_and_not_replays,
-    operators_wait_at_the_same_gate,
+    operators_wait_at_the_same_limiter,
     retries_do_not_multiply_lookups,
     a_database_that_stores_no_claim_sends_the_queue_away,
 ]);
@@ -40,7 +40,7 @@ fn one_at_a_time(case: &Case, upstream: &Upstream) -> Setup {
         .set("ANSWER_WITHIN", "120s")
 }
 
-/// After its first call, this server has no turn for an hour.
+/// After its first call, this server has no slot for an hour.
 fn one_call_only(case: &Case, upstream: &Upstream) -> Setup {
     case.api(upstream)
         .set("BOOKING_RATE", "1/h")
@@ -49,20 +49,20 @@ fn one_call_only(case: &Case, upstream: &Upstream) -> Setup {
         .set("SCHEDULER", "off")
 }
 
-/// Takes the only turn until the test opens the gate "go on".
-async fn take_the_turn(
+/// Takes the only slot until the test opens the barrier "go on".
+async fn take_the_slot(
     case: &Case,
     upstream: &Upstream,
     service: &Service,
 ) -> JoinHandle<std::io::Result<Reply>> {
     let body = case.body();
-    upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
     let first = tokio::spawn(service.post(&case.key(), &body).attempt());
     upstream.wait_for_post(&body).await;
     first
 }
 
-async fn gate_metric(service: &Service, name: &str) -> u64 {
+async fn limiter_metric(service: &Service, name: &str) -> u64 {
     let text = service.get("/metrics").await.text();
     let line = format!("reservation_api_booking_gate_{name} ");
     text.lines()
@@ -74,12 +74,12 @@ async fn gate_metric(service: &Service, name: &str) -> u64 {
 
 async fn until_waiting(service: &Service, count: u64) {
     eventually("calls wait at the gate", async || {
-        (gate_metric(service, "waiting").await == count).then_some(())
+        (limiter_metric(service, "waiting").await == count).then_some(())
     })
     .await;
 }
 
-async fn a_request_without_a_turn_claims_nothing_and_may_come_again(case: &Case) {
+async fn a_request_without_a_slot_claims_nothing_and_may_come_again(case: &Case) {
     let upstream = case.upstream().await;
     let service = one_call_only(case, &upstream).start().await;
     service.post(&case.key(), &case.body()).await.expect_created();
@@ -99,7 +99,7 @@ async fn replays_conflicts_and_reads_do_not_wait(case: &Case) {
     let done =
         case.api(&upstream).start().await.post(&done_key, &done_body).await.expect_reserved();
     let service = one_at_a_time(case, &upstream).start().await;
-    let first = take_the_turn(case, &upstream, &service).await;
+    let first = take_the_slot(case, &upstream, &service).await;
     let (key, body) = (case.key(), case.body());
     let waiting = service.post(&key, &body).in_flight();
     until_waiting(&service, 1).await;
@@ -119,9 +119,9 @@ async fn replays_conflicts_and_reads_do_not_wait(case: &Case) {
     let second = service.patch(&done.id(), &case.key(), "*", &json!({"quantity": 3})).await;
     second.expect_problem(409, "reservation-busy");
     assert_eq!(service.reservation(&done.id()).await.status, 200);
-    assert_eq!((upstream.request_count(), gate_metric(&service, "limit").await), (2, 1));
+    assert_eq!((upstream.request_count(), limiter_metric(&service, "limit").await), (2, 1));
 
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     first.await.unwrap().unwrap().expect_created();
     waiting.await.unwrap().expect_created();
 }
@@ -129,7 +129,7 @@ async fn replays_conflicts_and_reads_do_not_wait(case: &Case) {
 async fn a_crash_leaves_no_key_of_a_request_that_waited(case: &Case) {
     let upstream = case.upstream_with(false, false).await;
     let service = one_at_a_time(case, &upstream).start().await;
-    let _first = take_the_turn(case, &upstream, &service).await;
+    let _first = take_the_slot(case, &upstream, &service).await;
     let requests: Vec<_> = (0..5).map(|_| (case.key(), case.body())).collect();
     let _waiting: Vec<_> = requests
         .iter()
@@ -205,7 +205,7 @@ async fn a_change_is_checked_again_after_its_wait(case: &Case) {
     let (upstream, other) = case.start_service().await;
     let service = one_at_a_time(case, &upstream).start().await;
     let made = other.post(&case.key(), &case.body()).await.expect_reserved();
-    let _first = take_the_turn(case, &upstream, &service).await;
+    let _first = take_the_slot(case, &upstream, &service).await;
     let waiting =
         service.patch(&made.id(), &case.key(), &made.etag(), &json!({"quantity": 2})).in_flight();
     until_waiting(&service, 1).await;
@@ -213,7 +213,7 @@ async fn a_change_is_checked_again_after_its_wait(case: &Case) {
         other.patch(&made.id(), &case.key(), &made.etag(), &json!({"quantity": 3})).await.status,
         200
     );
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     let refused = waiting.await.unwrap();
     assert!(
         matches!(refused.code().as_deref(), Some("version-stale" | "reservation-busy")),
@@ -227,7 +227,7 @@ async fn the_queue_leaves_memory_for_replays(case: &Case) {
     let service = one_at_a_time(case, &upstream).set("REQUEST_MEMORY", "2MiB").start().await;
     let (key, body) = (case.key(), case.body());
     let done = service.post(&key, &body).await.expect_reserved();
-    let _first = take_the_turn(case, &upstream, &service).await;
+    let _first = take_the_slot(case, &upstream, &service).await;
     let mut accepted = 1;
     let refused = loop {
         let reply = service.post(&case.key(), &case.body()).prefer("respond-async").await;
@@ -243,7 +243,7 @@ async fn the_queue_leaves_memory_for_replays(case: &Case) {
         "the refused request claimed nothing"
     );
     service.post(&key, &body).await.expect_replay_of(&done);
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     eventually("all accepted requests are booked", async || {
         (upstream.bookings().len() == accepted as usize + 1).then_some(())
     })
@@ -257,13 +257,13 @@ async fn the_429s_of_two_items_hold_all_calls_back_until_a_probe_succeeds(case: 
         upstream.on_post(&limited, [vec![Busy(429, "86400")]]);
         service.post(&case.key(), &limited).await.expect_problem(503, "booking-system-busy");
     }
-    assert_eq!(gate_metric(&service, "paused").await, 1);
+    assert_eq!(limiter_metric(&service, "paused").await, 1);
     let body = case.body();
-    upstream.on_post(&body, [vec![Gate("go on"), Answer], vec![Answer]]);
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer], vec![Answer]]);
     let waiting: Vec<_> = (0..3).map(|_| service.post(&case.key(), &body).in_flight()).collect();
     upstream.wait_for_post(&body).await;
     until_waiting(&service, 2).await;
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     for reply in together(waiting).await {
         reply.unwrap().expect_created();
     }
@@ -289,7 +289,7 @@ async fn an_outage_holds_the_queue_back(case: &Case) {
     service.post(&key, &first).await.expect_problem(503, "outcome-pending");
     let _held = tokio::spawn(service.post(&case.key(), &other).attempt());
     until_waiting(&service, 1).await;
-    assert_eq!((upstream.request_count(), gate_metric(&service, "running").await), (1, 0));
+    assert_eq!((upstream.request_count(), limiter_metric(&service, "running").await), (1, 0));
 }
 
 async fn a_maintenance_page_holds_the_queue_back(case: &Case) {
@@ -302,7 +302,7 @@ async fn a_maintenance_page_holds_the_queue_back(case: &Case) {
         for _ in 0..5 {
             service.post(&case.key(), &body).await.expect_problem(503, "outcome-pending");
         }
-        assert_eq!(gate_metric(&service, "paused").await, 1);
+        assert_eq!(limiter_metric(&service, "paused").await, 1);
         let _held = tokio::spawn(service.post(&case.key(), &body).attempt());
         until_waiting(&service, held).await;
         assert_eq!(upstream.posts(&body).len(), 5);
@@ -312,23 +312,23 @@ async fn a_maintenance_page_holds_the_queue_back(case: &Case) {
 }
 
 /// The first eight calls prove nothing: a system with eight workers answers them just as well.
-async fn a_gate_that_is_too_narrow_says_so(case: &Case) {
+async fn a_limiter_that_is_too_narrow_says_so(case: &Case) {
     let upstream = case.upstream().await;
     let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "12s").set("ANSWER_WITHIN", "60s");
     let service = setup.start().await;
     let body = case.body();
     let calls = |count, step| vec![vec![step, Answer]; count];
-    let (first, trial) = (calls(8, Delay(4000)), calls(32, Gate("go on")));
+    let (first, trial) = (calls(8, Delay(4000)), calls(32, Barrier("go on")));
     upstream.on_post(&body, [first, trial, calls(1, Delay(10_000))].concat());
     let _callers: Vec<_> =
         (0..120).map(|_| tokio::spawn(service.post(&case.key(), &body).attempt())).collect();
     eventually("a trial begins", async || (upstream.posts(&body).len() > 16).then_some(())).await;
-    assert_eq!(gate_metric(&service, "too_narrow").await, 0);
+    assert_eq!(limiter_metric(&service, "too_narrow").await, 0);
     assert!(!service.log().contains("set BOOKING_CONCURRENCY"));
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     eventually("the gate is too narrow", async || {
         let is_advised = service.log().contains("set BOOKING_CONCURRENCY");
-        (is_advised && gate_metric(&service, "too_narrow").await == 1).then_some(())
+        (is_advised && limiter_metric(&service, "too_narrow").await == 1).then_some(())
     })
     .await;
 }
@@ -347,10 +347,10 @@ async fn cancellations_that_time_out_lower_the_limit_and_the_log_says_why(case: 
         service.log().contains("calls time out").then_some(())
     })
     .await;
-    assert_eq!(gate_metric(&service, "limit").await, 4);
+    assert_eq!(limiter_metric(&service, "limit").await, 4);
 }
 
-async fn tickets_that_hang_leave_a_turn_to_those_of_another_account(case: &Case) {
+async fn tickets_that_hang_leave_a_slot_to_those_of_another_account(case: &Case) {
     let upstream = case.upstream().await;
     let [first, second] = ["a", "b"].map(|letter| letter.repeat(40));
     let setup = case.api(&upstream).set("API_TOKENS", format!("a:{first},b:{second}"));
@@ -367,7 +367,7 @@ async fn tickets_that_hang_leave_a_turn_to_those_of_another_account(case: &Case)
     eventually("eight calls hang", async || (upstream.requests("GET").len() == 8).then_some(()))
         .await;
     assert_eq!(service.get(&of_second).token(&second).await.status, 200);
-    assert_eq!(gate_metric(&service, "waiting").await, 2);
+    assert_eq!(limiter_metric(&service, "waiting").await, 2);
 }
 
 async fn the_429_of_a_lookup_holds_calls_back_too(case: &Case) {
@@ -378,7 +378,7 @@ async fn the_429_of_a_lookup_holds_calls_back_too(case: &Case) {
     upstream.on_lookup([vec![Busy(429, "3600")]]);
     assert_eq!(service.post(&case.key(), &body).prefer("wait=4").await.status, 202);
     until_waiting(&service, 1).await;
-    assert_eq!((upstream.requests("GET").len(), gate_metric(&service, "paused").await), (1, 1));
+    assert_eq!((upstream.requests("GET").len(), limiter_metric(&service, "paused").await), (1, 1));
 }
 
 async fn a_probe_that_gets_429_undoes_no_202(case: &Case) {
@@ -387,12 +387,12 @@ async fn a_probe_that_gets_429_undoes_no_202(case: &Case) {
     let (key, body) = (case.key(), case.body());
     upstream.on_post(
         &body,
-        [vec![Gate("go on"), Busy(429, "3600")], vec![Busy(429, "3600")], vec![Answer]],
+        [vec![Barrier("go on"), Busy(429, "3600")], vec![Busy(429, "3600")], vec![Answer]],
     );
     let first = service.post(&case.key(), &body).in_flight();
     upstream.wait_for_post(&body).await;
     assert_eq!(service.post(&key, &body).prefer("respond-async").await.status, 202);
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     first.await.unwrap().expect_problem(503, "booking-system-busy");
     service.wait_for_state(&key, "completed").await;
     assert_eq!(upstream.posts(&body).len(), 3);
@@ -401,7 +401,7 @@ async fn a_probe_that_gets_429_undoes_no_202(case: &Case) {
 async fn a_duplicate_of_a_waiting_request_is_never_told_that_nothing_was_booked(case: &Case) {
     let upstream = case.upstream().await;
     let service = one_at_a_time(case, &upstream).set("REQUEST_MEMORY", "1MiB").start().await;
-    let _first = take_the_turn(case, &upstream, &service).await;
+    let _first = take_the_slot(case, &upstream, &service).await;
     let (key, body) = (case.key(), case.body());
     let waiting = service.post(&key, &body).in_flight();
     until_waiting(&service, 1).await;
@@ -409,13 +409,13 @@ async fn a_duplicate_of_a_waiting_request_is_never_told_that_nothing_was_booked(
     while service.post(&case.key(), &case.body()).prefer("respond-async").await.status == 202 {}
     service.post(&key, &body).await.expect_problem(409, "key-in-progress");
     service.post(&key, &body).prefer("respond-async").await.expect_problem(503, "outcome-pending");
-    upstream.open_gate("go on");
+    upstream.open_barrier("go on");
     waiting.await.unwrap().expect_created();
 }
 
 async fn a_refusal_is_stored_although_its_lookup_had_to_wait(case: &Case) {
     let upstream = case.upstream().await;
-    // The refusal comes after 2 s, and the next turn after 6 s.
+    // The refusal comes after 2 s, and the next slot after 6 s.
     let setup = one_call_only(case, &upstream)
         .set("BOOKING_RATE", "10/m")
         .set("BOOKING_TIMEOUT", "5s")
@@ -436,7 +436,7 @@ async fn the_rate_counts_calls_and_not_replays(case: &Case) {
     service.post(&case.key(), &case.body()).await.expect_created();
 }
 
-async fn operators_wait_at_the_same_gate(case: &Case) {
+async fn operators_wait_at_the_same_limiter(case: &Case) {
     let upstream = case.upstream().await;
     let service = one_call_only(case, &upstream).start().await;
     let (key, body) = (case.key(), case.body());
@@ -472,7 +472,7 @@ async fn retries_do_not_multiply_lookups(case: &Case) {
 
 async fn a_database_that_stores_no_claim_sends_the_queue_away(case: &Case) {
     let upstream = case.upstream().await;
-    // The first request takes the only turn, and those behind it would get theirs 4 s apart.
+    // The first request takes the only slot, and those behind it would get theirs 4 s apart.
     let setup = case
         .api(&upstream)
         .set("BOOKING_CONCURRENCY", 1)
