@@ -77,7 +77,7 @@ pub struct RestBookingSystem {
     secret_scope: VariableScope,
     session: Option<LoginSession>,
     /// These mistakes fail `booking check`, but do not stop a start; see
-    /// [`uses::UsedVariables::check`].
+    /// [`uses::UsedVariables::check_tolerating_slices`].
     tolerated: Vec<MappingError>,
 }
 
@@ -497,6 +497,11 @@ impl Adapter for RestBookingSystem {
         let is_cancellation = context.has_reservation && context.changed_to.is_none();
         let find = self.find(context, if is_cancellation { &[] } else { &COMPARED_FIELDS });
         let (found, stamp) = with_lookup_stamp(context.now_ms, find).await;
+        if let Ok(Some(row)) = &found
+            && row.is_ended_replacement(&self.mapping, context)
+        {
+            return Lookup::Lost;
+        }
         match found.map(|row| row.filter(|row| row.is_relevant_to(context.booking_id))) {
             // This system would show the booking if our withdrawal had arrived.
             Ok(None)

@@ -3,10 +3,12 @@
 
 use entity::key::BeforeChange;
 
+use super::Mapping;
 use super::rows::{BookingRow, State};
+use super::rules::RuleMeaning;
 use crate::booking::adapter::{Fault, Lookup};
 use crate::booking::shown::Shown;
-use crate::booking::{Context, Refusal};
+use crate::booking::{Context, Refusal, ValuesComparison};
 
 /// Whether the change in progress waits while a row that shows this is pending: it sets times, or a
 /// quantity that is not shown yet.
@@ -19,6 +21,26 @@ pub(super) fn change_needs_approval(context: &Context<'_>, shown: &Shown) -> boo
 }
 
 impl BookingRow {
+    /// Whether our change has replaced the booking by this one, which has ended since. The response
+    /// was lost, so only the requested values identify it. A cancelled row may instead be an earlier
+    /// version, if the booking had those values before.
+    pub(super) fn is_ended_replacement(&self, mapping: &Mapping, context: &Context<'_>) -> bool {
+        // Only a complete list proves that the old booking is not active beside this row.
+        let mut rules = mapping.find.iter().flat_map(|find| &find.rules);
+        let finds_single_rows =
+            rules.any(|rule| matches!(rule.meaning, RuleMeaning::Booking { .. }));
+        if finds_single_rows || !mapping.booking.may_be_pending {
+            return false;
+        }
+        let response_was_lost = context.awaits_change() && context.was_sent && !context.is_waiting;
+        let had_values = context.writes.goes_back || context.writes.had_values;
+        let may_be_earlier_version = self.state == State::Cancelled && had_values;
+        response_was_lost
+            && !self.is_relevant_to(context.booking_id)
+            && !may_be_earlier_version
+            && context.compare(&self.booking.shown) == ValuesComparison::Requested
+    }
+
     /// What the row says about the request of this context.
     pub(super) fn into_lookup(self, context: &Context<'_>) -> Lookup {
         let is_ours = self.has_id(context.booking_id);
@@ -44,6 +66,74 @@ impl BookingRow {
             State::Cancelled | State::Expired | State::Refused => {
                 Lookup::Refused(Refusal::with_status(200))
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use entity::tables::reservation::Details;
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::booking::Booking;
+    use crate::booking::freshness::WriteHistory;
+
+    fn mapping(find_rule: &str) -> Mapping {
+        let text = format!(
+            r#"format = 1
+            deduplicates = false
+            absent_after = "1s"
+            items.A = {{}}
+            booking = {{ reference = "= row.reference", id = "= row.id", state = "= row.state" }}
+            [create]
+            method = "POST"
+            path = "/{{reference}}"
+            rules = [{{ status = 201, is = "booked" }}]
+            [find]
+            method = "GET"
+            path = "/{{reference}}"
+            rules = [{{ status = 200, {find_rule} }}, {{ status = 410, is = "absent" }}]"#
+        );
+        Mapping::parse(&text).unwrap()
+    }
+
+    #[test]
+    fn only_the_values_of_a_lost_change_identify_its_ended_booking() {
+        let values = |quantity| json!({"item_code": "A", "quantity": quantity, "reserved_by": "b"});
+        let before: Details = serde_json::from_value(values(2)).unwrap();
+        let after = Details { quantity: 3, ..before.clone() };
+        let lost = Context {
+            details: Some(&before),
+            changed_to: Some(&after),
+            booking_id: Some("old"),
+            awaits_decision: true,
+            was_sent: true,
+            ..Context::new("reference")
+        };
+        let back = Context { writes: WriteHistory { goes_back: true, ..lost.writes }, ..lost };
+        let edited = Context { writes: WriteHistory { had_values: true, ..lost.writes }, ..lost };
+        let list = mapping(r#"is = "list", rows = "= body", complete = true"#);
+        let single_row = mapping(r#"is = "found""#);
+        for (case, context, state, quantity, expected) in [
+            ("refused", lost, State::Refused, 3, true),
+            ("cancelled", lost, State::Cancelled, 3, true),
+            ("refused change back", back, State::Refused, 3, true),
+            ("earlier version", back, State::Cancelled, 3, false),
+            ("version of staff", edited, State::Cancelled, 3, false),
+            ("other values", lost, State::Refused, 2, false),
+            ("active", lost, State::Pending, 3, false),
+            ("no call", Context { was_sent: false, ..lost }, State::Refused, 3, false),
+            ("waiting", Context { is_waiting: true, ..lost }, State::Refused, 3, false),
+        ] {
+            let shown = Shown::read(values(quantity).to_string().as_bytes());
+            let row = BookingRow {
+                booking: Booking { booking_id: "new".into(), shown },
+                state,
+                json: Value::Null,
+            };
+            assert_eq!(row.is_ended_replacement(&list, &context), expected, "{case}");
+            assert!(!row.is_ended_replacement(&single_row, &context), "{case}");
         }
     }
 }

@@ -23,6 +23,7 @@ tests!("slow": sqlite [
     a_move_that_expires_with_its_booking_cancels_the_reservation,
     a_move_that_is_cancelled_with_its_booking_cancels_the_reservation,
     a_move_that_expires_at_an_octo_supplier_cancels_the_reservation,
+    a_lost_move_that_ends_under_a_new_id_cancels_the_reservation,
     a_run_fails_if_every_lookup_of_a_waiting_key_fails,
 ]);
 
@@ -191,6 +192,25 @@ async fn a_move_that_is_cancelled_with_its_booking_cancels_the_reservation(case:
 
 async fn a_move_that_expires_at_an_octo_supplier_cancels_the_reservation(case: &Case) {
     end_a_pending_move(case, Octo, Status::Expired).await;
+}
+
+/// The system deletes the old booking, and staff decide before any lookup has shown the new one.
+async fn a_lost_move_that_ends_under_a_new_id_cancels_the_reservation(case: &Case) {
+    let profile = Profile {
+        ids: IdBehaviour::Replaced,
+        deletes_cancelled: true,
+        ..Profile::with_approval(Mapping)
+    };
+    let simulation = Simulation::start(case, profile).await;
+    let caller = simulation.booked().await;
+    simulation.system().on_each(CallKind::Change, |_, _| Some(Fault::LostAfter));
+    simulation.system().on_each(CallKind::Lookup, |system, order| {
+        if system.order(order).count(CallKind::Change) > 0 {
+            system.staff(order, StaffAction::End(Status::Refused));
+        }
+        None
+    });
+    caller.expect(&KeyedRequest::change(MOVE), 422).await;
 }
 
 async fn a_run_fails_if_every_lookup_of_a_waiting_key_fails(case: &Case) {
