@@ -35,7 +35,7 @@ const DETAILS_LIMIT: usize = 256 << 10;
 
 /// The most lookups of one request. The `Age` of a proxy can vary by a second, so the second lookup
 /// may still be too early. If the third is too, a cache keeps its copy.
-const MAX_LOOKUPS: u32 = 3;
+const MAX_LOOKUPS_PER_REQUEST: u32 = 3;
 
 /// State of a booking in the booking system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Enum)]
@@ -166,7 +166,7 @@ async fn fetch_booking(
     let began = Instant::now();
     let deadline = began + service.answer_within;
     let read_at_ms = history.now_ms;
-    let mut lookups_left = MAX_LOOKUPS;
+    let mut lookups_left = MAX_LOOKUPS_PER_REQUEST;
     loop {
         let lookup_began = Instant::now();
         history.now_ms = read_at_ms + millis(lookup_began - began);

@@ -43,8 +43,8 @@ pub const ERASED_NAME: &str = "(erased)";
 /// The longest time that we assume between a key's `created_at_ms` and the commit of its claim.
 const MAX_COMMIT_DELAY_MS: i64 = 30_000;
 
-/// Builds the query for a person's reservations. Here and in [`keys`], `$3` is a reservation id and
-/// `$4` a name, and one of them is null.
+/// Builds the query for a person's reservations. Here and in [`person_keys_sql`], `$3` is a
+/// reservation id and `$4` a name, and one of them is null.
 fn person_reservations_sql(among: &str) -> String {
     format!("SELECT id, account FROM reservation WHERE {among} AND (id = $3 OR reserved_by = $4)")
 }

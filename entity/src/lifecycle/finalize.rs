@@ -95,7 +95,7 @@ impl KeyToFinalize<'_> {
     }
 }
 
-fn complete(event: Event, owner: &str) -> String {
+fn complete_key_sql(event: Event, owner: &str) -> String {
     format!(
         "UPDATE idempotency_key SET state = 'completed', lease_until_ms = NULL, \
          lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, \
@@ -108,22 +108,29 @@ fn complete(event: Event, owner: &str) -> String {
 statement!(
     COMPLETE_LEASED = Event::Finalize.as_str(),
     "{}",
-    complete(Event::Finalize, "digest = $1 AND lease_token = $2")
+    complete_key_sql(Event::Finalize, "digest = $1 AND lease_token = $2")
 );
-statement!(COMPLETE_LATE = Event::FindLate.as_str(), "{}", complete(Event::FindLate, SAME_ATTEMPT));
+statement!(
+    COMPLETE_LATE = Event::FindLate.as_str(),
+    "{}",
+    complete_key_sql(Event::FindLate, SAME_ATTEMPT)
+);
 // Completes a key that is still marked as not sent. This races with the worker's removal of that
 // mark, and only one of them succeeds. The lease token is cleared, so that the worker cannot
 // mistake this response for its own.
 statement!(
     COMPLETE_UNSENT = Event::Finalize.as_str(),
     "{}",
-    complete(Event::Finalize, &format!("digest = $1 AND reference{{by_bytes}} = $2 AND {UNSENT}"))
-        .replacen("SET", "SET lease_token = NULL,", 1)
+    complete_key_sql(
+        Event::Finalize,
+        &format!("digest = $1 AND reference{{by_bytes}} = $2 AND {UNSENT}")
+    )
+    .replacen("SET", "SET lease_token = NULL,", 1)
 );
 statement!(
     COMPLETE_RESOLVED = Event::Finalize.as_str(),
     "{}",
-    complete(Event::Finalize, UNKNOWN_AND_IDLE)
+    complete_key_sql(Event::Finalize, UNKNOWN_AND_IDLE)
 );
 
 impl Keys {

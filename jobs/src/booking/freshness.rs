@@ -87,9 +87,9 @@ impl LookupStamp {
         self.age_ms() <= window_ms || self.is_uncached()
     }
 
-    /// Whether the response is not a cached copy from before the end of the call's in-flight
-    /// window. If we know of no call, any cached copy is rejected, because a restored database may
-    /// have lost one.
+    /// Whether the response is uncached, or was cached after the call's in-flight window ended. If
+    /// we know of no call, any cached copy is rejected, because a restored database may have lost
+    /// one.
     fn is_from_after_window(self, called_at_ms: Option<i64>, window_ms: i64) -> bool {
         called_at_ms.map_or(self.is_uncached(), |at_ms| self.is_from_after(at_ms + window_ms))
     }

@@ -8,27 +8,28 @@ use std::time::Duration;
 
 /// What our HTTP client saw during one call. The result tells only how the last request ended.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct CallTraffic {
+pub(crate) struct CallHttpStats {
     pub(crate) requests: u32,
     /// One of the requests got 429 with this `Retry-After`.
     pub(crate) retry_after: Option<Duration>,
 }
 
 tokio::task_local! {
-    static TRAFFIC: Cell<CallTraffic>;
+    static TRAFFIC: Cell<CallHttpStats>;
 }
 
-pub(crate) async fn measure<R>(call: impl Future<Output = R>) -> (R, CallTraffic) {
+pub(crate) async fn measure<R>(call: impl Future<Output = R>) -> (R, CallHttpStats) {
     TRAFFIC.scope(Cell::default(), async { (call.await, TRAFFIC.with(Cell::get)) }).await
 }
 
 pub(crate) fn count_request() {
     let _ = TRAFFIC.try_with(|traffic| {
-        traffic.update(|seen| CallTraffic { requests: seen.requests + 1, ..seen })
+        traffic.update(|seen| CallHttpStats { requests: seen.requests + 1, ..seen })
     });
 }
 
 pub(crate) fn record_retry_after(retry_after_s: u64) {
     let retry_after = Some(Duration::from_secs(retry_after_s));
-    let _ = TRAFFIC.try_with(|traffic| traffic.update(|seen| CallTraffic { retry_after, ..seen }));
+    let _ =
+        TRAFFIC.try_with(|traffic| traffic.update(|seen| CallHttpStats { retry_after, ..seen }));
 }

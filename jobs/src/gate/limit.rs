@@ -413,9 +413,9 @@ impl AdaptiveLimit {
         }
     }
 
-    /// Raises the baseline, but only if our own load cannot be the cause of the latency. A plain
-    /// moving average would rise with an overload, and several processes would push each other into
-    /// timeouts.
+    /// Raises the baseline, but only if our own load cannot be the cause of the latency, or the
+    /// limit is no higher than the initial one. A plain moving average would rise with an overload,
+    /// and several processes would push each other into timeouts.
     fn raise_baseline_if_slower(&mut self, times: LatencyStats) {
         if let Some(before) = self.stepped_back.take() {
             // If halving the limit left the latency unchanged, the system is simply slower. A

@@ -124,8 +124,8 @@ impl OctoBookingSystem {
         }
     }
 
-    /// Like [`state`], but reads the time of a booking that is active as its product says. It asks
-    /// for the products only if there is a time to compare.
+    /// Like [`to_lookup`], but reads the time of a booking that is active as its product says. It
+    /// asks for the products only if there is a time to compare.
     async fn to_lookup_with_catalogue(
         &self,
         booking: &messages::Booking,

@@ -22,7 +22,7 @@ const AT_URL: &str = "-at-";
 /// Follows the hash if the file claims deduplication.
 const DEDUPLICATES: &str = "-deduplicates";
 /// Ends that note if the file has no `[cancel]`.
-const NEVER_CANCELS: &str = "-never-cancels";
+const NO_CANCEL_SUFFIX: &str = "-never-cancels";
 const URL_CHANGED_MESSAGE: &str = "this database was used with another BOOKING_URL, and without [find] nothing \
      shows whether this is the same booking system. Give all processes the same BOOKING_URL. If the \
      system has moved and kept its ids, run `reservation-ctl booking moved --reason ...` with the \
@@ -45,7 +45,7 @@ impl Mapping {
             return sample;
         }
         let claim = if self.deduplicates.is_some() { DEDUPLICATES } else { "" };
-        let cancellation = if self.has_cancel() { "" } else { NEVER_CANCELS };
+        let cancellation = if self.has_cancel() { "" } else { NO_CANCEL_SUFFIX };
         format!("{sample}{AT_URL}{}{claim}{cancellation}", self.url_hash)
     }
 
@@ -78,9 +78,9 @@ impl Mapping {
     }
 }
 
-/// Splits a note before [`DEDUPLICATES`] and [`NEVER_CANCELS`].
+/// Splits a note before [`DEDUPLICATES`] and [`NO_CANCEL_SUFFIX`].
 fn split_claims(note: &str) -> (&str, &str) {
-    note.split_at(note.trim_end_matches(NEVER_CANCELS).trim_end_matches(DEDUPLICATES).len())
+    note.split_at(note.trim_end_matches(NO_CANCEL_SUFFIX).trim_end_matches(DEDUPLICATES).len())
 }
 
 /// Refuses a claim that may be untrue for the calls of keys that are still unsettled.
@@ -94,7 +94,7 @@ fn refuse_new_claims(noted: &str, ours: &str) -> Result<(), &'static str> {
                     first",
         );
     }
-    if is_new(NEVER_CANCELS) {
+    if is_new(NO_CANCEL_SUFFIX) {
         return Err("this database was used with [cancel] in BOOKING_MAPPING, and has unsettled \
                     keys, which may have cancelled a booking. Settle them with the earlier file \
                     first");

@@ -76,7 +76,7 @@ pub struct Mapping {
     pub(super) cancel: Option<MappedCall>,
     /// The names that the whole file uses, among them its secrets.
     pub(super) uses: UsedVariables,
-    /// A hash of `BOOKING_URL`; see [`Mapping::used_at`].
+    /// A hash of `BOOKING_URL`; see [`Mapping::with_url_hash`].
     pub(super) url_hash: String,
 }
 

@@ -35,7 +35,8 @@ pub(super) struct UsedVariables {
     pub(super) all: VariableNames,
     /// The names that are used outside a slice, so their values are not cut.
     pub(super) unsliced: VariableNames,
-    /// The mistakes in these expressions that [`UsedVariables::check`] has tolerated.
+    /// The mistakes in these expressions that [`UsedVariables::check_tolerating_slices`] has
+    /// tolerated.
     pub(super) tolerated: Vec<MappingError>,
 }
 

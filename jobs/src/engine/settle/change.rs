@@ -123,8 +123,8 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
     }
     let goes_back = match update.filter(|update| update.before.version > 1) {
         Some(_) if history.is_some_and(|history| history.overwrote_staff_edit()) => true,
-        // If lookups do not lag, assume that the change goes back and skip the read. That delays it
-        // by a second at most.
+        // If lookups do not lag, assume that the change goes back and skip the read. That
+        // assumption is the cautious one, and usually costs a second at most.
         Some(update) => {
             properties.lags_for.is_zero() || update.may_restore_earlier_version(db).await
         }
