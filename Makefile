@@ -8,15 +8,15 @@ RELEASED := b460490
 
 CARGO_DENY_VERSION := 0.19.0
 
-# The same storm every time; more of it by make chaos.
-SHORT_STORM := CHAOS_SECONDS=10 CHAOS_SEED=1 CHAOS_FAULTS= CHAOS_MAX_FAULTS= cargo test -q --workspace --test chaos -- --test-threads=2
+# The same chaos test every time; more of it by make chaos.
+SHORT_CHAOS := CHAOS_SECONDS=10 CHAOS_SEED=1 CHAOS_FAULTS= CHAOS_MAX_FAULTS= cargo test -q --workspace --test chaos -- --test-threads=2
 
 # The runs of the model and the simulations only compute. They get the processor time that the other tests leave while they wait.
 COMPUTING := runs:: gate::simulation::
 
 SHORT_REQUESTS := cargo bench --profile dev -p api --bench requests -- --check --mapped
 SHORT_DESK := cargo bench --profile dev -p api --bench requests -- --check --desk --reservations
-SHORT_RUSH := cargo bench --profile dev -p api --bench requests -- --check --rush --side-by-side
+SHORT_SPIKE := cargo bench --profile dev -p api --bench requests -- --check --rush --side-by-side
 SHORT_INSTRUCTIONS := cargo bench --profile dev -p api --bench requests -- --check --instructions --database sqlite
 SHORT_BACKLOG := cargo bench --profile dev -p api --bench backlog -- --leases 200 --expired 5000 --rate 10 --quiet 1
 
@@ -46,7 +46,7 @@ test-all: test ## run `make test` and `make test-slow`
 test-slow: tools ## run what `make test` leaves out: PostgreSQL, model checker, simulations, chaos, browser (installs what is missing on Debian)
 	cargo build --workspace --bins --tests
 	.ci/with-postgres .ci/together --follow \
-		'.ci/test --tests --no-fail-fast -- --ignored $(addprefix --skip ,$(COMPUTING)) && $(SHORT_STORM) && timeout --foreground 10m .ci/browser' \
+		'.ci/test --tests --no-fail-fast -- --ignored $(addprefix --skip ,$(COMPUTING)) && $(SHORT_CHAOS) && timeout --foreground 10m .ci/browser' \
 		'nice -n 19 .ci/test -q --tests -- --ignored $(COMPUTING)'
 
 tools:
@@ -108,20 +108,20 @@ openapi: ## regenerate openapi.yaml from the code
 sql: ## regenerate entity/tests/sql: the schema and the final text of the statements, for each database
 	UPDATE_EXPECT=1 .ci/test -q --lib --test it -- sql_snapshots the_stored_schema
 
-# In /var/tmp, because /tmp is memory on some systems: a commit there would cost nothing. The cases of a rush have many pools side by side.
+# In /var/tmp, because /tmp is memory on some systems: a commit there would cost nothing. The cases of a traffic spike have many pools side by side.
 bench: ## measure requests, on SQLite and on PostgreSQL (BENCH="--workload fresh --connections 16", BENCH=--rush, BENCH=--help, FSYNC=off)
 	$(if $(findstring --desk,$(BENCH)),cargo build --release -p jobs --bin reservation-ctl)
 	TMPDIR=$${TMPDIR:-/var/tmp} POSTGRES_FSYNC=$(or $(FSYNC),on) POSTGRES_OPTIONS="-c max_connections=600 $(POSTGRES_OPTIONS)" \
 		.ci/with-postgres cargo bench -p api --bench requests -- $(BENCH)
 
-backlog: ## clear 10,000 lapsed leases and 150,000 expired keys beside live requests (BACKLOG="--expired 2000000 --database postgres")
+backlog: ## clear 10,000 stale leases and 150,000 expired keys beside live requests (BACKLOG="--expired 2000000 --database postgres")
 	cargo build --release -p api -p jobs
 	TMPDIR=$${TMPDIR:-/var/tmp} POSTGRES_FSYNC=$(or $(FSYNC),on) .ci/with-postgres cargo bench -p api --bench backlog -- $(BACKLOG)
 
 # The times mean nothing: it shows that the benchmarks still run, and that each request gets the status it should. Instructions do mean something.
 bench-short: build ## run both benchmarks for seconds and unoptimised, and count the instructions of a replay (part of CI)
 	.ci/needs "valgrind --version" valgrind
-	.ci/with-postgres bash -c '$(SHORT_REQUESTS) && $(SHORT_DESK) && $(SHORT_RUSH) && $(SHORT_BACKLOG) && $(SHORT_INSTRUCTIONS)'
+	.ci/with-postgres bash -c '$(SHORT_REQUESTS) && $(SHORT_DESK) && $(SHORT_SPIKE) && $(SHORT_BACKLOG) && $(SHORT_INSTRUCTIONS)'
 
 chaos: build ## break everything at random and compare (SECONDS=60 MAX_FAULTS=1000 SEED=7 DB=sqlite FAULTS=kill,pause PROGRAMS=../old/target/debug)
 	CHAOS_SECONDS=$(or $(SECONDS),$(if $(MAX_FAULTS),600,60)) CHAOS_MAX_FAULTS=$(MAX_FAULTS) CHAOS_SEED=$(SEED) CHAOS_FAULTS=$(FAULTS) \
