@@ -181,8 +181,8 @@ pub async fn open(
                 .pragma("journal_size_limit", WRITE_AHEAD_LIMIT)
                 .busy_timeout(timeout)
         });
-        // Two kinds of connections are closed and replaced here. When the disk is full, SQLite ends
-        // a transaction by itself; sqlx does not notice, and would treat every later transaction as
+        // Two kinds of connections are closed and replaced here. After a failed rollback, sqlx
+        // returns a connection to the pool with its transaction open, so every later write would be
         // part of one that never commits. And if the file was moved or replaced, an old connection
         // would write to a file that nobody reads.
         options.map_sqlx_sqlite_before_acquire(move |connection, session| {

@@ -63,34 +63,48 @@ async fn commits_hold_after_sqlite_has_ended_a_transaction_by_itself() {
     assert_eq!(seen.await.unwrap().unwrap().try_get::<i64>("", "n").unwrap(), 1);
 }
 
-/// Migrations write through the pool, not through the writer.
-#[tokio::test]
-async fn the_pool_replaces_a_connection_whose_transaction_sqlite_has_ended() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut options = sea_orm::ConnectOptions::new(format!(
-        "sqlite://{}?mode=rwc",
-        folder.path().join("test.db").display()
-    ));
+/// Opens a pool of one connection. Migrations write through such a pool, not through the writer.
+async fn open_pool(folder: &tempfile::TempDir) -> sea_orm::DatabaseConnection {
+    let url = format!("sqlite://{}?mode=rwc", folder.path().join("test.db").display());
+    let mut options = sea_orm::ConnectOptions::new(url);
     options.max_connections(1);
-    let open = async || {
-        migration::connect::open(options.clone(), std::time::Duration::from_secs(60)).await.unwrap()
-    };
-    let pool = open().await;
-    pool.execute_unprepared("CREATE TABLE t (n integer NOT NULL ON CONFLICT ROLLBACK)")
-        .await
-        .unwrap();
+    let pool = migration::connect::open(options, std::time::Duration::from_secs(60)).await.unwrap();
+    let create = "CREATE TABLE IF NOT EXISTS t (n integer NOT NULL ON CONFLICT ROLLBACK)";
+    pool.execute_unprepared(create).await.unwrap();
+    pool
+}
+
+async fn expect_next_write_commits(pool: &sea_orm::DatabaseConnection, folder: &tempfile::TempDir) {
+    pool.execute_unprepared("INSERT INTO t VALUES (1)").await.unwrap();
+    let select =
+        sea_orm::Statement::from_string(sea_orm::DatabaseBackend::Sqlite, "SELECT n FROM t");
+    let row = open_pool(folder).await.query_one_raw(select).await.unwrap();
+    assert!(row.is_some(), "reported as stored, but missing");
+}
+
+#[tokio::test]
+async fn the_pool_commits_again_after_sqlite_has_ended_a_transaction() {
+    let folder = tempfile::tempdir().unwrap();
+    let pool = open_pool(&folder).await;
     let ended = pool.begin().await.unwrap();
     assert!(ended.execute_unprepared("INSERT INTO t VALUES (NULL)").await.is_err());
     drop(ended);
 
     pool.begin().await.unwrap().rollback().await.unwrap();
-    pool.execute_unprepared("INSERT INTO t VALUES (1)").await.unwrap();
-    let select =
-        sea_orm::Statement::from_string(sea_orm::DatabaseBackend::Sqlite, "SELECT n FROM t");
-    assert!(
-        open().await.query_one_raw(select).await.unwrap().is_some(),
-        "reported as stored, but missing"
-    );
+    expect_next_write_commits(&pool, &folder).await;
+}
+
+#[tokio::test]
+async fn the_pool_replaces_a_connection_with_an_open_transaction() {
+    let folder = tempfile::tempdir().unwrap();
+    let pool = open_pool(&folder).await;
+    let mut connection = pool.get_sqlite_connection_pool().acquire().await.unwrap();
+    let transaction = sea_orm::sqlx::Connection::begin(&mut *connection).await.unwrap();
+    // Leave the transaction open, as a failed rollback does.
+    std::mem::forget(transaction);
+    drop(connection);
+
+    expect_next_write_commits(&pool, &folder).await;
 }
 
 /// An acknowledged commit survives a power failure only if SQLite waits for the disk (2 is FULL),

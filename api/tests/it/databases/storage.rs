@@ -21,6 +21,7 @@ tests!(both [
     a_lost_database_connection_is_replaced,
     after_a_lost_lease_the_caller_gets_the_stored_response_or_503,
     a_running_change_is_never_reported_as_not_sent,
+    an_accepted_change_whose_reservation_cannot_be_read_is_pending,
 ]);
 
 async fn without_storage_nothing_is_booked(case: &Case) {
@@ -66,7 +67,37 @@ async fn without_storage_nothing_is_booked(case: &Case) {
     assert_eq!((reply.status, upstream.posts(&body).len()), (201, 1));
 }
 
-/// A 202 would show the reservation, but the database is down. The error must not say that nothing
+/// The 202 is stored, but a lock keeps the service from reading the reservation for its body. The
+/// error must not say that nothing was sent.
+async fn an_accepted_change_whose_reservation_cannot_be_read_is_pending(case: &Case) {
+    let upstream = case.upstream().await;
+    let setup = case
+        .api(&upstream)
+        .set("DATABASE_ACQUIRE_TIMEOUT", "2s")
+        .set("LEASE", "60s")
+        .set("BOOKING_TIMEOUT", "50s");
+    let service = setup.start().await;
+    let made = service.settle(&case.key(), &case.body()).await;
+    made.expect_created();
+    upstream.on_change([vec![Barrier("go on"), Answer]]);
+    let change = service.patch(&made.id(), &case.key(), &made.etag(), &json!({"quantity": 2}));
+    let first = change.clone().prefer("wait=5").in_flight();
+    eventually("the booking system receives the change", async || {
+        upstream.requests("PATCH").into_iter().next()
+    })
+    .await;
+
+    let lock = case.database.hold_lock("LOCK TABLE reservation IN ACCESS EXCLUSIVE MODE").await;
+    first.await.unwrap().expect_problem(503, "outcome-pending");
+
+    lock.release().await;
+    upstream.open_barrier("go on");
+    let changed = change.until_final().await;
+    assert_eq!((changed.status, &changed.json()["quantity"]), (200, &json!(2)));
+    assert_eq!(upstream.requests("PATCH").len(), 1);
+}
+
+/// The database is down, so the service cannot store a 202. The error must not say that nothing
 /// was sent, because the change is in progress. Its response arrives while the database is still
 /// down, and is stored later.
 async fn a_running_change_is_never_reported_as_not_sent(case: &Case) {

@@ -7,6 +7,7 @@ use crate::rooms::simulation::Change::Resize;
 use crate::rooms::simulation::Protocol::{self, Mapping, Octo, Own};
 use crate::rooms::simulation::{
     CallKind, Caller, Fault, KeyedRequest, Profile, SearchBehaviour, Simulation, StaffAction,
+    System,
 };
 use crate::support::prelude::*;
 
@@ -18,6 +19,7 @@ tests!("slow": sqlite [
     a_refresh_undoes_no_change_with_octo,
     a_refresh_undoes_no_change_with_our_protocol,
     an_absence_from_this_second_overrules_no_refused_cancellation,
+    the_first_cached_response_overrules_no_refused_cancellation,
     a_copy_from_before_a_change_is_no_ticket,
     a_copy_from_before_the_booking_does_not_report_it_missing,
     a_copy_from_before_a_lost_cancellation_does_not_repeat_it,
@@ -79,6 +81,18 @@ async fn a_refresh_undoes_no_change_with_octo(case: &Case) {
 
 async fn a_refresh_undoes_no_change_with_our_protocol(case: &Case) {
     refresh_after_a_change(case, Own).await;
+}
+
+/// The process has never seen `Age`, so it does not delay its lookup. It gets a copy with `Age: 0`
+/// from just before the booking, such as another process's lookup leaves.
+async fn the_first_cached_response_overrules_no_refused_cancellation(case: &Case) {
+    let simulation = Simulation::start(case, Profile::of(Own)).await;
+    simulation.system().on_each(CallKind::Cancel, |_, _| Some(Fault::Refused(Duration::ZERO)));
+    let made_at = System::now();
+    let caller = simulation.booked().await;
+    simulation.system().profile.search =
+        SearchBehaviour::OneCopy { made_at, lifetime: Duration::from_secs(3) };
+    caller.expect_delete(422).await;
 }
 
 /// The lookup after the lost call leaves a copy without the booking.

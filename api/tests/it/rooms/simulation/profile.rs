@@ -34,6 +34,11 @@ pub enum SearchBehaviour {
     StuckAt(Duration),
     /// A cache keeps each response for this long. It ignores `no-cache`, and rounds `Age` down.
     Cache(Duration),
+    /// A cache serves one copy with its `Age` until it expires. Later responses are current.
+    OneCopy {
+        made_at: Duration,
+        lifetime: Duration,
+    },
     /// A cache always has a copy that is so many seconds old, and says so.
     OldCopy(u64),
     /// It is current, but a proxy adds this `Age` to every response.

@@ -283,6 +283,10 @@ impl System {
             }
             SearchBehaviour::StuckAt(moment) => (moment.max(now - self.profile.absent_after), None),
             SearchBehaviour::OldCopy(age) => (now - Duration::from_secs(age), Some(age)),
+            SearchBehaviour::OneCopy { made_at, lifetime } => {
+                let age = now.saturating_sub(made_at);
+                if age < lifetime { (made_at, Some(age.as_secs())) } else { (now, None) }
+            }
             SearchBehaviour::Cache(lifetime) => {
                 let made = self.copies.entry(reference.to_owned()).or_insert(now);
                 if *made + lifetime <= now {
