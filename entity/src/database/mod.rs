@@ -20,6 +20,8 @@ mod idle;
 mod open;
 mod outdated;
 mod probe;
+#[cfg(test)]
+mod query_plans;
 pub(crate) mod scan;
 mod session;
 #[cfg(test)]

@@ -17,12 +17,14 @@ statement!(
     Event::EndLease.state_filter()
 );
 
+// Repeats the state with `=`, because SQLite does not match `state IN (...)` with the partial index
+// of leases. It would read every key while it holds the write lock.
 statement!(
     TAKE_OVER = Event::TakeOver.as_str(),
     "{}",
     lease_due_keys_sql(
         Event::TakeOver,
-        &format!("{STALE} AND ({UNSENT}) IS NOT TRUE"),
+        &format!("state = 'in_progress' AND {STALE} AND ({UNSENT}) IS NOT TRUE"),
         "lease_until_ms"
     )
 );

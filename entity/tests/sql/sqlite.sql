@@ -394,6 +394,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
 -- entity::lifecycle::lease::TAKE_OVER
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE state IN ('in_progress')
+  AND state = 'in_progress'
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND (state = 'in_progress'
   AND unsent_attempt = attempt) IS NOT TRUE ORDER BY lease_until_ms LIMIT $3 ) UPDATE idempotency_key
@@ -404,6 +405,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
   WHERE digest IN (SELECT digest FROM due)
   AND state IN ('in_progress')
+  AND state = 'in_progress'
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND (state = 'in_progress'
   AND unsent_attempt = attempt) IS NOT TRUE
