@@ -131,7 +131,7 @@ accepted: build ## 1,000 requests with 202 through a deploy, a crash and six out
 	cargo test -q -p api --test chaos accepted -- --ignored --nocapture
 
 package: ## build the Debian package (needs cargo-deb; it is installed)
-	cargo deb --version 2>/dev/null | grep -qx '$(CARGO_DEB_VERSION)' || \
+	cargo deb --version 2>/dev/null | grep -qx 'cargo-deb $(CARGO_DEB_VERSION)' || \
 		CARGO_PROFILE_DEV_DEBUG=0 cargo install --locked --debug --force cargo-deb --version $(CARGO_DEB_VERSION)
 	cargo build --release --locked --workspace
 	rm -rf target/manual
