@@ -75,7 +75,8 @@ async fn an_accepted_change_whose_reservation_cannot_be_read_is_pending(case: &C
         .api(&upstream)
         .set("DATABASE_ACQUIRE_TIMEOUT", "2s")
         .set("LEASE", "60s")
-        .set("BOOKING_TIMEOUT", "50s");
+        .set("BOOKING_TIMEOUT", "50s")
+        .set("ANSWER_WITHIN", "50s");
     let service = setup.start().await;
     let made = service.settle(&case.key(), &case.body()).await;
     made.expect_created();
