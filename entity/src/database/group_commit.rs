@@ -27,7 +27,7 @@ use crate::key::KeyDigest;
 
 /// A batch has at most this many rows. More would make each row wait longer than its share of the
 /// commit saves.
-const MAX_ROWS: usize = 64;
+pub(super) const MAX_ROWS: usize = 64;
 /// A batch has at most this many bytes, unless a single row is larger.
 const MAX_BYTES: usize = 1 << 20;
 /// At most this many rows wait. More could not be sent in the time that a caller waits.

@@ -6,11 +6,15 @@ use std::time::Duration;
 
 use sea_orm::{ConnectionTrait as _, DatabaseBackend, Statement};
 
+use super::group_commit::MAX_ROWS;
 use super::snapshot::RegisteredStatement;
 use super::{Database, DatabaseSettings};
 
 /// The tables that grow with every booking.
 const LARGE_TABLES: [&str; 3] = ["idempotency_key", "reservation", "attempt_journal"];
+
+/// These partial indexes hold only unsettled keys, so a scan of one is short.
+const SMALL_INDEXES: [&str; 2] = ["idempotency_key_lease_idx", "idempotency_key_one_change_idx"];
 
 const EXPECTED_SCANS: [&str; 2] = [
     // It reads backwards, and stops at the first key from before the erasure.
@@ -19,14 +23,14 @@ const EXPECTED_SCANS: [&str; 2] = [
     "entity::lifecycle::park::PARK",
 ];
 
-/// Gives a batch one row, and makes a query of a bare condition.
-fn runnable(text: &str) -> String {
+/// Gives a batch its rows, and makes a query of a bare condition.
+fn runnable(text: &str, rows: usize) -> String {
     if text.starts_with('(') {
         return format!("SELECT {text} FROM broken_promise");
     }
     let Some((columns, _)) = text.split_once("{rows}") else { return text.to_owned() };
     let row = vec!["?"; columns.split(',').count()].join(", ");
-    text.replace("{rows}", &format!("({row})"))
+    text.replace("{rows}", &vec![format!("({row})"); rows].join(", "))
 }
 
 async fn plan_steps(db: &Database, sql: &str) -> Vec<String> {
@@ -37,6 +41,22 @@ async fn plan_steps(db: &Database, sql: &str) -> Vec<String> {
     rows.iter().map(|row| row.try_get("", "detail").unwrap()).collect()
 }
 
+fn scans_large_table(step: &str, sql: &str) -> bool {
+    let words: Vec<_> = step.split(' ').collect();
+    let name = match words[..] {
+        ["SCAN", .., index] if SMALL_INDEXES.contains(&index) => return false,
+        // A `min()` without an index appears as a bare `SEARCH`.
+        ["SCAN", name, ..] | ["SEARCH", name] => name,
+        _ => return false,
+    };
+    // A plan names a table by its alias.
+    LARGE_TABLES.iter().any(|table| {
+        name == *table
+            || sql.contains(&format!("{table} AS {name} "))
+            || sql.contains(&format!("{table} {name} "))
+    })
+}
+
 #[tokio::test]
 async fn no_routine_statement_scans_a_large_table() {
     let folder = tempfile::tempdir().unwrap();
@@ -44,18 +64,13 @@ async fn no_routine_statement_scans_a_large_table() {
     let settings = DatabaseSettings { url, pool: 1, acquire_timeout: Duration::from_secs(60) };
     let db = Database::connect(&settings).await.unwrap();
     db.migrate().await.unwrap();
-    // These partial indexes hold only unsettled keys, so a scan of one is short.
-    let small_indexes = ["idempotency_key_lease_idx", "idempotency_key_one_change_idx"];
 
     let mut scans = BTreeSet::new();
     for statement in inventory::iter::<RegisteredStatement>() {
-        let text = runnable(&(statement.text)(DatabaseBackend::Sqlite));
-        for step in plan_steps(&db, &text).await {
-            let words: Vec<_> = step.split(' ').collect();
-            if let ["SCAN", table, rest @ ..] = &words[..]
-                && LARGE_TABLES.contains(table)
-                && !rest.iter().any(|word| small_indexes.contains(word))
-            {
+        // SQLite prefers a scan once a batch has enough rows.
+        for rows in [1, MAX_ROWS] {
+            let sql = runnable(&(statement.text)(DatabaseBackend::Sqlite), rows);
+            if plan_steps(&db, &sql).await.iter().any(|step| scans_large_table(step, &sql)) {
                 scans.insert(statement.name);
             }
         }
