@@ -23,8 +23,6 @@ const RESPONSE_LIMIT_BYTES: usize = 1 << 20;
 /// The other side may close an older idle connection at any moment, and the network may forget it.
 /// A request sent just then would be inconclusive without need. Apache and uvicorn close after 5 s.
 const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(4);
-/// The name of a lookup in [`Client::send_instrumented`].
-pub(super) const LOOK_UP: &str = "look up";
 
 #[derive(Debug, Clone)]
 pub struct HttpSettings {
@@ -138,14 +136,24 @@ impl Client {
         }
     }
 
-    /// Sends a request that belongs to a key. It has a crash point before it is sent and one after
-    /// it is answered.
+    /// Sends a lookup. It asks caches to pass the request on, and records the `Age` of the response,
+    /// so the engine does not take an old copy for the present state.
+    pub(super) async fn send_lookup(
+        &self,
+        request: RequestBuilder,
+    ) -> Result<HttpReply, TransportFailure> {
+        let reply = self.send_instrumented("look up", with_no_cache_header(request)?).await?;
+        super::age::record_age_header(&reply.headers);
+        Ok(reply)
+    }
+
+    /// Sends a request that belongs to a key. `name` labels its span and its two crash points, before
+    /// the request and after the response. A lookup must go through [`Self::send_lookup`].
     pub(super) async fn send_instrumented(
         &self,
         name: &str,
         request: RequestBuilder,
     ) -> Result<HttpReply, TransportFailure> {
-        let request = if name == LOOK_UP { with_no_cache_header(request)? } else { request };
         crash_point::reach(name, Moment::Before);
         let span = tracing::debug_span!(
             target: TRACE,
@@ -157,9 +165,6 @@ impl Client {
         let reply = self.send(request, RESPONSE_LIMIT_BYTES).instrument(span.clone()).await;
         if let Ok(reply) = &reply {
             span.record("status", reply.status);
-            if name == LOOK_UP {
-                super::age::record_age_header(&reply.headers);
-            }
         }
         crash_point::reach(name, Moment::After);
         reply

@@ -12,7 +12,7 @@ use crate::booking::adapter::{
     Adapter, AdapterProperties, AppliedChange, BookingState, Fault, InspectedBooking, Lookup,
     WriteReply,
 };
-use crate::booking::client::{Client, HttpReply, HttpSettings, LOOK_UP, SetUpError};
+use crate::booking::client::{Client, HttpReply, HttpSettings, SetUpError};
 use crate::booking::shown::Shown;
 use crate::booking::{
     Booking, Context, Created, NewBooking, Reason, Refusal, Standing, is_booking_id,
@@ -59,7 +59,7 @@ impl HttpBookingSystem {
     async fn get(&self, context: &Context<'_>) -> Result<HttpReply, Fault> {
         let reference = context.reference;
         let request = self.0.request(Method::GET, &["bookings", reference], reference);
-        Ok(self.0.send_instrumented(LOOK_UP, request).await?)
+        Ok(self.0.send_lookup(request).await?)
     }
 }
 

@@ -29,7 +29,7 @@ use crate::booking::adapter::{
     WriteReply,
 };
 use crate::booking::age::reject_cached_absence;
-use crate::booking::client::{Client, HttpReply, HttpSettings, LOOK_UP, SetUpError};
+use crate::booking::client::{Client, HttpReply, HttpSettings, SetUpError};
 use crate::booking::shown::{Shown, ShownTime};
 use crate::booking::{
     Booking, CheckError, Context, Created, NewBooking, Reason, Refusal, Standing, is_booking_id,
@@ -116,7 +116,7 @@ impl OctoBookingSystem {
     /// Looks the booking up. `None`: the supplier has none.
     async fn find(&self, reference: &str) -> Result<Option<messages::Booking>, Fault> {
         let request = self.request(Method::GET, &["bookings", reference], reference);
-        let reply = self.client.send_instrumented(LOOK_UP, request).await.map_err(Fault::from)?;
+        let reply = self.client.send_lookup(request).await.map_err(Fault::from)?;
         match Self::parse_booking(&reply, reference) {
             Some(booking) => booking.map(Some),
             None if is_gone(&reply) => Ok(None),

@@ -49,7 +49,7 @@ use crate::booking::adapter::{
     Adapter, AdapterProperties, Fault, InspectedBooking, Lookup, WriteReply,
 };
 use crate::booking::age::with_lookup_stamp;
-use crate::booking::client::{Client, HttpSettings, LOOK_UP, TransportFailure};
+use crate::booking::client::{Client, HttpSettings, TransportFailure};
 use crate::booking::secrets::Secrets;
 use crate::booking::shown::Shown;
 use crate::booking::{
@@ -94,18 +94,6 @@ enum CallPurpose {
     LookUp,
     Change,
     Cancel,
-}
-
-impl CallPurpose {
-    /// The name in traces and crash points.
-    const fn as_str(self) -> &'static str {
-        match self {
-            Self::Book => "book",
-            Self::LookUp => LOOK_UP,
-            Self::Change => "change",
-            Self::Cancel => "cancel",
-        }
-    }
 }
 
 /// A call did not give what it asked for.
@@ -318,13 +306,16 @@ impl RestBookingSystem {
         if !(context.lease_lasts)() {
             return Err(CallFailure::NoEffect(Fault::LeaseTooShort));
         }
-        let reply =
-            self.client.send_instrumented(purpose.as_str(), request).await.map_err(|failed| {
-                match failed {
-                    TransportFailure::NotSent(why) => CallFailure::NoEffect(why),
-                    TransportFailure::Unknown(why) => CallFailure::Unknown(why),
-                }
-            })?;
+        let reply = match purpose {
+            CallPurpose::Book => self.client.send_instrumented("book", request).await,
+            CallPurpose::LookUp => self.client.send_lookup(request).await,
+            CallPurpose::Change => self.client.send_instrumented("change", request).await,
+            CallPurpose::Cancel => self.client.send_instrumented("cancel", request).await,
+        };
+        let reply = reply.map_err(|failed| match failed {
+            TransportFailure::NotSent(why) => CallFailure::NoEffect(why),
+            TransportFailure::Unknown(why) => CallFailure::Unknown(why),
+        })?;
         let response = Response::of(&reply, scope);
         let status = response.status;
         if let (401, Some(session), Some(token)) = (status, &self.session, token) {
