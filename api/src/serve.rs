@@ -74,9 +74,7 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
     let keys = Keys::new(db.clone());
     let booking = &settings.booking;
     let system = match sandbox {
-        Some(_) => {
-            shared::booking_system(booking, booking_url.clone(), Some(sandbox::octo::ITEMS))?
-        }
+        Some(_) => shared::adapter(booking, booking_url.clone(), Some(sandbox::octo::ITEMS))?,
         None => {
             wiring::prepare_booking_system(&keys, booking, booking_url.clone(), &mut stop_signal)
                 .await?
@@ -87,8 +85,8 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
             .await?;
     if sandbox.is_none() {
         let lookup = work.settler.settings().capabilities.lookup;
-        let system = work.settler.gated_booking(jobs::gate::Priority::Settling);
-        let refusal = refuse_bookings_of_sandbox(work.settler.keys(), &*system, lookup);
+        let system = work.settler.limited_adapter(jobs::gate::Priority::Settling);
+        let refusal = refuse_bookings_of_sandbox(work.settler.keys(), &system, lookup);
         stop_signal.unless("the booking system", refusal).await?;
         stop_signal.unless("the database", warn_of_other_origin(&db, &booking_url)).await?;
         let mapping = booking.rest.mapping().map(AsRef::as_ref);

@@ -1,16 +1,21 @@
 //! Items that only programs written against earlier releases need. Their old paths re-export them.
 
+use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
 use entity::key::{KeyState, Record};
 use entity::lifecycle::{Keys, LeasedKey};
 use entity::tables::operator_action::OperatorAction;
+use reqwest::Url;
 use tokio_util::task::TaskTracker;
 
 use crate::booking::adapter::{self, Fault, Lookup, WriteReply};
-use crate::booking::{BookingSystem, LookupResult, SendResult, Standing};
-use crate::config::RETRY_ACCEPTED_FOR;
+use crate::booking::rest::{Mapping, check_mapping_continuity};
+use crate::booking::{BookingSystem, LookupResult, SendResult, Standing, ThirdPartyAdapter};
+use crate::config::{
+    BookingArgs, BuiltInAdapter, RETRY_ACCEPTED_FOR, built_in_adapter, check_adapter,
+};
 use crate::engine::settle::journal::CallLog;
 use crate::engine::settle::policy::{KeySituation, Timing, Trigger};
 use crate::engine::settle::{AttemptSetup, Outcome, SettleSettings, Settler};
@@ -22,8 +27,69 @@ use crate::operator::booking_list::{
     Export, ExportError, ExportFormat, ReferenceForms, examine_with,
 };
 use crate::operator::many::{Decision, Evidence};
+use crate::operator::refresh::Refresher;
 use crate::operator::{Cause, Contradiction, Finding, Operator, OperatorError};
 use crate::process::boot_clock::BootInstant;
+
+/// Prepares the booking system at `url`. `default_items` stand in for `OCTO_ITEMS`.
+///
+/// # Errors
+/// One line for the user.
+pub fn booking_system(
+    booking: &BookingArgs,
+    url: Url,
+    default_items: Option<&str>,
+) -> Result<Arc<dyn BookingSystem>, Box<dyn Error>> {
+    Ok(match built_in_adapter(booking, url, default_items)? {
+        BuiltInAdapter::Http(system) => system,
+        BuiltInAdapter::Octo(system) => system,
+        BuiltInAdapter::Rest(system) => system,
+    })
+}
+
+/// Checks the settings against the booking system. A system that cannot be asked passes.
+///
+/// # Errors
+/// One line for the user.
+pub async fn check_booking_system(booking: &dyn BookingSystem) -> Result<(), String> {
+    check_adapter(&ThirdPartyAdapter(booking)).await
+}
+
+/// Compares the `mapping` of this process, or its lack of one, with that of the latest server. They
+/// may differ if no key is unsettled and `booking` finds the bookings of the database.
+///
+/// # Errors
+/// One line for the user.
+pub async fn check_continuity(
+    keys: &Keys,
+    booking: &dyn BookingSystem,
+    mapping: Option<&Mapping>,
+) -> Result<(), Box<dyn Error>> {
+    check_mapping_continuity(keys, &ThirdPartyAdapter(booking), mapping).await
+}
+
+impl ConcurrencyLimiter {
+    /// Wraps `booking` so that each call first waits for a slot. A call that gets none `within`
+    /// that time is not made, and its result is inconclusive.
+    #[must_use]
+    pub fn before(
+        &self,
+        booking: Arc<dyn BookingSystem>,
+        priority: Priority,
+        within: Duration,
+    ) -> Arc<dyn BookingSystem> {
+        Arc::new(self.limited_adapter(adapter::of(booking), priority, within))
+    }
+}
+
+impl Refresher {
+    /// In a process that also serves callers, `booking` waits at the concurrency limiter with
+    /// [`Priority::Background`].
+    #[must_use]
+    pub fn new(keys: Keys, booking: Arc<dyn BookingSystem>) -> Self {
+        Self::with_adapter(keys, adapter::of(booking))
+    }
+}
 
 impl<T> CallResult for SendResult<T> {
     const KIND: CallKind = CallKind::Send;

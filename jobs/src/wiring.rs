@@ -12,8 +12,8 @@ use tokio_cron_scheduler::JobSchedulerError;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::booking::rest::check_continuity;
-use crate::booking::{BookingSystem, adapter};
+use crate::booking::adapter::Adapter;
+use crate::booking::rest::check_mapping_continuity;
 use crate::config::{self, AcceptedArgs, BookingArgs, KeyArgs, ScheduleArgs, ServerSettingsReader};
 use crate::engine::settle::Settler;
 use crate::engine::settle::journal::CallLog;
@@ -23,17 +23,19 @@ use crate::scheduled;
 use crate::scheduled::release_stale_leases::ReleaseStaleLeases;
 use crate::scheduled::scheduler::{ScheduledJob, Scheduler};
 
-/// Prepares the adapter of the booking system at `url`, unless it would not find the bookings of
-/// this database.
+/// Prepares the adapter of the booking system at `url`. Fails if the mapping differs from the
+/// latest server's so much that lookups would miss the bookings of this database.
 pub async fn prepare_booking_system(
     keys: &Keys,
     settings: &BookingArgs,
     url: Url,
     stop_signal: &mut StopSignal,
-) -> Result<Arc<dyn BookingSystem>, Box<dyn Error>> {
-    let system = config::booking_system(settings, url, None)?;
+) -> Result<Arc<dyn Adapter>, Box<dyn Error>> {
+    let system = config::adapter(settings, url, None)?;
     let mapping = settings.rest.mapping().map(AsRef::as_ref);
-    stop_signal.unless("the booking system", check_continuity(keys, &*system, mapping)).await?;
+    stop_signal
+        .unless("the booking system", check_mapping_continuity(keys, &*system, mapping))
+        .await?;
     Ok(system)
 }
 
@@ -58,13 +60,13 @@ impl WorkerRuntime {
     /// that check, because it must work while the settings of another item are wrong.
     pub async fn start(
         keys: Keys,
-        system: Arc<dyn BookingSystem>,
+        system: Arc<dyn Adapter>,
         booking: &BookingArgs,
         key_settings: &KeyArgs,
         accepted: AcceptedArgs,
         stop_signal: &mut StopSignal,
     ) -> Result<Self, Box<dyn Error>> {
-        stop_signal.unless("the booking system", config::check_booking_system(&*system)).await?;
+        stop_signal.unless("the booking system", config::check_adapter(&*system)).await?;
         let worker = worker_id();
         let tasks = TaskTracker::new();
         let call_log = CallLog::start(keys.db().clone(), worker.clone());
@@ -73,7 +75,7 @@ impl WorkerRuntime {
         Ok(Self {
             settler: Settler::from_parts(
                 keys,
-                adapter::of(system),
+                system,
                 limiter,
                 settings,
                 accepted.retry_accepted_for,

@@ -151,9 +151,9 @@ async fn run_refresh(
             "The booking system answers no lookups, so it cannot be asked. Nothing was changed.",
         ));
     }
+    let adapter = Arc::new(service.settler.limited_adapter(Priority::Background));
     let refresher =
-        Refresher::new(service.keys.clone(), service.settler.gated_booking(Priority::Background))
-            .with_timing(&settings.timing);
+        Refresher::with_adapter(service.keys.clone(), adapter).with_timing(&settings.timing);
     // A statement must not be cancelled half-way, even if the caller hangs up.
     let refresh = service.settler.tasks().spawn(async move {
         refresher.run(&seen, RefreshOptions { follows_changes, asked_by: Some(&asked_by) }).await

@@ -4,7 +4,8 @@
 use entity::database::{Database, StoreError};
 use entity::tables::reservation::{self, Reservation};
 
-use super::{BookingSystem, Context, Standing, Unknown};
+use super::adapter::Adapter;
+use super::{Context, Standing, Unknown};
 
 /// One booking is not enough, because staff may have deleted it.
 const BOOKINGS_TO_FIND: u64 = 5;
@@ -40,12 +41,13 @@ impl LatestBookings {
         self.0.iter().map(|reservation| reservation.id.clone()).collect()
     }
 
-    pub(super) async fn look_up(&self, system: &dyn BookingSystem) -> BookingsLookup {
+    pub(super) async fn look_up(&self, system: &dyn Adapter) -> BookingsLookup {
         let mut result = BookingsLookup::Denied;
         let mut if_found = BookingsLookup::Found;
         for reservation in &self.0 {
             let context = Context::of(reservation.reference(), None, Some(reservation));
-            match system.standing(&context).await {
+            let standing = system.standing(&context).await;
+            match standing.unwrap_or_else(|why| Standing::Unknown(why.into())) {
                 Standing::Booked(_) | Standing::Ended { .. } => return if_found,
                 Standing::NotFound => if_found = BookingsLookup::FoundOnlyOlder,
                 Standing::Other => result = BookingsLookup::FoundInOtherState,

@@ -37,6 +37,7 @@ pub use client::{HttpSettings, SetUpError};
 pub use context::Context;
 pub(crate) use context::{ValuesComparison, probe_details};
 pub use refusal::{Reason, Refusal};
+pub(crate) use system::ThirdPartyAdapter;
 pub use system::{BookingSystem, LookupResult, NoEffect, SendResult, Unknown};
 
 /// Whether the lease lasts long enough for another request. An adapter that first asks for

@@ -9,8 +9,9 @@ use entity::tables::booking_system;
 use reqwest::Url;
 use tokio::sync::Mutex;
 
+use super::Unknown;
+use super::adapter::Adapter;
 use super::latest_bookings::{BookingsLookup, LatestBookings};
-use super::{BookingSystem, Unknown};
 
 /// The origin of this process, and the different one that the latest server has stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,7 +94,7 @@ impl OriginCheck {
         &self,
         db: &Database,
         url: &Url,
-        system: &dyn BookingSystem,
+        system: &dyn Adapter,
         answers_lookups: bool,
     ) -> Result<(), OriginError> {
         let Some(origins) = DifferentOrigins::read(db, url).await? else { return Ok(()) };

@@ -2,7 +2,9 @@
 //!
 //! Every [`Adapter`] of ours implements it, and [`adapter_of`] turns any implementation into an
 //! adapter. Its results have fewer causes than [`Fault`], so the service never decides by them.
+//! Only released signatures name this trait. All other code passes an [`Adapter`].
 
+use std::ops::Deref;
 use std::sync::Arc;
 
 use async_trait::async_trait;
@@ -301,12 +303,15 @@ pub fn adapter_of(system: Arc<dyn BookingSystem>) -> Arc<dyn Adapter> {
     Arc::clone(&system).into_adapter().unwrap_or_else(|| Arc::new(ThirdPartyAdapter(system)))
 }
 
-/// An adapter of another author.
+/// An adapter of another author, behind an `Arc` or a reference.
 #[derive(Debug)]
-struct ThirdPartyAdapter(Arc<dyn BookingSystem>);
+pub(crate) struct ThirdPartyAdapter<P>(pub(crate) P);
 
 #[async_trait]
-impl Adapter for ThirdPartyAdapter {
+impl<P> Adapter for ThirdPartyAdapter<P>
+where
+    P: Deref<Target: BookingSystem> + std::fmt::Debug + Send + Sync,
+{
     fn properties(&self) -> AdapterProperties {
         let any = self.0.holds_first();
         AdapterProperties {

@@ -17,8 +17,12 @@ pub use keys::{KeyArgs, ScheduleArgs};
 #[doc(hidden)]
 pub use noted::record_settings;
 pub(crate) use noted::{EffectiveSettings, ServerSettingsReader};
-pub use parts::{booking_system, check_booking_system, gate, octo, settle_settings};
+#[doc(hidden)]
+pub use parts::adapter;
+pub(crate) use parts::{BuiltInAdapter, built_in_adapter, check_adapter};
+pub use parts::{gate, octo, settle_settings};
 
+pub use crate::compat::{booking_system, check_booking_system};
 pub use crate::process::values::{duration, duration_or_zero, months_warning, retention_warning};
 
 /// Checks settings that depend on each other.

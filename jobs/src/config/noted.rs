@@ -10,7 +10,7 @@ use entity::tables::server_settings::{self, Model};
 
 use super::booking::AdapterKind;
 use super::{AcceptedArgs, BookingArgs, KeyArgs, settle_settings};
-use crate::booking::BookingSystem;
+use crate::booking::adapter::Adapter;
 use crate::booking::origin::{OriginCheck, OriginError};
 use crate::process::boot_clock::millis;
 
@@ -127,7 +127,7 @@ impl ServerSettingsReader {
         &self,
         db: &Database,
         followed: &EffectiveSettings,
-        system: &dyn BookingSystem,
+        system: &dyn Adapter,
     ) -> Result<(), OriginError> {
         let Some(url) = &self.booking.booking_url else { return Ok(()) };
         if let Some(mapping) = self.booking.rest.mapping()

@@ -8,10 +8,11 @@ use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 
 use super::booking::AdapterKind;
 use super::{BookingArgs, KeyArgs, OctoEnvironment, OnAbsent};
+use crate::booking::adapter::Adapter;
 use crate::booking::http::HttpBookingSystem;
 use crate::booking::octo::{Items, OctoBookingSystem};
 use crate::booking::rest::RestBookingSystem;
-use crate::booking::{BookingSystem, CheckError, HttpSettings};
+use crate::booking::{CheckError, HttpSettings};
 use crate::engine::settle::SettleSettings;
 use crate::engine::settle::policy::{Capabilities, Timing};
 use crate::gate::{ConcurrencyLimiter, LimiterSettings};
@@ -21,22 +22,45 @@ use crate::process::boot_clock::millis;
 ///
 /// # Errors
 /// One line for the user.
-pub fn booking_system(
+#[doc(hidden)]
+pub fn adapter(
     booking: &BookingArgs,
     url: Url,
     default_items: Option<&str>,
-) -> Result<Arc<dyn BookingSystem>, Box<dyn Error>> {
+) -> Result<Arc<dyn Adapter>, Box<dyn Error>> {
+    Ok(match built_in_adapter(booking, url, default_items)? {
+        BuiltInAdapter::Http(adapter) => adapter,
+        BuiltInAdapter::Octo(adapter) => adapter,
+        BuiltInAdapter::Rest(adapter) => adapter,
+    })
+}
+
+/// Keeps the concrete type, because the released [`super::booking_system`] returns another trait.
+pub(crate) enum BuiltInAdapter {
+    Http(Arc<HttpBookingSystem>),
+    Octo(Arc<OctoBookingSystem>),
+    Rest(Arc<RestBookingSystem>),
+}
+
+pub(crate) fn built_in_adapter(
+    booking: &BookingArgs,
+    url: Url,
+    default_items: Option<&str>,
+) -> Result<BuiltInAdapter, Box<dyn Error>> {
     // The token may also be a flag.
     let secret = |name: &str| match name {
         "BOOKING_TOKEN" => booking.booking_token.clone(),
         _ => std::env::var(name).ok(),
     };
     Ok(match booking.adapter_kind() {
-        AdapterKind::Http => Arc::new(HttpBookingSystem::new(&http_settings(booking, url))?),
-        AdapterKind::Octo => Arc::new(octo(booking, url, default_items)?),
+        AdapterKind::Http => {
+            BuiltInAdapter::Http(HttpBookingSystem::new(&http_settings(booking, url))?.into())
+        }
+        AdapterKind::Octo => BuiltInAdapter::Octo(octo(booking, url, default_items)?.into()),
         AdapterKind::Rest(mapping) => {
             let settings = http_settings(booking, url);
-            Arc::new(RestBookingSystem::new(&settings, Arc::clone(mapping), secret)?)
+            let adapter = RestBookingSystem::new(&settings, Arc::clone(mapping), secret)?;
+            BuiltInAdapter::Rest(adapter.into())
         }
     })
 }
@@ -77,7 +101,7 @@ pub fn octo(
 ///
 /// # Errors
 /// One line for the user.
-pub async fn check_booking_system(booking: &dyn BookingSystem) -> Result<(), String> {
+pub(crate) async fn check_adapter(booking: &dyn Adapter) -> Result<(), String> {
     match booking.check().await {
         Ok(()) => Ok(()),
         Err(CheckError::Mistakes(errors)) => Err(match errors.as_slice() {

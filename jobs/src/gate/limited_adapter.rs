@@ -11,7 +11,9 @@ use async_trait::async_trait;
 use entity::tables::reservation::Details;
 
 use super::{CallKind, CallResult, ConcurrencyLimiter, Lane, Priority, Slot};
-use crate::booking::adapter::{self, Adapter, AdapterProperties, Fault, Lookup, WriteReply};
+use crate::booking::adapter::{
+    Adapter, AdapterProperties, Fault, InspectedBooking, Lookup, WriteReply,
+};
 use crate::booking::{Booking, CheckError, Context, Created, NewBooking, Standing};
 
 #[derive(Debug)]
@@ -25,16 +27,6 @@ struct LimitedAdapter {
 impl ConcurrencyLimiter {
     /// Wraps `booking` so that each call first waits for a slot. A call that gets none `within`
     /// that time is not made, and its result is inconclusive.
-    #[must_use]
-    pub fn before(
-        &self,
-        booking: Arc<dyn crate::booking::BookingSystem>,
-        priority: Priority,
-        within: Duration,
-    ) -> Arc<dyn crate::booking::BookingSystem> {
-        Arc::new(self.limited_adapter(adapter::of(booking), priority, within))
-    }
-
     pub(crate) fn limited_adapter(
         &self,
         booking: Arc<dyn Adapter>,
@@ -117,10 +109,7 @@ impl Adapter for LimitedAdapter {
         self.read(context, self.booking.standing(context)).await?
     }
 
-    async fn inspect(
-        &self,
-        context: &Context<'_>,
-    ) -> Result<Option<adapter::InspectedBooking>, Fault> {
+    async fn inspect(&self, context: &Context<'_>) -> Result<Option<InspectedBooking>, Fault> {
         self.read(context, self.booking.inspect(context)).await?
     }
 

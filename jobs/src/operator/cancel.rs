@@ -9,8 +9,8 @@ use entity::tables::operator_action::{self, OperatorAction};
 use entity::tables::reservation::{self, Reservation, Status};
 
 use super::reservation_detail::normalize_id;
-use super::{Cause, Operator, OperatorError};
-use crate::booking::adapter::{self, Adapter, BookingState, Fault};
+use super::{Cause, Operator};
+use crate::booking::adapter::{Adapter, BookingState, Fault};
 use crate::booking::freshness::LookupStamp;
 use crate::booking::{Context, Standing, lookups};
 use crate::engine::cancel::{CancelKey, CancellationOutcome, WithdrawnBy};
@@ -114,9 +114,8 @@ impl Operator {
         if seen.busy_for_ms.is_some() || is_changing {
             return Err(CancelError::busy());
         }
-        let booking = self.booking.clone().ok_or(Cause::from(&OperatorError::NoBookingSystem))?;
+        let booking = self.adapter().map_err(|error| Cause::from(&error))?;
         if here_only && self.settings.capabilities.lookup {
-            let booking = adapter::of(booking);
             let history = change_history::of(self.keys.db(), &seen.id).await?;
             let (is_active, stamp) = is_active(&*booking, &seen, history.now_ms).await;
             if is_active {

@@ -119,13 +119,16 @@ impl Operator {
     /// Uses the keys and the booking system of these workers.
     #[must_use]
     pub fn of(settler: &Settler) -> Self {
-        Self {
-            keys: settler.keys().clone(),
-            booking: Some(settler.gated_booking(Priority::Settling)),
-            settings: settler.settings().clone(),
-        }
+        let adapter = settler.limited_adapter(Priority::Settling);
+        Self::new(settler.keys().clone(), Some(adapter), settler.settings().clone())
     }
 
+    fn new(keys: Keys, adapter: Option<impl Adapter + 'static>, settings: SettleSettings) -> Self {
+        let booking = adapter.map(|adapter| Arc::new(adapter) as Arc<dyn BookingSystem>);
+        Self { keys, booking, settings }
+    }
+
+    /// Every call uses this. The field `booking` only keeps the type with which it was released.
     fn adapter(&self) -> Result<Arc<dyn Adapter>, OperatorError> {
         self.booking.clone().map(adapter::of).ok_or(OperatorError::NoBookingSystem)
     }

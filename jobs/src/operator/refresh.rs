@@ -10,8 +10,8 @@ use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Reservation};
 use serde_json::{Map, Value, json};
 
-use crate::booking::adapter::{self, Adapter, Fault};
-use crate::booking::{BookingSystem, Context, Standing, Unknown, is_same_id, lookups};
+use crate::booking::adapter::{Adapter, Fault};
+use crate::booking::{Context, Standing, Unknown, is_same_id, lookups};
 use crate::engine::settle::policy::Timing;
 use crate::process::boot_clock::millis;
 
@@ -88,8 +88,8 @@ impl Refresher {
     /// In a process that also serves callers, `booking` waits at the concurrency limiter with
     /// [`Priority::Background`](crate::gate::Priority::Background).
     #[must_use]
-    pub fn new(keys: Keys, booking: Arc<dyn BookingSystem>) -> Self {
-        let booking = adapter::of(booking);
+    #[doc(hidden)]
+    pub fn with_adapter(keys: Keys, booking: Arc<dyn Adapter>) -> Self {
         Self { keys, window_ms: millis(booking.properties().lags_for), booking }
     }
 

@@ -151,8 +151,8 @@ impl ReleaseStaleLeases {
     ) -> Result<(), Box<dyn Error + Send + Sync>> {
         let followed = follower.read(self.settler.keys().db()).await?;
         followed.check_protocol()?;
-        let system = self.settler.gated_booking(Priority::Settling);
-        follower.check_origin(self.settler.keys().db(), &followed, &*system).await?;
+        let system = self.settler.limited_adapter(Priority::Settling);
+        follower.check_origin(self.settler.keys().db(), &followed, &system).await?;
         let mut settings = config::settle_settings(&followed.booking, &followed.keys);
         // Never shorten the in-flight window, because the adapter still uses the timeout that it
         // got at startup.

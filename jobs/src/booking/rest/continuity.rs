@@ -13,8 +13,9 @@ use reqwest::Url;
 use sha2::{Digest as _, Sha256};
 
 use super::Mapping;
+use crate::booking::Unknown;
+use crate::booking::adapter::Adapter;
 use crate::booking::latest_bookings::{BookingsLookup, LatestBookings};
-use crate::booking::{BookingSystem, Unknown};
 
 const SAMPLE_REFERENCE: &str = "00000000-0000-7000-8000-000000000000";
 /// Separates the sample from the hash of `BOOKING_URL`, in the note of a file without `[find]`.
@@ -108,9 +109,9 @@ fn refuse_new_claims(noted: &str, ours: &str) -> Result<(), &'static str> {
 ///
 /// # Errors
 /// One line for the user.
-pub async fn check_continuity(
+pub(crate) async fn check_mapping_continuity(
     keys: &Keys,
-    booking: &dyn BookingSystem,
+    booking: &dyn Adapter,
     mapping: Option<&Mapping>,
 ) -> Result<(), Box<dyn Error>> {
     let noted = booking_system::noted(keys.db()).await?.and_then(|noted| noted.mapping);
@@ -191,7 +192,7 @@ pub async fn check_continuity(
 /// One line for the user.
 pub async fn refuse_bookings_of_sandbox(
     keys: &Keys,
-    booking: &dyn BookingSystem,
+    booking: &dyn Adapter,
     answers_lookups: bool,
 ) -> Result<(), Box<dyn Error>> {
     let db = keys.db();
@@ -238,7 +239,7 @@ fn lookup_failed_error(doubt: &str, why: &Unknown) -> Box<dyn Error> {
 /// them as booked. The inner error: none was found, but a lookup failed.
 async fn finds_bookings(
     keys: &Keys,
-    booking: &dyn BookingSystem,
+    booking: &dyn Adapter,
 ) -> Result<Result<bool, Unknown>, Box<dyn Error>> {
     let latest = LatestBookings::read(keys.db()).await?;
     Ok(match latest.look_up(booking).await {

@@ -38,7 +38,7 @@ use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use serde_json::{Map, Value, json};
 
-pub use continuity::check_continuity;
+pub(crate) use continuity::check_mapping_continuity;
 #[doc(hidden)]
 pub use continuity::refuse_bookings_of_sandbox;
 pub use document::MappingError;
@@ -61,8 +61,9 @@ use rows::{BookingRow, COMPARED_FIELDS, State};
 use rules::{Response, RuleMeaning};
 use template::VariableScope;
 
-// Programs written for earlier releases use this name.
+// Programs written for earlier releases use these names.
 pub use self::MappingError as Mistake;
+pub use crate::compat::check_continuity;
 
 pub(crate) const CHECK_CREDENTIALS: &str = "check the credentials: the secrets of BOOKING_MAPPING, \
      and that its common `headers` are above the first table";

@@ -52,7 +52,7 @@ impl Operator {
     /// The database cannot be read.
     pub async fn forms(&self) -> Result<ReferenceForms, OperatorError> {
         let any = uuid::Uuid::nil().to_string();
-        let Some(booking) = self.booking.as_ref().filter(|booking| booking.form_of(&any) != any)
+        let Some(booking) = self.adapter().ok().filter(|booking| booking.form_of(&any) != any)
         else {
             return Ok(ReferenceForms::default());
         };

@@ -11,7 +11,7 @@ use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 
 use super::Action;
-use crate::booking::adapter::{self, Lookup};
+use crate::booking::adapter::Lookup;
 use crate::booking::rest::Mapping;
 use crate::booking::{Context, probe_details};
 use crate::config::{self, BookingArgs, KeyArgs, Protocol};
@@ -105,7 +105,7 @@ async fn try_settings(
         print_error(format_args!("warning: {warning}"));
     }
     let address = url.as_str().trim_end_matches('/').to_owned();
-    let system = config::booking_system(booking, url, None)?;
+    let system = config::adapter(booking, url, None)?;
     let settings = config::settle_settings(booking, keys);
     // With 1, a system that never gets the quantity would seem to have booked it.
     let quantity =
@@ -143,16 +143,9 @@ async fn try_settings(
         }
         None => {}
     }
-    let checked = booking_check::run(
-        &*adapter::of(system),
-        &settings,
-        &items,
-        request.as_ref(),
-        *clash,
-        mapping,
-        stop,
-    )
-    .await;
+    let checked =
+        booking_check::run(&*system, &settings, &items, request.as_ref(), *clash, mapping, stop)
+            .await;
     let findings = checked.map_err(|wrong| {
         wrong.iter().flat_map(|text| text.lines()).for_each(print_error);
         "the check failed"
@@ -256,10 +249,10 @@ async fn wrong_path_gives_not_found(
     address: &str,
     details: Option<&Details>,
 ) -> Result<bool, Box<dyn Error>> {
-    let wrong = config::booking_system(booking, format!("{address}/no-such-path").parse()?, None)?;
+    let wrong = config::adapter(booking, format!("{address}/no-such-path").parse()?, None)?;
     let reference = uuid::Uuid::now_v7().to_string();
     let context = Context { details, ..Context::new(&reference) };
-    Ok(adapter::of(wrong).look_up(&context).await == Lookup::NotFound)
+    Ok(wrong.look_up(&context).await == Lookup::NotFound)
 }
 
 fn build_trial_request(

@@ -288,17 +288,18 @@ impl Command {
         };
         let settings = config::settle_settings(used.booking, used.keys);
         let booking = booking.map(|booking| {
-            config::gate(used.booking).before(booking, Priority::Settling, settings.answer_within)
+            let limiter = config::gate(used.booking);
+            limiter.limited_adapter(booking, Priority::Settling, settings.answer_within)
         });
         if let (Some(system), Some(url)) = (&booking, &used.booking.booking_url) {
             if self.acts_on_booking_system() {
-                let check = follower.check_origin(keys.db(), &followed, &**system);
+                let check = follower.check_origin(keys.db(), &followed, system);
                 stop.unless("the booking system", check).await?;
             } else if self.may_call_booking_system() {
                 stop.unless("the database", warn_of_other_origin(keys.db(), url)).await?;
             }
         }
-        let operator = Operator { keys, booking, settings };
+        let operator = Operator::new(keys, booking, settings);
         Ok((stop.unless("the database", command(&operator, used)).await?, None))
     }
 }

@@ -7,8 +7,8 @@ use program::terminal::{show, show_progress};
 
 use super::operator_name;
 use crate::booking::Unknown;
+use crate::operator::Operator;
 use crate::operator::refresh::{RefreshOptions, RefreshOutcome, RefreshReport, Refresher};
-use crate::operator::{Operator, OperatorError};
 
 const PAGE_SIZE: u64 = 100;
 /// How often a lookup is sent that gets 429. A circuit breaker delays it in between.
@@ -51,11 +51,8 @@ pub(super) async fn run(
     operator: &Operator,
     &Refresh { dry_run, follow_changes }: &Refresh,
 ) -> Result<String, Box<dyn Error>> {
-    let refresher = Refresher::new(
-        operator.keys.clone(),
-        operator.booking.clone().ok_or(OperatorError::NoBookingSystem)?,
-    )
-    .with_timing(&operator.settings.timing);
+    let refresher = Refresher::with_adapter(operator.keys.clone(), operator.adapter()?)
+        .with_timing(&operator.settings.timing);
     if !operator.settings.capabilities.lookup {
         return Err("the booking system answers no lookups (BOOKING_LOOKUP, or no [find] in \
              BOOKING_MAPPING), so it cannot be asked"

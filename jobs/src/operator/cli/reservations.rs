@@ -200,14 +200,13 @@ fn build_settler(
     Settings { booking, .. }: Settings<'_>,
 ) -> Result<(Settler, CallLog), Box<dyn Error>> {
     let url = booking.booking_url.clone().ok_or(OperatorError::NoBookingSystem)?;
-    let system = config::booking_system(booking, url, None)?;
+    let system = config::adapter(booking, url, None)?;
     let keys = operator.keys.clone();
     let settings = operator.settings.clone();
     let call_log = CallLog::start(keys.db().clone(), worker_id());
     let limiter = config::gate(booking);
     let tasks = TaskTracker::new();
     // No caller has a 202 from this process.
-    let system = crate::booking::adapter::of(system);
     let retry_accepted_for = Duration::ZERO;
     let settler = Settler::from_parts(
         keys,
