@@ -15,6 +15,7 @@ mod octo;
 mod operator;
 mod order;
 mod release_job;
+mod replies;
 mod rest;
 mod slots;
 mod webhooks;

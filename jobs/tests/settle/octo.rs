@@ -5,17 +5,15 @@ use entity::extras::Extras;
 use entity::lifecycle::ERASED_NAME;
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
-use jobs::booking::adapter::{self, WriteReply};
+use jobs::booking::adapter::{Adapter as _, AppliedChange, Fault, Lookup, WriteReply};
 use jobs::booking::octo::{Items, OctoBookingSystem};
-use jobs::booking::{
-    BookingSystem as _, CheckError, Context, Created, LookupResult, NewBooking, NoEffect, Reason,
-    Refusal, SendResult, Standing, Unknown,
-};
+use jobs::booking::{CheckError, Context, Created, NewBooking, Reason, Refusal, Standing};
 use jobs::config::{self, BookingArgs, KeyArgs};
 use reqwest::header::HeaderMap;
 use serde_json::{Value, json};
 
 use super::booking::BookingSystem;
+use super::replies::{applied, status_fault, unreadable, worker_context};
 use super::world::{details, http_settings};
 
 const ID: &str = "01a2844c-c415-72ff-ac79-3d3a552dd1e2";
@@ -63,8 +61,9 @@ impl Supplier {
         supplier
     }
 
-    async fn look_up(&mut self, responses: &[(u16, &str)]) -> LookupResult {
-        tokio::join!(self.system.look_up(ID), self.server.respond(responses)).0
+    async fn look_up(&mut self, responses: &[(u16, &str)]) -> Lookup {
+        let context = worker_context(ID);
+        tokio::join!(self.system.look_up(&context), self.server.respond(responses)).0
     }
 
     async fn create(
@@ -72,7 +71,7 @@ impl Supplier {
         details: &Details,
         used_before: bool,
         responses: &[(u16, &str)],
-    ) -> SendResult<Created> {
+    ) -> WriteReply<Created> {
         let new = NewBooking {
             reference: ID,
             reservation_id: ID,
@@ -80,10 +79,11 @@ impl Supplier {
             used_before,
             lease_lasts: &|| true,
         };
-        tokio::join!(self.system.create(&new), self.server.respond(responses)).0
+        let context = worker_context(ID);
+        tokio::join!(self.system.create(&new, &context), self.server.respond(responses)).0
     }
 
-    async fn confirm(&mut self, responses: &[(u16, &str)]) -> SendResult<jobs::booking::Booking> {
+    async fn confirm(&mut self, responses: &[(u16, &str)]) -> WriteReply<jobs::booking::Booking> {
         let held = NewBooking {
             reference: ID,
             reservation_id: ID,
@@ -91,15 +91,13 @@ impl Supplier {
             used_before: false,
             lease_lasts: &|| true,
         };
-        tokio::join!(self.system.confirm(&held), self.server.respond(responses)).0
+        let context = worker_context(ID);
+        tokio::join!(self.system.confirm(&held, &context), self.server.respond(responses)).0
     }
 
-    async fn change(&mut self, details: &Details, responses: &[(u16, &str)]) -> SendResult {
-        tokio::join!(
-            self.system.change(ID, "key", details, &|| true),
-            self.server.respond(responses)
-        )
-        .0
+    async fn change(&mut self, details: &Details, responses: &[(u16, &str)]) -> WriteReply {
+        let context = worker_context(ID);
+        tokio::join!(self.system.change(&context, "key", details), self.server.respond(responses)).0
     }
 
     /// The body of the latest request.
@@ -108,8 +106,9 @@ impl Supplier {
         serde_json::from_str(seen.last().unwrap().split_once("\r\n\r\n").unwrap().1).unwrap()
     }
 
-    async fn cancel(&mut self, responses: &[(u16, &str)]) -> SendResult {
-        tokio::join!(self.system.cancel(ID, "key"), self.server.respond(responses)).0
+    async fn cancel(&mut self, responses: &[(u16, &str)]) -> WriteReply {
+        let context = worker_context(ID);
+        tokio::join!(self.system.cancel(&context, "key"), self.server.respond(responses)).0
     }
 }
 
@@ -141,16 +140,33 @@ async fn a_lookup_believes_only_a_clear_response() {
     let mut supplier = Supplier::new().await;
     let other = booking("CONFIRMED", &json!({"uuid": "another"}));
     for (status, body, expected) in [
-        (404, NOTHING, LookupResult::NotFound),
-        (400, GONE, LookupResult::NotFound),
-        (404, "no JSON", LookupResult::Unknown(Unknown::Status(404))),
-        (500, NOTHING, LookupResult::Unknown(Unknown::Status(500))),
-        (300, &confirmed(), LookupResult::Unknown(Unknown::Status(300))),
-        (200, &other, LookupResult::Unknown(Unknown::Unreadable)),
-        (200, &booking("ON_HOLD", &json!({})), LookupResult::Held),
+        (404, NOTHING, Lookup::NotFound),
+        (400, GONE, Lookup::NotFound),
+        (404, "no JSON", Lookup::Unknown(Fault::NotAccepted { status: 404 })),
+        (500, NOTHING, Lookup::Unknown(status_fault(500))),
+        (300, &confirmed(), Lookup::Unknown(status_fault(300))),
+        (200, &other, Lookup::Unknown(unreadable("`uuid` is not ours"))),
+        (200, &booking("ON_HOLD", &json!({})), Lookup::Held),
     ] {
         assert_eq!(supplier.look_up(&[(status, body)]).await, expected, "{status} {body}");
     }
+}
+
+#[tokio::test]
+async fn a_lookup_tells_how_the_supplier_has_decided_about_a_change() {
+    let Supplier { system, mut server } = Supplier::new().await;
+    let (before, after) = (details(2), details(1));
+    let mut context = worker_context(ID);
+    (context.details, context.changed_to) = (Some(&before), Some(&after));
+    let mut look_up = async |status| {
+        let body = booking(status, &json!({}));
+        let responses = [(200, &*body)];
+        tokio::join!(system.look_up(&context), server.respond(&responses)).0
+    };
+    assert!(matches!(look_up("PENDING").await, Lookup::Pending(_)));
+    assert!(matches!(look_up("CONFIRMED").await, Lookup::Found(_)));
+    assert_eq!(look_up("REJECTED").await, Lookup::Declined);
+    assert_eq!(look_up("CANCELLED").await, Lookup::Lost);
 }
 
 #[tokio::test]
@@ -158,16 +174,16 @@ async fn a_reference_that_was_used_before_is_looked_up() {
     let mut supplier = Supplier::new().await;
     let (room, held) = (details(1), booking("ON_HOLD", &json!({})));
     let expired = booking("EXPIRED", &json!({}));
-    let hold = |status| SendResult::Done { status, result: Created::Held };
+    let hold = |status| WriteReply::Done { status, result: Created::Held };
     for (used_before, responses, expected) in [
         (false, &[(200, &*held)][..], hold(200)),
-        (false, &[(500, NOTHING)], SendResult::Unknown(Unknown::Status(500))),
+        (false, &[(500, NOTHING)], WriteReply::Unknown(status_fault(500))),
         (false, &[(400, GONE), (200, &held.replace(ID, &ID.to_uppercase()))], hold(400)),
         (true, &[(500, NOTHING), (200, &held)], hold(500)),
-        (true, &[(500, NOTHING), (404, NOTHING)], SendResult::Unknown(Unknown::Status(500))),
-        (true, &[(504, NOTHING), (200, &expired)], SendResult::Unknown(Unknown::Status(504))),
-        (true, &[(400, GONE), (404, NOTHING)], SendResult::Spent),
-        (true, &[(429, NOTHING)], SendResult::NoEffect(NoEffect::Busy { retry_after_s: 1 })),
+        (true, &[(500, NOTHING), (404, NOTHING)], WriteReply::Unknown(status_fault(500))),
+        (true, &[(504, NOTHING), (200, &expired)], WriteReply::Unknown(status_fault(504))),
+        (true, &[(400, GONE), (404, NOTHING)], WriteReply::Spent),
+        (true, &[(429, NOTHING)], WriteReply::NoEffect(Fault::Busy { retry_after_s: 1 })),
     ] {
         assert_eq!(
             supplier.create(&room, used_before, responses).await,
@@ -188,18 +204,18 @@ async fn a_refused_question_before_the_booking_sends_no_booking() {
     let refusal = supplier.create(&tour, false, &[(400, r#"{"error":"INVALID_OPTION_ID"}"#)]).await;
     assert_eq!(
         refusal,
-        SendResult::Refused(Refusal {
+        WriteReply::Refused(Refusal {
             status: None,
             ..Refusal::said(400, Some("INVALID_OPTION_ID"), None)
         })
     );
     // The products are asked for first, and only once in a second.
     let mut supplier = Supplier::unknown().await;
-    let misconfigured = SendResult::NoEffect(NoEffect::Misconfigured { status: 401 });
+    let misconfigured = WriteReply::NoEffect(Fault::NotAccepted { status: 401 });
     assert_eq!(supplier.create(&tour, false, &[(401, NOTHING)]).await, misconfigured);
     assert_eq!(
         supplier.create(&tour, false, &[]).await,
-        SendResult::NoEffect(NoEffect::NoConnection)
+        WriteReply::NoEffect(Fault::NoConnection(Some("the products could not be read".into())))
     );
 }
 
@@ -232,13 +248,13 @@ async fn opening_hours_may_last_past_midnight() {
     ] {
         assert_eq!(
             supplier.create(&bar(time), false, responses).await,
-            SendResult::Done { status: 200, result: Created::Held }
+            WriteReply::Done { status: 200, result: Created::Held }
         );
         assert_eq!(supplier.last_body()["availabilityId"], id, "{time}");
     }
     let closed = bar("2031-07-02T02:00:00+01:00");
     for before in [(200, &*first), (400, r#"{"error":"BAD_REQUEST"}"#)] {
-        let SendResult::Refused(refusal) =
+        let WriteReply::Refused(refusal) =
             supplier.create(&closed, false, &[(200, &second), before]).await
         else {
             panic!("it is closed")
@@ -246,7 +262,7 @@ async fn opening_hours_may_last_past_midnight() {
         assert_eq!((refusal.status, refusal.reason), (None, Some(Reason::NotAvailable)));
     }
     let sold_out = first.replace("\"id\"", "\"available\":false,\"status\":\"SOLD_OUT\",\"id\"");
-    let SendResult::Refused(refusal) = supplier
+    let WriteReply::Refused(refusal) = supplier
         .create(&bar("2031-07-02T01:30:00+01:00"), false, &[(200, &second), (200, &sold_out)])
         .await
     else {
@@ -254,17 +270,14 @@ async fn opening_hours_may_last_past_midnight() {
     };
     assert_eq!(refusal.reason, Some(Reason::SoldOut));
     let unanswered = supplier.create(&closed, false, &[(200, &second), (500, NOTHING)]).await;
-    assert_eq!(unanswered, SendResult::NoEffect(NoEffect::NoConnection));
+    assert_eq!(unanswered, WriteReply::NoEffect(status_fault(500)));
 }
 
 #[tokio::test]
 async fn a_confirmation_of_a_lost_hold_is_spent() {
     let mut supplier = Supplier::new().await;
-    assert_eq!(supplier.confirm(&[(404, NOTHING)]).await, SendResult::Spent);
-    assert_eq!(
-        supplier.confirm(&[(500, NOTHING)]).await,
-        SendResult::Unknown(Unknown::Status(500))
-    );
+    assert_eq!(supplier.confirm(&[(404, NOTHING)]).await, WriteReply::Spent);
+    assert_eq!(supplier.confirm(&[(500, NOTHING)]).await, WriteReply::Unknown(status_fault(500)));
 }
 
 #[tokio::test]
@@ -275,14 +288,14 @@ async fn a_change_is_done_if_the_booking_shows_its_units() {
         "CONFIRMED",
         &json!({"unitItems": [{"uuid": "1", "unitId": "u"}, {"uuid": "2", "unitId": "u"}]}),
     );
-    let done = |status| SendResult::Done { status, result: () };
+    let done = |status| applied(status, "OC-1");
     for (responses, expected) in [
         (&[(200, &*after)][..], done(200)),
         (&[(200, &before), (201, &after)], done(201)),
-        (&[(200, &before), (200, &before)], SendResult::Unknown(Unknown::NotShown)),
-        (&[(200, &before), (404, NOTHING)], SendResult::Refused(refused(404))),
-        (&[(200, &before), (500, NOTHING)], SendResult::Unknown(Unknown::Status(500))),
-        (&[(404, NOTHING)], SendResult::Refused(refused(404))),
+        (&[(200, &before), (200, &before)], WriteReply::Unknown(Fault::NotShown)),
+        (&[(200, &before), (404, NOTHING)], WriteReply::Refused(refused(404))),
+        (&[(200, &before), (500, NOTHING)], WriteReply::Unknown(status_fault(500))),
+        (&[(404, NOTHING)], WriteReply::Refused(refused(404))),
     ] {
         assert_eq!(supplier.change(&details(2), responses).await, expected, "{responses:?}");
     }
@@ -294,14 +307,14 @@ async fn a_change_is_done_if_the_booking_shows_its_units() {
 async fn a_change_whose_first_question_is_not_answered_has_no_effect() {
     let mut supplier = Supplier::new().await;
     for (response, expected) in [
-        ((500, NOTHING), NoEffect::NoConnection),
-        ((200, "no JSON"), NoEffect::NoConnection),
-        ((401, NOTHING), NoEffect::Misconfigured { status: 401 }),
-        ((200, &*booking("PENDING", &json!({}))), NoEffect::Busy { retry_after_s: 1 }),
+        ((500, NOTHING), status_fault(500)),
+        ((200, "no JSON"), unreadable("the body is not JSON")),
+        ((401, NOTHING), Fault::NotAccepted { status: 401 }),
+        ((200, &*booking("PENDING", &json!({}))), Fault::EarlierChangeUndecided),
     ] {
         assert_eq!(
             supplier.change(&details(2), &[response]).await,
-            SendResult::NoEffect(expected),
+            WriteReply::NoEffect(expected),
             "{response:?}"
         );
     }
@@ -314,10 +327,8 @@ async fn a_change_whose_first_question_is_not_answered_has_no_effect() {
         Items::parse(ITEMS).unwrap(),
     )
     .unwrap();
-    assert_eq!(
-        system.change(ID, "key", &details(2), &|| true).await,
-        SendResult::NoEffect(NoEffect::NoConnection)
-    );
+    let sent = system.change(&worker_context(ID), "key", &details(2)).await;
+    assert!(matches!(sent, WriteReply::NoEffect(Fault::NoConnection(_))), "{sent:?}");
 }
 
 /// Suppliers trim and shorten texts. Some remove a note for an empty text, others for null, and
@@ -326,13 +337,13 @@ async fn a_change_whose_first_question_is_not_answered_has_no_effect() {
 async fn a_note_is_never_unknown() {
     let noted = |note: &str| booking("CONFIRMED", &json!({"notes": note}));
     let (window, aisle, none) = (noted("window"), noted("aisle"), confirmed());
-    let done = SendResult::Done { status: 200, result: () };
+    let done = applied(200, "OC-1");
     let kept = Refusal {
         detail: Some("The booking system keeps the old note.".into()),
         reason: Some(Reason::Other),
         ..refused(200)
     };
-    let kept = SendResult::Refused(kept);
+    let kept = WriteReply::Refused(kept);
     for (note, responses, expected, last) in [
         (Some("window \n"), &[(200, &*window)][..], &done, None),
         (Some("aisle seat"), &[(200, &window), (200, &aisle)], &done, Some(json!("aisle seat"))),
@@ -362,7 +373,7 @@ async fn another_time_is_booked_and_the_same_one_is_not() {
     let mut supplier = Supplier::new().await;
     let going =
         |item: &str, time| Details { item_code: item.into(), starts_at: at(time), ..details(1) };
-    let done = SendResult::Done { status: 200, result: () };
+    let done = applied(200, "OC-1");
     // The supplier shows the opening hours instead of the visitor's time.
     let museum = visit("museum", "2031-07-01T09:00:00+01:00", "2031-07-01T17:00:00+01:00");
     assert_eq!(
@@ -388,8 +399,8 @@ async fn another_time_is_booked_and_the_same_one_is_not() {
         let ignored = supplier
             .change(&going(item, next), &[(200, before), (200, &list), (200, &three_days)])
             .await;
-        assert_eq!(ignored, SendResult::Unknown(Unknown::NotShown), "{item}");
-        let SendResult::Refused(refusal) =
+        assert_eq!(ignored, WriteReply::Unknown(Fault::NotShown), "{item}");
+        let WriteReply::Refused(refusal) =
             supplier.change(&going(item, next), &[(200, before), (200, "[]")]).await
         else {
             panic!("{item} cannot be booked then")
@@ -408,7 +419,7 @@ async fn a_change_has_the_limits_of_a_new_booking() {
     );
     let result = supplier.change(&more, &[(200, &visit("tour", start, start)), (200, &list)]).await;
     assert!(
-        matches!(&result, SendResult::Refused(refusal) if refusal.reason == Some(Reason::TooMany)),
+        matches!(&result, WriteReply::Refused(refusal) if refusal.reason == Some(Reason::TooMany)),
         "{result:?}"
     );
 }
@@ -437,9 +448,10 @@ async fn both_steps_of_a_booking_name_the_parts_of_the_name_if_they_must() {
     };
     let booked = confirmed();
     let responses = [(200, &*booked)];
+    let context = worker_context(ID);
     let (confirmed, ()) =
-        tokio::join!(supplier.system.confirm(&new), supplier.server.respond(&responses));
-    assert!(matches!(confirmed, SendResult::Done { .. }), "{confirmed:?}");
+        tokio::join!(supplier.system.confirm(&new, &context), supplier.server.respond(&responses));
+    assert!(matches!(confirmed, WriteReply::Done { .. }), "{confirmed:?}");
     assert_eq!(supplier.last_body()["contact"], contact);
 }
 
@@ -466,8 +478,8 @@ async fn a_required_contact_is_sent_or_nothing_is() {
             format!("A booking of this item needs {missing}."),
         );
         assert_eq!(
-            supplier.system.create_with(&new, &Context::new(ID).or_extras(&extras(given))).await,
-            SendResult::Refused(refusal)
+            supplier.system.create(&new, &Context::new(ID).or_extras(&extras(given))).await,
+            WriteReply::Refused(refusal)
         );
     }
     let given = extras(json!({"email": "t@example.com", "phone": "110"}));
@@ -477,15 +489,15 @@ async fn a_required_contact_is_sent_or_nothing_is() {
     let (held, booked) = (booking("ON_HOLD", &json!({})), confirmed());
     let (held, booked) = ([(200, &*held)], [(200, &*booked)]);
     let (result, ()) =
-        tokio::join!(supplier.system.create_with(&new, &given), supplier.server.respond(&held));
-    assert_eq!(result, SendResult::Done { status: 200, result: Created::Held });
+        tokio::join!(supplier.system.create(&new, &given), supplier.server.respond(&held));
+    assert_eq!(result, WriteReply::Done { status: 200, result: Created::Held });
     assert_eq!(
         (&supplier.last_body()["contact"], &supplier.last_body()["unitItems"][0]["contact"]),
         (&contact, &contact)
     );
     let (result, ()) =
-        tokio::join!(supplier.system.confirm_with(&new, &given), supplier.server.respond(&booked));
-    assert!(matches!(result, SendResult::Done { .. }), "{result:?}");
+        tokio::join!(supplier.system.confirm(&new, &given), supplier.server.respond(&booked));
+    assert!(matches!(result, WriteReply::Done { .. }), "{result:?}");
     assert_eq!(supplier.last_body()["contact"], contact);
 }
 
@@ -545,15 +557,15 @@ async fn the_settings_choose_the_protocol_and_its_headers() {
 async fn a_cancellation_uses_the_older_url_if_the_newer_one_does_not_exist() {
     let mut supplier = Supplier::new().await;
     let cancelled = booking("CANCELLED", &json!({}));
-    let done = SendResult::Done { status: 200, result: () };
+    let done = WriteReply::Done { status: 200, result: AppliedChange::default() };
     for (responses, expected) in [
         (&[(200, &*cancelled)][..], done.clone()),
         (&[(404, NOTHING), (200, &cancelled)], done.clone()),
         (&[(405, NOTHING), (200, &cancelled)], done),
-        (&[(404, NOTHING), (404, NOTHING)], SendResult::Refused(refused(404))),
-        (&[(404, GONE)], SendResult::Refused(refused(404))),
-        (&[(500, NOTHING)], SendResult::Unknown(Unknown::Status(500))),
-        (&[(200, &confirmed())], SendResult::Unknown(Unknown::Undecided)),
+        (&[(404, NOTHING), (404, NOTHING)], WriteReply::Refused(refused(404))),
+        (&[(404, GONE)], WriteReply::Refused(refused(404))),
+        (&[(500, NOTHING)], WriteReply::Unknown(status_fault(500))),
+        (&[(200, &confirmed())], WriteReply::Unknown(Fault::Undecided)),
     ] {
         assert_eq!(supplier.cancel(responses).await, expected, "{responses:?}");
     }
@@ -590,10 +602,10 @@ async fn a_change_of_the_note_keeps_the_units_that_staff_have_added() {
     let shown = booking("CONFIRMED", &json!({"unitItems": units}));
     let (context, responses) = (Context::of(ID, Some(&before), None), [(200, &*shown); 2]);
     let (sent, ()) = tokio::join!(
-        supplier.system.change_with(&context, "key", &after),
+        supplier.system.change(&context, "key", &after),
         supplier.server.respond(&responses)
     );
-    assert!(matches!(sent, SendResult::Done { .. }), "{sent:?}");
+    assert!(matches!(sent, WriteReply::Done { .. }), "{sent:?}");
     assert_eq!(supplier.last_body(), json!({"notes": "hi"}));
 }
 
@@ -611,12 +623,12 @@ async fn no_unit_is_added_in_the_name_of_an_erased_person() {
         let (context, old, new) = (Context::of(ID, Some(&before), None), units(2), units(count));
         let responses = [(200, &*old), (200, &*new)];
         let (sent, ()) = tokio::join!(
-            supplier.system.change_with(&context, "key", &after),
+            supplier.system.change(&context, "key", &after),
             supplier.server.respond(&responses[..=usize::from(is_sent)])
         );
         let is_right = match &sent {
-            SendResult::Done { .. } => is_sent,
-            SendResult::Refused(refusal) => !is_sent && refusal.status.is_none(),
+            WriteReply::Done { .. } => is_sent,
+            WriteReply::Refused(refusal) => !is_sent && refusal.status.is_none(),
             _ => false,
         };
         assert!(is_right, "{item} {count}: {sent:?}");
@@ -633,7 +645,7 @@ async fn a_time_without_an_offset_is_read_in_the_zone_of_the_product() {
     let (ours, moved) = (tour(), visit("tour", "2031-07-01T14:00:00", "2031-07-01T15:00:00"));
     let (context, responses) = (Context::of(ID, Some(&ours), None), [(200, &*moved)]);
     let (standing, ()) = tokio::join!(system.standing(&context), server.respond(&responses));
-    let Standing::Booked(booking) = standing else { panic!("{standing:?}") };
+    let Ok(Standing::Booked(booking)) = standing else { panic!("{standing:?}") };
     assert_eq!(booking.shown.quantity_and_period().1, at("2031-07-01T14:00:00+01:00"));
 }
 
@@ -649,7 +661,7 @@ async fn a_visit_during_the_booked_hours_is_no_difference() {
         let (context, booked) = (Context::of(ID, Some(&ours), None), visit("museum", start, end));
         let responses = [(200, &*booked)];
         let (standing, ()) = tokio::join!(system.standing(&context), server.respond(&responses));
-        let Standing::Booked(booking) = standing else { panic!("{standing:?}") };
+        let Ok(Standing::Booked(booking)) = standing else { panic!("{standing:?}") };
         assert!(!booking.shown.contradicts(&details(1), &ours), "{time}");
     }
 }
@@ -662,10 +674,10 @@ async fn a_change_of_the_note_moves_no_guest_back() {
         let mut supplier = Supplier::new().await;
         let (context, responses) = (Context::of(ID, Some(&before), None), [(200, &*moved); 2]);
         let (sent, ()) = tokio::join!(
-            supplier.system.change_with(&context, "key", &after),
+            supplier.system.change(&context, "key", &after),
             supplier.server.respond(&responses)
         );
-        assert!(matches!(sent, SendResult::Done { .. }), "{moved}: {sent:?}");
+        assert!(matches!(sent, WriteReply::Done { .. }), "{moved}: {sent:?}");
         assert_eq!(supplier.last_body(), json!({"notes": "hi"}));
     }
 }
@@ -674,7 +686,6 @@ async fn a_change_of_the_note_moves_no_guest_back() {
 #[tokio::test]
 async fn a_change_tells_the_new_id_of_the_booking() {
     let Supplier { system, mut server } = Supplier::new().await;
-    let system = adapter::of(std::sync::Arc::new(system));
     let (before, after) = (details(1), Details { note: Some("hi".into()), ..details(1) });
     let (old, new) = (confirmed(), booking("CONFIRMED", &json!({"id": "OC-2", "notes": "hi"})));
     let context = Context::of(ID, Some(&before), None);

@@ -4,19 +4,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use entity::tables::reservation::Details;
+use jobs::booking::adapter::{Adapter as _, Fault, Lookup, WriteReply};
 use jobs::booking::rest::{Mapping, RestBookingSystem};
-use jobs::booking::{
-    BookingSystem as _, Context, Created, HttpSettings, LookupResult, NewBooking, NoEffect, Reason,
-    SendResult, Standing, Unknown,
-};
+use jobs::booking::{Context, Created, HttpSettings, NewBooking, Reason, Standing};
 use serde_json::{Value, json};
 
 use crate::booking::BookingSystem;
+use crate::replies::{applied, status_fault, unreadable, worker_context};
 
 mod quirks;
+mod released_trait;
 mod surroundings;
 
 const ID: &str = "01a2844c-c415-72ff-ac79-3d3a552dd1e2";
+const EXPRESSION_FAILED: Fault = unreadable("an expression of BOOKING_MAPPING failed");
 const FILE: &str = r#"format = 1
 deduplicates = false
 absent_after = "60s"
@@ -114,7 +115,7 @@ impl MappedSystem {
         }
     }
 
-    async fn create(&mut self, fields: &Value, responses: &[(u16, &str)]) -> SendResult<Created> {
+    async fn create(&mut self, fields: &Value, responses: &[(u16, &str)]) -> WriteReply<Created> {
         let new = NewBooking {
             reference: ID,
             reservation_id: ID,
@@ -122,15 +123,17 @@ impl MappedSystem {
             used_before: false,
             lease_lasts: &|| true,
         };
-        tokio::join!(self.system.create(&new), self.server.respond(responses)).0
+        let context = worker_context(ID);
+        tokio::join!(self.system.create(&new, &context), self.server.respond(responses)).0
     }
 
-    async fn look_up(&mut self, responses: &[(u16, &str)]) -> LookupResult {
-        tokio::join!(self.system.look_up(ID), self.server.respond(responses)).0
+    async fn look_up(&mut self, responses: &[(u16, &str)]) -> Lookup {
+        let context = worker_context(ID);
+        tokio::join!(self.system.look_up(&context), self.server.respond(responses)).0
     }
 
-    async fn cancel(&mut self, context: &Context<'_>, responses: &[(u16, &str)]) -> SendResult {
-        tokio::join!(self.system.cancel_with(context, "key"), self.server.respond(responses)).0
+    async fn cancel(&mut self, context: &Context<'_>, responses: &[(u16, &str)]) -> WriteReply {
+        tokio::join!(self.system.cancel(context, "key"), self.server.respond(responses)).0
     }
 
     /// The method and the target of each request so far.
@@ -171,7 +174,7 @@ async fn a_callers_text_stays_text() {
         assert!(
             matches!(
                 mapped.create(&fields, &[]).await,
-                SendResult::Refused(refusal) if refusal.status.is_none()
+                WriteReply::Refused(refusal) if refusal.status.is_none()
             ),
             "{fields}"
         );
@@ -182,10 +185,7 @@ async fn a_callers_text_stays_text() {
 #[tokio::test]
 async fn an_empty_value_of_an_item_is_no_final_refusal() {
     let mut mapped = MappedSystem::with(&[("room = 7", "room = \"\"")]).await;
-    assert!(matches!(
-        mapped.create(&json!({}), &[]).await,
-        SendResult::NoEffect(NoEffect::Misconfigured { .. })
-    ));
+    assert_eq!(mapped.create(&json!({}), &[]).await, WriteReply::NoEffect(Fault::Expression));
 }
 
 #[tokio::test]
@@ -194,11 +194,9 @@ async fn an_undefined_value_is_never_sent_as_null() {
         ["= {'a': metadata.typo}", "= [metadata.typo]", "= metadata.typo", "= 1 if false"]
     {
         let mut mapped = MappedSystem::with(&[("= note or omit", expression)]).await;
-        assert!(
-            matches!(
-                mapped.create(&json!({}), &[]).await,
-                SendResult::NoEffect(NoEffect::Misconfigured { .. })
-            ),
+        assert_eq!(
+            mapped.create(&json!({}), &[]).await,
+            WriteReply::NoEffect(Fault::Expression),
             "{expression}"
         );
     }
@@ -209,22 +207,21 @@ async fn a_response_without_a_rule_or_with_an_error_in_one_is_unknown() {
     let mut mapped = MappedSystem::with(&[]).await;
     let others = json!({"ref": "theirs", "id": 1, "state": "booked"}).to_string();
     for (status, body, expected) in [
-        (200, &*row(1, "booked").to_string(), Unknown::Status(200)),
-        (409, "{}", Unknown::Status(409)),
+        (200, &*row(1, "booked").to_string(), status_fault(200)),
+        (409, "{}", status_fault(409)),
         // The next rule would refuse.
-        (400, r#"{"error": "full"}"#, Unknown::Unreadable),
-        (422, "<html>a gateway</html>", Unknown::Status(422)),
-        (201, &others, Unknown::Unreadable),
-        (201, &row(1, "confirmed").to_string(), Unknown::Unreadable),
-        (201, &row(1, "pending").to_string(), Unknown::Undecided),
+        (400, r#"{"error": "full"}"#, EXPRESSION_FAILED),
+        (422, "<html>a gateway</html>", status_fault(422)),
+        (201, &others, unreadable("the booking does not have our reference")),
+        (201, &row(1, "confirmed").to_string(), EXPRESSION_FAILED),
     ] {
         assert_eq!(
             mapped.create(&json!({}), &[(status, body)]).await,
-            SendResult::Unknown(expected),
+            WriteReply::Unknown(expected),
             "{status} {body}"
         );
     }
-    let SendResult::Refused(refusal) =
+    let WriteReply::Refused(refusal) =
         mapped.create(&json!({}), &[(400, r#"{"code": "full", "why": "Not enough"}"#)]).await
     else {
         panic!()
@@ -235,7 +232,21 @@ async fn a_response_without_a_rule_or_with_an_error_in_one_is_unknown() {
     );
     assert_eq!(
         mapped.create(&json!({}), &[(429, "slow down")]).await,
-        SendResult::NoEffect(NoEffect::Busy { retry_after_s: 1 })
+        WriteReply::NoEffect(Fault::Busy { retry_after_s: 1 })
+    );
+}
+
+#[tokio::test]
+async fn a_pending_booking_is_neither_booked_nor_absent() {
+    let mut mapped = MappedSystem::with(&[]).await;
+    let sent = mapped.create(&json!({}), &[(201, &row(1, "pending").to_string())]).await;
+    let WriteReply::Pending { status: 201, booking, is_shown: true } = sent else {
+        panic!("{sent:?}")
+    };
+    assert_eq!(booking.booking_id, "1");
+    assert_eq!(
+        mapped.look_up(&[(200, &list(&[row(1, "pending")]))]).await,
+        Lookup::Pending(booking)
     );
 }
 
@@ -246,7 +257,7 @@ async fn an_id_may_stand_in_a_header() {
         "is = \"booked\", id = \"= headers['content-length']\"",
     )])
     .await;
-    let SendResult::Done { result: Created::Booked(booking), .. } =
+    let WriteReply::Done { result: Created::Booked(booking), .. } =
         mapped.create(&json!({}), &[(201, "")]).await
     else {
         panic!()
@@ -257,38 +268,31 @@ async fn an_id_may_stand_in_a_header() {
 #[tokio::test]
 async fn absent_needs_a_complete_list_in_which_every_row_was_read() {
     let mut mapped = MappedSystem::with(&[]).await;
-    let (other, unreadable) =
-        (json!({"ref": "theirs", "id": 1, "state": "booked"}), json!({"id": 2}));
+    let (other, unnamed) = (json!({"ref": "theirs", "id": 1, "state": "booked"}), json!({"id": 2}));
     assert_eq!(
         mapped.look_up(&[(200, &list(&[other.clone(), json!({"ref": null})]))]).await,
-        LookupResult::NotFound
+        Lookup::NotFound
     );
-    assert_eq!(mapped.look_up(&[(404, "{}")]).await, LookupResult::NotFound);
-    for (status, body) in [
-        (200, json!({"rows": [], "next": "page 2"}).to_string()),
-        (200, json!({"rows": [row(1, "cancelled")], "next": "page 2"}).to_string()),
-        (200, json!({"rows": []}).to_string()),
-        (200, json!({"rows": null, "next": null}).to_string()),
-        (200, list(&[other.clone(), unreadable.clone()])),
-        (200, list(&[json!({"ref": 478})])),
-        (
-            200,
-            list(&[
-                json!({"ref": null, "more": [{"text": format!("Ref. {}", ID.to_uppercase())}]}),
-            ]),
-        ),
-        (200, list(&[row(1, "booked"), row(2, "booked")])),
-        (200, list(&[row(1, "pending")])),
-        (404, "<html>a gateway</html>".into()),
-        (404, String::new()),
+    assert_eq!(mapped.look_up(&[(404, "{}")]).await, Lookup::NotFound);
+    let quoting = json!({"ref": null, "more": [{"text": format!("Ref. {}", ID.to_uppercase())}]});
+    let first_page = |rows: &[Value]| json!({"rows": rows, "next": "page 2"}).to_string();
+    let several = unreadable("several bookings have this reference");
+    for (status, body, expected) in [
+        (200, first_page(&[]), Fault::ListIncomplete),
+        (200, first_page(&[row(1, "cancelled")]), Fault::ListIncomplete),
+        (200, json!({"rows": []}).to_string(), EXPRESSION_FAILED),
+        (200, json!({"rows": null, "next": null}).to_string(), EXPRESSION_FAILED),
+        (200, list(&[other.clone(), unnamed.clone()]), EXPRESSION_FAILED),
+        (200, list(&[json!({"ref": 478})]), EXPRESSION_FAILED),
+        (200, list(&[quoting]), EXPRESSION_FAILED),
+        (200, list(&[row(1, "booked"), row(2, "booked")]), several),
+        (404, "<html>a gateway</html>".into(), status_fault(404)),
+        (404, String::new(), status_fault(404)),
     ] {
-        assert!(
-            matches!(mapped.look_up(&[(status, &body)]).await, LookupResult::Unknown(_)),
-            "{body}"
-        );
+        assert_eq!(mapped.look_up(&[(status, &body)]).await, Lookup::Unknown(expected), "{body}");
     }
-    let LookupResult::Found(booking) = mapped
-        .look_up(&[(200, &list(&[other, unreadable, row(3, "cancelled"), row(4, "booked")]))])
+    let Lookup::Found(booking) = mapped
+        .look_up(&[(200, &list(&[other, unnamed, row(3, "cancelled"), row(4, "booked")]))])
         .await
     else {
         panic!()
@@ -296,7 +300,7 @@ async fn absent_needs_a_complete_list_in_which_every_row_was_read() {
     assert_eq!(booking.booking_id, "4");
     assert!(matches!(
         mapped.look_up(&[(200, &list(&[row(1, "expired")]))]).await,
-        LookupResult::Refused(_)
+        Lookup::Refused(_)
     ));
 }
 
@@ -307,7 +311,7 @@ async fn only_a_booking_that_shows_as_cancelled_or_expired_has_ended() {
     let mut standing = async |rows: &[Value]| {
         let body = list(rows);
         let responses = [(200, &*body)];
-        tokio::join!(system.standing(&context), server.respond(&responses)).0
+        tokio::join!(system.standing(&context), server.respond(&responses)).0.unwrap()
     };
     let ended = Standing::Ended { booking_id: "1".into() };
     for (state, expected) in [
@@ -346,7 +350,7 @@ async fn what_an_item_does_not_allow_is_refused_before_anything_is_sent() {
             "This item cannot be booked with `starts_at`.",
         ),
     ] {
-        let SendResult::Refused(refusal) = mapped.create(&fields, &[]).await else {
+        let WriteReply::Refused(refusal) = mapped.create(&fields, &[]).await else {
             panic!("{fields}")
         };
         assert_eq!((refusal.status, refusal.detail.as_deref()), (None, Some(expected)));
@@ -358,8 +362,8 @@ async fn a_change_sends_only_what_the_system_can_change() {
     let MappedSystem { system, mut server } = MappedSystem::with(&[]).await;
     let before = details(&json!({}));
     let context = Context::of(ID, Some(&before), None);
-    let SendResult::Refused(refusal) =
-        system.change_with(&context, "key", &details(&json!({"quantity": 2}))).await
+    let WriteReply::Refused(refusal) =
+        system.change(&context, "key", &details(&json!({"quantity": 2}))).await
     else {
         panic!()
     };
@@ -367,8 +371,8 @@ async fn a_change_sends_only_what_the_system_can_change() {
     let (after, found) = (details(&json!({"note": "aisle"})), list(&[row(9, "booked")]));
     let responses = [(200, &*found), (200, "{}"), (200, &*found)];
     let (changed, ()) =
-        tokio::join!(system.change_with(&context, "key", &after), server.respond(&responses));
-    assert_eq!(changed, SendResult::Done { status: 200, result: () });
+        tokio::join!(system.change(&context, "key", &after), server.respond(&responses));
+    assert_eq!(changed, applied(200, "9"));
     let request = server.seen().remove(1);
     assert!(
         request.starts_with("PUT /v1/bookings/9 ")
@@ -388,8 +392,8 @@ async fn a_change_that_the_response_contradicts_is_not_done() {
     );
     let responses = [(200, &*found), (200, &*unchanged)];
     let (changed, ()) =
-        tokio::join!(system.change_with(&context, "key", &after), server.respond(&responses));
-    assert_eq!(changed, SendResult::Unknown(Unknown::NotShown));
+        tokio::join!(system.change(&context, "key", &after), server.respond(&responses));
+    assert_eq!(changed, WriteReply::Unknown(Fault::NotShown));
 }
 
 #[tokio::test]
@@ -398,7 +402,7 @@ async fn a_search_by_period_makes_the_period_required() {
         ("\"/search\"", "\"/search/{window.start}\""),
         ("name = ", "at = \"= starts_at\", name = "),
     ];
-    let SendResult::Refused(refusal) =
+    let WriteReply::Refused(refusal) =
         MappedSystem::with(&edits).await.create(&json!({}), &[]).await
     else {
         panic!()
@@ -409,16 +413,19 @@ async fn a_search_by_period_makes_the_period_required() {
 #[tokio::test]
 async fn a_new_booking_that_no_search_shows_yet_is_not_cancelled() {
     let (mut mapped, mut context) = (MappedSystem::with(&[]).await, Context::new(ID));
-    assert!(matches!(mapped.cancel(&context, &[(200, &list(&[]))]).await, SendResult::Done { .. }));
-    assert!(matches!(mapped.cancel(&context, &[(500, "")]).await, SendResult::NoEffect(_)));
+    assert!(matches!(mapped.cancel(&context, &[(200, &list(&[]))]).await, WriteReply::Done { .. }));
+    assert_eq!(
+        mapped.cancel(&context, &[(500, "")]).await,
+        WriteReply::NoEffect(status_fault(500))
+    );
     context.is_recent = true;
     assert_eq!(
         mapped.cancel(&context, &[(200, &list(&[]))]).await,
-        SendResult::NoEffect(NoEffect::NoConnection)
+        WriteReply::NoEffect(Fault::NotListedYet)
     );
     assert!(matches!(
         mapped.cancel(&context, &[(200, &list(&[row(1, "cancelled")]))]).await,
-        SendResult::Done { .. }
+        WriteReply::Done { .. }
     ));
     assert_eq!(mapped.server.methods(), ["GET"; 4]);
 }
@@ -428,17 +435,17 @@ async fn a_new_booking_that_no_search_shows_yet_is_not_absent() {
     let (MappedSystem { system, mut server }, mut context) =
         (MappedSystem::with(&[]).await, Context::new(ID));
     (context.is_recent, context.booking_id) = (true, Some("1"));
-    let (found, ()) = tokio::join!(system.look_up_with(&context), server.respond(&[(404, "{}")]));
-    assert_eq!(found, LookupResult::Unknown(Unknown::Undecided));
+    let (found, ()) = tokio::join!(system.look_up(&context), server.respond(&[(404, "{}")]));
+    assert_eq!(found, Lookup::Unknown(Fault::NotListedYet));
 }
 
 #[tokio::test]
 async fn a_list_of_bare_ids_does_not_show_absence() {
     let mut mapped = MappedSystem::with(&[("= row.ref", "= row.ref | default(none)")]).await;
-    assert!(matches!(
+    assert_eq!(
         mapped.look_up(&[(200, &list(&[json!(1), json!(2)]))]).await,
-        LookupResult::Unknown(_)
-    ));
+        Lookup::Unknown(EXPRESSION_FAILED)
+    );
 }
 
 #[tokio::test]
@@ -449,7 +456,7 @@ async fn a_refusal_shows_no_secret_that_the_system_quotes() {
     ])
     .await;
     let quoted = r#"{"code":"full","key":"k3y","room":"Ak3y","sent":"YT8+OmszeT8+Pw=="}"#;
-    let SendResult::Refused(refusal) = mapped.create(&json!({}), &[(400, quoted)]).await else {
+    let WriteReply::Refused(refusal) = mapped.create(&json!({}), &[(400, quoted)]).await else {
         panic!()
     };
     assert_eq!(
@@ -465,7 +472,7 @@ async fn a_time_that_the_system_would_take_for_another_is_refused() {
         "at = \"= starts_at | time('%F %R', 'Europe/Berlin')\", name = ",
     )])
     .await;
-    let SendResult::Refused(refusal) =
+    let WriteReply::Refused(refusal) =
         mapped.create(&json!({"starts_at": "2031-10-26T01:30:00Z"}), &[]).await
     else {
         panic!()
@@ -482,8 +489,8 @@ async fn a_change_needs_no_contact_because_it_may_be_erased() {
     let (context, responses) =
         (Context::of(ID, Some(&before), None), [(200, &*found), (200, "{}"), (200, &*found)]);
     assert!(matches!(
-        tokio::join!(system.change_with(&context, "key", &after), server.respond(&responses)).0,
-        SendResult::Done { .. }
+        tokio::join!(system.change(&context, "key", &after), server.respond(&responses)).0,
+        WriteReply::Done { .. }
     ));
 }
 
@@ -493,7 +500,7 @@ async fn nothing_is_sent_after_the_lease_has_ended() {
     context.lease_lasts = &|| false;
     assert_eq!(
         mapped.cancel(&context, &[(200, &list(&[row(1, "booked")]))]).await,
-        SendResult::NoEffect(NoEffect::NoConnection)
+        WriteReply::NoEffect(Fault::LeaseTooShort)
     );
 }
 
@@ -509,7 +516,7 @@ async fn a_token_is_kept_until_it_ends_or_is_rejected() {
         &[absent],
         &[(401, ""), (200, &token("three", 3600)), absent],
     ] {
-        assert_eq!(mapped.look_up(responses).await, LookupResult::NotFound);
+        assert_eq!(mapped.look_up(responses).await, Lookup::NotFound);
     }
     let seen = mapped.server.seen();
     assert!(
@@ -523,7 +530,8 @@ async fn a_token_is_kept_until_it_ends_or_is_rejected() {
     assert_eq!(tokens, ["one", "two", "two", "two", "three"]);
     let rejected =
         mapped.create(&json!({}), &[(401, ""), (400, r#"{"error": "invalid_client"}"#)]).await;
-    assert_eq!(rejected, SendResult::NoEffect(NoEffect::Misconfigured { status: 400 }));
+    let refused = Fault::LoginRefused { status: 400, code: Some("invalid_client".into()) };
+    assert_eq!(rejected, WriteReply::NoEffect(refused));
 }
 
 /// Bookings in the system are found by this form, so it must never change.

@@ -2,7 +2,6 @@
 
 use entity::lifecycle::ERASED_NAME;
 use entity::tables::reservation::Reservation;
-use jobs::booking::adapter::{self, Fault, WriteReply};
 use tokio::io::AsyncWriteExt as _;
 
 use super::*;
@@ -28,13 +27,14 @@ fn row_with(id: u32, fields: &Value) -> Value {
 
 impl MappedSystem {
     /// Looks up, and gets 200 with these lines in its head.
-    async fn look_up_raw(&mut self, head: &str, body: &[u8]) -> LookupResult {
+    async fn look_up_raw(&mut self, head: &str, body: &[u8]) -> Lookup {
         let respond = async {
             let head = format!("HTTP/1.1 200 OK\r\n{head}Content-Length: {}\r\n\r\n", body.len());
             let mut stream = self.server.next_request().await;
             stream.write_all(&[head.as_bytes(), body].concat()).await.unwrap();
         };
-        tokio::join!(self.system.look_up(ID), respond).0
+        let context = worker_context(ID);
+        tokio::join!(self.system.look_up(&context), respond).0
     }
 
     async fn change(
@@ -42,13 +42,9 @@ impl MappedSystem {
         context: &Context<'_>,
         after: &Value,
         responses: &[(u16, &str)],
-    ) -> SendResult {
+    ) -> WriteReply {
         let after = details(after);
-        tokio::join!(
-            self.system.change_with(context, "key", &after),
-            self.server.respond(responses)
-        )
-        .0
+        tokio::join!(self.system.change(context, "key", &after), self.server.respond(responses)).0
     }
 
     fn last_body(&self) -> Value {
@@ -62,14 +58,13 @@ async fn a_system_that_keeps_cancelled_bookings_cannot_lose_one() {
     let (mut mapped, ours) = (MappedSystem::with(&[KEEPS]).await, reservation(&json!({})));
     let (context, none) = (Context::of(ID, None, Some(&ours)), list(&[]));
     let absent = [(200, &*none)];
-    assert!(matches!(mapped.cancel(&context, &absent).await, SendResult::NoEffect(_)));
+    assert_eq!(mapped.cancel(&context, &absent).await, WriteReply::NoEffect(Fault::Missing));
     let changed = mapped.change(&context, &json!({"note": "aisle"}), &absent).await;
-    assert!(matches!(changed, SendResult::NoEffect(_)), "{changed:?}");
+    assert_eq!(changed, WriteReply::NoEffect(Fault::Missing));
     // After a refused cancellation, "not found" would count as cancelled.
-    let (found, ()) =
-        tokio::join!(mapped.system.look_up_with(&context), mapped.server.respond(&absent));
-    assert!(matches!(found, LookupResult::Unknown(_)), "{found:?}");
-    assert_eq!(mapped.look_up(&absent).await, LookupResult::NotFound, "it was never confirmed");
+    let (found, ()) = tokio::join!(mapped.system.look_up(&context), mapped.server.respond(&absent));
+    assert_eq!(found, Lookup::Unknown(Fault::Missing));
+    assert_eq!(mapped.look_up(&absent).await, Lookup::NotFound, "it was never confirmed");
 }
 
 #[tokio::test]
@@ -78,8 +73,8 @@ async fn every_line_of_a_header_counts() {
     let (mut mapped, none) = (MappedSystem::with(&[complete]).await, list(&[]));
     let (next, last) = ("Link: </2>; rel=\"next\"\r\n", "Link: </9>; rel=\"last\"\r\n");
     let found = mapped.look_up_raw(&format!("{next}{last}"), none.as_bytes()).await;
-    assert!(matches!(found, LookupResult::Unknown(_)), "{found:?}");
-    assert_eq!(mapped.look_up_raw(last, none.as_bytes()).await, LookupResult::NotFound);
+    assert_eq!(found, Lookup::Unknown(Fault::ListIncomplete));
+    assert_eq!(mapped.look_up_raw(last, none.as_bytes()).await, Lookup::NotFound);
 }
 
 #[tokio::test]
@@ -88,11 +83,14 @@ async fn a_booking_with_another_id_is_left_to_a_person() {
     let mut context = Context::of(ID, None, Some(&ours));
     let both = list(&[row(2, "booked"), row(1, "booked")]);
     let first = mapped.cancel(&context, &[(200, &both), (200, "{}")]).await;
-    assert!(matches!(first, SendResult::Unknown(_)), "{first:?}");
+    assert_eq!(first, WriteReply::Unknown(Fault::OtherBooking));
 
     context.was_sent = true;
     let copy = list(&[row(1, "cancelled"), row(2, "booked")]);
-    assert!(matches!(mapped.cancel(&context, &[(200, &copy)]).await, SendResult::NoEffect(_)));
+    assert_eq!(
+        mapped.cancel(&context, &[(200, &copy)]).await,
+        WriteReply::NoEffect(Fault::OtherBooking)
+    );
     assert_eq!(mapped.targets(), ["GET /v1/search", "DELETE /v1/bookings/1", "GET /v1/search"]);
 }
 
@@ -109,7 +107,7 @@ async fn a_change_keeps_what_staff_have_changed() {
     let mut context = Context::of(ID, None, Some(&ours));
     context.is_recent = true;
     let result = mapped.change(&context, &after, &[(200, &found), (200, &changed)]).await;
-    assert!(matches!(result, SendResult::Done { .. }), "{result:?}");
+    assert!(matches!(result, WriteReply::Done { .. }), "{result:?}");
     assert_eq!(mapped.last_body(), json!({"at": five, "note": "hi", "version": 4}));
 
     // Right after a change of ours, the other time may be the one before it.
@@ -118,14 +116,14 @@ async fn a_change_keeps_what_staff_have_changed() {
     for was_sent in [false, true] {
         (context.is_recent, context.was_sent) = (true, was_sent);
         let result = mapped.change(&context, &after, &[(200, &found)]).await;
-        assert!(matches!(result, SendResult::NoEffect(_)), "{result:?}");
+        assert_eq!(result, WriteReply::NoEffect(Fault::NotListedYet));
     }
 }
 
 #[tokio::test]
 async fn a_change_tells_the_new_id_of_the_booking() {
     let MappedSystem { system, mut server } = MappedSystem::with(&[]).await;
-    let (system, ours) = (adapter::of(Arc::new(system)), reservation(&json!({})));
+    let ours = reservation(&json!({}));
     let (context, after) = (Context::of(ID, None, Some(&ours)), details(&json!({"note": "hi"})));
     let new = row_with(2, &json!({"note": "hi"}));
     let (before, shown, both) =
@@ -155,7 +153,7 @@ async fn a_day_stands_for_all_its_times() {
         let shown = format!("2031-04-{shown}");
         let changed = row_with(1, &json!({"at": shown})).to_string();
         let result = mapped.change(&context, &after, &[(200, &found), (200, &changed)]).await;
-        assert_eq!(matches!(result, SendResult::Done { .. }), is_done, "{shown}: {result:?}");
+        assert_eq!(matches!(result, WriteReply::Done { .. }), is_done, "{shown}: {result:?}");
     }
 }
 
@@ -170,7 +168,7 @@ async fn an_odd_name_leaves_a_list_readable() {
     ] {
         let found =
             mapped.look_up_raw(head, &[before.as_bytes(), name, after.as_bytes()].concat()).await;
-        assert!(matches!(found, LookupResult::Found(_)), "{head}: {found:?}");
+        assert!(matches!(found, Lookup::Found(_)), "{head}: {found:?}");
     }
 }
 
@@ -194,7 +192,7 @@ async fn a_post_without_a_body_says_so_and_a_semicolon_stays_in_its_segment() {
 #[tokio::test]
 async fn a_cancellation_says_why_its_lookup_did_not_help() {
     let MappedSystem { system, mut server } = MappedSystem::with(&[]).await;
-    let (system, context) = (adapter::of(Arc::new(system)), Context::new(ID));
+    let context = Context::new(ID);
     for (body, expected) in [
         (json!({"rows": [], "next": "page 2"}).to_string(), Fault::ListIncomplete),
         (" ".repeat((1 << 20) + 1), Fault::Unreadable(Some("the body is too long"))),
@@ -213,9 +211,9 @@ async fn any_401_ends_a_token_and_its_lifetime_is_optional() {
     let (token, absent) = ((200, r#"{"access_token": "t"}"#), (404, "{}"));
     // Without a rule, nobody knows whether it has booked, so it is not sent again.
     let created = mapped.create(&json!({}), &[token, (401, "")]).await;
-    assert_eq!(created, SendResult::Unknown(Unknown::Status(401)));
+    assert_eq!(created, WriteReply::Unknown(status_fault(401)));
     for responses in [&[token, absent][..], &[absent], &[(401, ""), token, absent]] {
-        assert_eq!(mapped.look_up(responses).await, LookupResult::NotFound);
+        assert_eq!(mapped.look_up(responses).await, Lookup::NotFound);
     }
     assert_eq!(mapped.targets().iter().filter(|target| *target == "POST /v1/token").count(), 3);
 }
@@ -232,10 +230,10 @@ async fn a_text_that_is_no_number_is_the_error_of_whoever_wrote_it() {
     let caller = json!({"note": "seven"});
     let sent =
         MappedSystem::with(&[("note or omit", "note | int")]).await.create(&caller, &[]).await;
-    assert!(matches!(sent, SendResult::Refused(_)), "{sent:?}");
+    assert!(matches!(sent, WriteReply::Refused(_)), "{sent:?}");
     let edits = [("note or omit", "[note, item.room | int]"), ("room = 7", "room = \"blue\"")];
     let sent = MappedSystem::with(&edits).await.create(&caller, &[]).await;
-    assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
+    assert_eq!(sent, WriteReply::NoEffect(Fault::Expression));
 }
 
 #[tokio::test]
@@ -246,7 +244,7 @@ async fn the_booking_of_an_erased_person_can_be_cancelled() {
     let found = list(&[row(1, "booked")]);
     let sent =
         mapped.cancel(&Context::of(ID, None, Some(&ours)), &[(200, &found), (200, "{}")]).await;
-    assert!(matches!(sent, SendResult::Done { .. }), "{sent:?}");
+    assert!(matches!(sent, WriteReply::Done { .. }), "{sent:?}");
     assert_eq!(mapped.targets()[1], "DELETE /v1/bookings/1?by=erased%40example.invalid");
 }
 
@@ -255,8 +253,11 @@ async fn our_reference_in_another_note_matters_only_without_our_own_row() {
     let (mut mapped, quoting) =
         (MappedSystem::with(&[]).await, json!({"ref": "theirs", "note": ID}));
     let with_ours = list(&[quoting.clone(), row(1, "cancelled")]);
-    assert!(matches!(mapped.look_up(&[(200, &with_ours)]).await, LookupResult::Refused(_)));
-    assert!(matches!(mapped.look_up(&[(200, &list(&[quoting]))]).await, LookupResult::Unknown(_)));
+    assert!(matches!(mapped.look_up(&[(200, &with_ours)]).await, Lookup::Refused(_)));
+    assert_eq!(
+        mapped.look_up(&[(200, &list(&[quoting]))]).await,
+        Lookup::Unknown(EXPRESSION_FAILED)
+    );
 }
 
 #[tokio::test]
@@ -265,13 +266,16 @@ async fn a_cancelled_predecessor_does_not_stand_for_our_booking() {
     let ours = Reservation { booking_id: "2".into(), ..reservation(&json!({})) };
     let context = Context::of(ID, None, Some(&ours));
     let edited = row_with(2, &json!({"ref": format!("{ID} called back")}));
-    for rows in [list(&[row(1, "cancelled")]), list(&[row(1, "cancelled"), edited])] {
+    for (rows, expected) in [
+        (list(&[row(1, "cancelled")]), Fault::Missing),
+        (list(&[row(1, "cancelled"), edited]), EXPRESSION_FAILED),
+    ] {
         let responses = [(200, &*rows)];
         let sent = mapped.cancel(&context, &responses).await;
-        assert!(matches!(sent, SendResult::NoEffect(_)), "{rows}: {sent:?}");
+        assert_eq!(sent, WriteReply::NoEffect(expected.clone()), "{rows}");
         let (found, ()) =
-            tokio::join!(mapped.system.look_up_with(&context), mapped.server.respond(&responses));
-        assert!(matches!(found, LookupResult::Unknown(_)), "{rows}: {found:?}");
+            tokio::join!(mapped.system.look_up(&context), mapped.server.respond(&responses));
+        assert_eq!(found, Lookup::Unknown(expected), "{rows}");
     }
 }
 
@@ -302,7 +306,7 @@ async fn a_predecessor_that_still_shows_as_booked_is_not_cancelled_for_ours() {
     let mut context = Context::of(ID, None, Some(&ours));
     context.is_recent = true;
     let sent = mapped.cancel(&context, &[(200, &list(&[row(1, "booked")]))]).await;
-    assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
+    assert_eq!(sent, WriteReply::NoEffect(Fault::NotListedYet));
 }
 
 /// The response to the last change did not show its new id, so the stored one is the predecessor's.
@@ -314,11 +318,11 @@ async fn nothing_is_cancelled_until_the_search_shows_the_last_change() {
     context.is_recent = true;
     for fields in [json!({"note": "old"}), json!({"note": "new", "state": "cancelled"})] {
         let sent = mapped.cancel(&context, &[(200, &list(&[row_with(1, &fields)]))]).await;
-        assert!(matches!(sent, SendResult::NoEffect(_)), "{fields}: {sent:?}");
+        assert_eq!(sent, WriteReply::NoEffect(Fault::NotListedYet), "{fields}");
     }
     let shown = list(&[row_with(1, &json!({"note": "new"}))]);
     let sent = mapped.cancel(&context, &[(200, &shown), (200, "{}")]).await;
-    assert!(matches!(sent, SendResult::Done { .. }), "{sent:?}");
+    assert!(matches!(sent, WriteReply::Done { .. }), "{sent:?}");
 
     // After a takeover, only a booking with the last change can be the one that we cancelled.
     context.was_sent = true;
@@ -328,8 +332,8 @@ async fn nothing_is_cancelled_until_the_search_shows_the_last_change() {
         let shown = list(&[row_with(1, &json!({"note": note, "state": state}))]);
         let sent = mapped.cancel(&context, &[(200, &shown)]).await;
         let is_right = match sent {
-            SendResult::Done { .. } => is_done,
-            SendResult::NoEffect(_) => !is_done,
+            WriteReply::Done { .. } => is_done,
+            WriteReply::NoEffect(Fault::NotListedYet) => !is_done,
             _ => false,
         };
         assert!(is_right, "{note}, {state}: {sent:?}");
@@ -345,7 +349,7 @@ async fn a_change_back_waits_until_the_search_shows_the_last_change() {
     context.is_recent = true;
     let old = json!({"note": "old"});
     let sent = mapped.change(&context, &old, &[(200, &list(&[row_with(1, &old)]))]).await;
-    assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
+    assert_eq!(sent, WriteReply::NoEffect(Fault::NotListedYet));
 }
 
 #[tokio::test]
@@ -356,12 +360,12 @@ async fn a_repeated_change_waits_unless_the_search_shows_it_or_the_last_one() {
     (context.is_recent, context.was_sent) = (true, true);
     let (first, third) = (json!({"note": "first"}), json!({"note": "third"}));
     let sent = mapped.change(&context, &third, &[(200, &list(&[row_with(1, &first)]))]).await;
-    assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
+    assert_eq!(sent, WriteReply::NoEffect(Fault::NotListedYet));
     let changed = row_with(1, &third).to_string();
     for shown in [&json!({"note": "second"}), &third] {
         let found = list(&[row_with(1, shown)]);
         let sent = mapped.change(&context, &third, &[(200, &found), (200, &changed)]).await;
-        assert!(matches!(sent, SendResult::Done { .. }), "{shown}: {sent:?}");
+        assert!(matches!(sent, WriteReply::Done { .. }), "{shown}: {sent:?}");
     }
 }
 
@@ -370,14 +374,17 @@ async fn a_repeated_change_waits_unless_the_search_shows_it_or_the_last_one() {
 async fn no_array_of_pretix_is_a_refusal() {
     let mut mapped = MappedSystem::of(include_str!("../../../../mappings/pretix.toml")).await;
     let ticket = json!({"item_code": "TICKET"});
-    for text in ["Integrity error, possibly duplicate submission of same order.", "Other words."] {
+    for (text, expected) in [
+        ("Integrity error, possibly duplicate submission of same order.", Fault::Exists),
+        ("Other words.", status_fault(400)),
+    ] {
         let sent = mapped.create(&ticket, &[(400, &json!([text]).to_string())]).await;
-        assert!(matches!(sent, SendResult::Unknown(_)), "{text}: {sent:?}");
+        assert_eq!(sent, WriteReply::Unknown(expected), "{text}");
     }
     let no_currency = r#"["Paid products not supported without a valid currency."]"#;
     assert_eq!(
         mapped.create(&ticket, &[(400, no_currency)]).await,
-        SendResult::NoEffect(NoEffect::Misconfigured { status: 400 })
+        WriteReply::NoEffect(Fault::NotAccepted { status: 400 })
     );
 }
 
@@ -386,7 +393,7 @@ async fn a_change_of_nothing_is_not_sent() {
     let (mut mapped, same) = (MappedSystem::with(&[]).await, json!({"note": "hi"}));
     let (ours, found) = (reservation(&same), list(&[row_with(1, &same)]));
     let sent = mapped.change(&Context::of(ID, None, Some(&ours)), &same, &[(200, &found)]).await;
-    assert!(matches!(sent, SendResult::Done { .. }), "{sent:?}");
+    assert!(matches!(sent, WriteReply::Done { .. }), "{sent:?}");
     assert_eq!(mapped.targets(), ["GET /v1/search"]);
 }
 
@@ -399,5 +406,5 @@ async fn a_field_that_tells_of_a_lag_must_be_readable() {
     context.is_recent = true;
     let found = list(&[row_with(1, &json!({"at": "soon"}))]);
     let sent = mapped.cancel(&context, &[(200, &found)]).await;
-    assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
+    assert_eq!(sent, WriteReply::NoEffect(EXPRESSION_FAILED));
 }

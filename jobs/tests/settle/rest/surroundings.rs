@@ -1,6 +1,6 @@
 //! The provider of the login, and a cache in front of the system.
 
-use jobs::booking::adapter::{Adapter, Fault, Lookup};
+use jobs::booking::adapter::{Adapter as _, Fault, Lookup};
 use jobs::booking::age::with_lookup_stamp;
 use jobs::process::boot_clock::skip_for_test;
 use tokio::io::AsyncWriteExt as _;
@@ -17,7 +17,7 @@ async fn ask(mapped: &mut MappedSystem, status: u16, header: &str, body: &str) -
         }
     };
     let found = tokio::select! {
-        found = Adapter::look_up(&mapped.system, &context) => found,
+        found = mapped.system.look_up(&context) => found,
         () = serve => unreachable!(),
     };
     (found, mapped.server.seen().len() - before)
@@ -106,12 +106,6 @@ async fn an_absence_from_a_cache_proves_nothing() {
         }
         assert_eq!(ask(&mut mapped, status, "Age: 0\r\n", &body).await.0, Lookup::NotFound);
     }
-    // The released trait has no room for the stamp.
-    let cached = b"HTTP/1.1 404 Scripted\r\nConnection: close\r\nAge: 1\r\n\r\n{}";
-    let serve = async { mapped.server.next_request().await.write_all(cached).await.unwrap() };
-    let (found, ()) =
-        tokio::join!(jobs::booking::BookingSystem::look_up(&mapped.system, ID), serve);
-    assert!(matches!(found, jobs::booking::LookupResult::Unknown(_)), "{found:?}");
     let (found, _) = ask(&mut mapped, 200, "Age: 90\r\n", &list(&[row(1, "booked")])).await;
     assert!(matches!(found, Lookup::Found(_)));
 }
