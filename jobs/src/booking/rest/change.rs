@@ -3,20 +3,19 @@
 //! Both look the booking up first. Most systems name a booking by their own id, and some give the
 //! id of a deleted booking to the next one. A repeated request would then hit another guest.
 
-use entity::key::BeforeChange;
 use entity::tables::reservation::Details;
 use serde_json::{Value, json};
 
+use super::change_plan::{ChangePlan, RequestedChange};
+use super::change_reply::{ChangedRow, RowSource};
 use super::mapping::MappedCall;
-use super::pending::change_needs_approval;
-use super::rows::{BookingRow, COMPARED_FIELDS, RowOwner, State};
+use super::rows::{BookingRow, COMPARED_FIELDS, RowOwner};
 use super::rules::{Response, RuleMeaning};
 use super::template::VariableScope;
-use super::{CallFailure, CallPurpose, RestBookingSystem};
-use crate::booking::adapter::{Adapter as _, AppliedChange, Fault, Lookup, WriteReply};
+use super::{CallFailure, CallPurpose, RestBookingSystem, refused};
+use crate::booking::Context;
+use crate::booking::adapter::{Adapter as _, AppliedChange, Fault, WriteReply};
 use crate::booking::age::with_lookup_stamp;
-use crate::booking::freshness::WriteHistory;
-use crate::booking::{Booking, Context, Reason, Refusal, ValuesComparison};
 
 impl RestBookingSystem {
     pub(super) async fn send_change(
@@ -25,166 +24,39 @@ impl RestBookingSystem {
         key: &str,
         after: &Details,
     ) -> Result<WriteReply, CallFailure> {
-        let (call, fields) = self
-            .mapping
-            .change
-            .as_ref()
-            .ok_or_else(|| refused("The booking system cannot change a booking.".into()))?;
-        let before = context.details.ok_or(CallFailure::NoEffect(Fault::NotBuilt))?;
-        let old = json!(before);
-        let new = json!(after);
-        let names =
-            [&old, &new].into_iter().filter_map(Value::as_object).flat_map(|fields| fields.keys());
-        let mut changed =
-            names.filter(|name| *name != "client_reference" && old[name] != new[name]);
-        if let Some(fixed) = changed.find(|name| !fields.contains(name)) {
-            return Err(refused(format!("The booking system cannot change `{fixed}`.")));
-        }
-        if call.is_personal {
-            context.check_guest_not_erased().map_err(CallFailure::Refused)?;
-        }
+        let change = RequestedChange::new(&self.mapping, context, after)?;
         self.check_item_accepts(after, None)?;
         let (rows, context) = &self.find_before_write(context, &COMPARED_FIELDS).await?;
-        let Some(row) = our_active_booking(rows, context)?.cloned() else {
+        let Some(row) = our_active_booking(rows, context)? else {
             return Err(refused("The booking system no longer has this booking.".into()));
         };
-        let differences = row.booking.shown.differences(before);
-        let set = context.fields_to_set(after);
-        let is_edited = differences.iter().any(|field| *field != "note" && set.contains(field));
-        // After a change of nothing here, these fields are all that is left to do.
-        let to_restore: Vec<_> = differences
-            .into_iter()
-            .filter(|field| before == after && set.contains(field))
-            .collect();
-        self.check_restorable(&to_restore)?;
-        // A system may replace the booking at each change. After a change of nothing, no value
-        // would tell the old booking from the new one.
-        if before == after && to_restore.is_empty() {
-            let was_unsent = !context.was_sent;
-            let result = AppliedChange {
-                was_unsent,
-                ..AppliedChange::with_booking_id(Some(row.booking.booking_id))
-            };
-            return Ok(WriteReply::Done { status: 200, result });
-        }
-        let sent = row.booking.shown.values_to_send(after, &set);
-        if call.sends.has("starts_at") {
-            self.check_start_matches_end(&sent, after)?;
-        }
-        let is_pending = row.state == State::Pending;
-        let may_wait = change_needs_approval(context, &row.booking.shown);
-        // The search may not show the approval yet, and then the room decides about a move anew.
-        let moves = set.iter().any(|field| field.ends_with("_at"));
-        if may_wait && moves && !context.was_sent && is_pending && context.is_recent {
-            return Err(CallFailure::NoEffect(Fault::NotListedYet));
-        }
-        let shown = match context.compare(&row.booking.shown) {
-            ValuesComparison::Requested => BeforeChange::AsRequested,
-            _ if is_edited && self.mapping.booking.may_be_pending => BeforeChange::Edited,
-            _ => BeforeChange::Booked,
+        let values = match change.plan(row, context)? {
+            ChangePlan::Send(values) => values,
+            ChangePlan::Skip(result) => return Ok(WriteReply::Done { status: 200, result }),
         };
-        let may_ask_anew = self.mapping.booking.may_be_pending
-            && !is_pending
-            && shown == BeforeChange::AsRequested;
-        let state = match context.before_change {
-            BeforeChange::Booked | BeforeChange::Edited if may_ask_anew && context.was_sent => {
-                BeforeChange::AsRepeated
-            }
-            stored if context.was_sent => stored,
-            _ if is_pending => BeforeChange::Pending,
-            BeforeChange::Pending => shown,
-            // Another replica may not show the edit yet.
-            stored => stored.max(shown),
-        };
-        if may_wait && state != context.before_change {
-            return Err(CallFailure::NoEffect(Fault::StoreFirst(state)));
-        }
-        let scope = self.scope(context, Some(&sent));
+        let scope = self.scope(context, Some(&values));
         let response =
-            self.send_write(&row, CallPurpose::Change, call, &scope, context, key).await?;
-        let status = response.status;
+            self.send_write(row, CallPurpose::Change, change.call, &scope, context, key).await?;
+        let changed = self.read_changed_row(response.body, &scope, context).await;
+        Ok(change.reply(response.status, row, changed.as_ref(), context))
+    }
+
+    /// Reads the booking from the response to a change. If the body is no booking, it looks the
+    /// booking up, because the change may have given it a new id.
+    async fn read_changed_row(
+        &self,
+        body: Option<Value>,
+        scope: &VariableScope,
+        context: &Context<'_>,
+    ) -> Option<ChangedRow> {
         let reference = self.form_of(context.reference);
-        // Some systems accept a change and ignore it. A body that is no booking says nothing.
-        // Systems shorten texts, so a note may differ permanently.
-        let still_differs = |row: &BookingRow| {
-            let differences = row.booking.shown.differences(after);
-            to_restore.iter().any(|field| *field != "note" && differences.contains(field))
-        };
         let read =
-            |body| self.mapping.booking.classify_row(body, &reference, &scope, &COMPARED_FIELDS);
-        let (changed, stamp) = match response.body.map(read) {
-            Some(Ok(RowOwner::We(row))) => (Some(*row), None),
-            // The booking may have a new id.
-            _ => {
-                let (found, stamp) =
-                    with_lookup_stamp(context.now_ms, self.find(context, &[])).await;
-                (found.ok().flatten(), Some(stamp))
-            }
-        };
-        let writes = WriteHistory { answered_at_ms: Some(context.now_ms), ..context.writes };
-        let is_response = stamp.is_none();
-        let is_believed = stamp.is_none_or(|stamp| writes.values_prove_change(stamp));
-        match changed.clone().map(|row| row.into_lookup(context)) {
-            Some(Lookup::Pending(Booking { booking_id, shown })) => {
-                // The old value of a changed field confirms nothing, and a search may show any.
-                let olds = [before, &row.booking.shown.values_to_send(before, &[])];
-                let is_old = |field: &&str| {
-                    !is_response || olds.iter().any(|old| !shown.differences(old).contains(field))
-                };
-                let hidden = Vec::from_iter(set.into_iter().filter(is_old));
-                let booking = Booking { booking_id, shown: shown.without(&hidden) };
-                return Ok(WriteReply::pending(status, booking, context));
-            }
-            Some(Lookup::Declined) => return Ok(WriteReply::Declined),
-            _ => {}
+            |body| self.mapping.booking.classify_row(body, &reference, scope, &COMPARED_FIELDS);
+        if let Some(Ok(RowOwner::We(row))) = body.map(read) {
+            return Some(ChangedRow { row: *row, source: RowSource::Response });
         }
-        let lacks_change =
-            |row: &BookingRow| row.booking.shown.contradicts(before, after) || still_differs(row);
-        if is_response && changed.as_ref().is_some_and(lacks_change) {
-            return Ok(WriteReply::Unknown(Fault::NotShown));
-        }
-        // A response may show the cancelled predecessor, and a search may lag.
-        let is_accepted = is_believed
-            && changed.as_ref().is_some_and(|row| row.is_active() && !lacks_change(row));
-        let waits = may_wait && context.before_change != BeforeChange::Pending;
-        if !is_accepted && waits && self.mapping.booking.may_be_pending {
-            let booking = Booking { shown: row.booking.shown.without(&set), ..row.booking };
-            return Ok(WriteReply::Pending { status, booking, is_shown: false });
-        }
-        let booking_id = changed.filter(BookingRow::is_active).unwrap_or(row).booking.booking_id;
-        Ok(WriteReply::Done { status, result: AppliedChange::with_booking_id(Some(booking_id)) })
-    }
-
-    fn can_change(&self, field: &str) -> bool {
-        self.mapping.change.iter().flat_map(|(_, fields)| fields).any(|name| name == field)
-    }
-
-    /// Refuses if `[change]` cannot put one of these fields back.
-    fn check_restorable(&self, fields: &[&str]) -> Result<(), CallFailure> {
-        // A system that takes only the start moves the end by itself.
-        let follows_start = |field| field == "ends_at" && fields.contains(&"starts_at");
-        match fields.iter().copied().find(|field| !self.can_change(field) && !follows_start(*field))
-        {
-            Some(fixed) => Err(refused(format!(
-                "The booking system shows another `{fixed}`, and cannot change it."
-            ))),
-            None => Ok(()),
-        }
-    }
-
-    /// Refuses if the start to send does not belong to the end that the system shows. `ours` has
-    /// the times of the reservation.
-    fn check_start_matches_end(&self, sent: &Details, ours: &Details) -> Result<(), CallFailure> {
-        let Some((start, end)) = sent.starts_at.zip(sent.ends_at) else { return Ok(()) };
-        // Staff may have moved the booking or extended it, and nothing tells which.
-        let is_guess = !self.mapping.booking.maps_field("starts_at")
-            && ours.ends_at.is_some_and(|ours| ours != end);
-        let shows = match (end < start, is_guess) {
-            (true, _) => "an end before `starts_at`",
-            (false, true) => "another `ends_at`, and no start",
-            (false, false) => return Ok(()),
-        };
-        Err(refused(format!("The booking system shows {shows}. Nothing was sent.")))
+        let (found, stamp) = with_lookup_stamp(context.now_ms, self.find(context, &[])).await;
+        found.ok().flatten().map(|row| ChangedRow { row, source: RowSource::Lookup(stamp) })
     }
 
     pub(super) async fn send_cancellation(
@@ -266,7 +138,7 @@ impl RestBookingSystem {
 
     /// The fields that the search may still show as they were before a change of ours.
     fn lagging_fields(&self, context: &Context<'_>) -> Vec<&'static str> {
-        let may_lag = |field: &&str| self.can_change(field) && context.may_lag_in(field);
+        let may_lag = |field: &&str| self.mapping.can_change(field) && context.may_lag_in(field);
         COMPARED_FIELDS.into_iter().filter(may_lag).collect()
     }
 
@@ -288,10 +160,6 @@ impl RestBookingSystem {
             _ => Err(CallFailure::Unknown(Fault::Unreadable(None))),
         }
     }
-}
-
-fn refused(detail: String) -> CallFailure {
-    CallFailure::Refused(Refusal::before_sending(Reason::Other, detail))
 }
 
 /// The booking that is active. Of several, only the one with the stored id is ours.

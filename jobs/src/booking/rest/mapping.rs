@@ -242,6 +242,10 @@ impl Mapping {
         self.cancel.is_some()
     }
 
+    pub(super) fn can_change(&self, field: &str) -> bool {
+        self.change.iter().flat_map(|(_, fields)| fields).any(|name| name == field)
+    }
+
     /// Whether a 401 means `misconfigured` although no rule says so. With `[login]` it does not,
     /// because the adapter would then repeat the call with a new token.
     pub(super) fn has_default_for_401(&self) -> bool {

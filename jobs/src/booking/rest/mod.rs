@@ -5,6 +5,8 @@
 
 mod ambiguity;
 mod change;
+mod change_plan;
+mod change_reply;
 mod comparisons;
 mod continuity;
 mod document;
@@ -120,6 +122,11 @@ impl<T> From<CallFailure> for WriteReply<T> {
             CallFailure::Unknown(why) => Self::Unknown(why),
         }
     }
+}
+
+/// The adapter refuses the request itself. `detail` is a sentence for the caller.
+fn refused(detail: String) -> CallFailure {
+    CallFailure::Refused(Refusal::before_sending(Reason::Other, detail))
 }
 
 fn log_mapping_error(mistake: &MappingError) {
@@ -299,7 +306,7 @@ impl RestBookingSystem {
         if let Some(why) =
             remarks.unfit.filter(|_| matches!(purpose, CallPurpose::Book | CallPurpose::Change))
         {
-            return Err(CallFailure::Refused(Refusal::before_sending(Reason::Other, why.into())));
+            return Err(refused(why.into()));
         }
         let request =
             request.map_err(|error| CallFailure::NoEffect(report_build_failure(&error)))?;
