@@ -1,0 +1,75 @@
+//! Tests the claim that the system deduplicates.
+
+use super::BookingCheck;
+use super::output::{describe_result, print_step};
+use super::trial::TrialBooking;
+use crate::booking::adapter::{Fault, Lookup, WriteReply};
+
+impl BookingCheck<'_> {
+    pub(super) async fn check_repetition(&self, trial: &mut TrialBooking) -> Result<(), String> {
+        print_step("Sending the same booking again");
+        let result = self.create(trial, true).await;
+        trial.record_booking_id(&result);
+        self.expect_booking(trial).await?;
+        // Any other refusal, such as "full" or 429, says nothing about the next repetition.
+        if !matches!(
+            result,
+            WriteReply::Done { .. }
+                | WriteReply::Pending { .. }
+                | WriteReply::Unknown(Fault::Exists)
+        ) {
+            let advice = if self.mapping_lacks_lookup() {
+                "; write `deduplicates = false`"
+            } else {
+                self.advice_if_mapping("; add a rule `exists`, or write `deduplicates = false`")
+            };
+            return Err(format!(
+                "the repeated booking gave {}, which does not prove that the system \
+                 deduplicates{advice}",
+                describe_result(&result)
+            ));
+        }
+        if !self.settings.capabilities.lookup && !matches!(result, WriteReply::Done { .. }) {
+            return Err(format!(
+                "without a lookup, a repeated request must return its booking, but it gave {}",
+                describe_result(&result)
+            ));
+        }
+        Ok(())
+    }
+
+    /// A proxy may send a request twice. The engine believes a refusal if a lookup then finds
+    /// nothing.
+    pub(super) async fn check_concurrent_duplicates(
+        &self,
+        trial: &mut TrialBooking,
+    ) -> Result<(), String> {
+        print_step(format_args!(
+            "Sending two copies at once under the reference {}",
+            self.system.form_of(&trial.reference)
+        ));
+        trial.may_exist = true;
+        let copy = async || {
+            let result = self.create(trial, true).await;
+            let is_believed = matches!(result, WriteReply::Refused(_))
+                && (!self.settings.capabilities.lookup
+                    || self.look_up(trial).await == Lookup::NotFound);
+            (result, is_believed)
+        };
+        let ((one, one_is_believed), (other, other_is_believed)) = tokio::join!(copy(), copy());
+        trial.record_booking_id(&one);
+        trial.record_booking_id(&other);
+        if one_is_believed && other_is_believed {
+            trial.was_declined = true;
+            return Err(format!("both copies gave {}", describe_result(&one)));
+        }
+        self.expect_booking(trial).await?;
+        if one_is_believed || other_is_believed {
+            return Err(
+                "one copy counts as refused although the other booked; that response must count as \
+                 undecided".into()
+            );
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,172 @@
+//! `booking check`: tries the settings on the booking system, through any adapter. It fails if they
+//! claim more than the system does.
+
+mod book;
+mod cancel;
+mod change;
+mod clash;
+mod clean_up;
+mod duplicates;
+mod look_up;
+mod output;
+mod trial;
+
+use entity::extras::Extras;
+use entity::tables::reservation::Details;
+use program::StopSignal;
+
+use crate::booking::adapter::Adapter;
+use crate::booking::rest::Mapping;
+use crate::booking::transcript;
+use crate::engine::settle::SettleSettings;
+use look_up::is_absent_or_inactive;
+use output::print_step;
+use trial::TrialBooking;
+
+/// The guest of the bookings. The name is not ASCII, because some systems return it in another
+/// character set.
+pub(crate) const GUEST: &str = "Connection Check Jörg";
+const ASCII_GUEST: &str = "Connection Check";
+
+/// What a check that has passed has to add.
+#[derive(Default)]
+pub(crate) struct CheckFindings {
+    /// The system refused [`GUEST`], and booked a name in ASCII.
+    pub(crate) needs_ascii: bool,
+    /// Nobody decided about the booking or its change.
+    pub(crate) was_undecided: bool,
+    /// The id of the booking that stays, because the mapping has no `[cancel]`.
+    pub(crate) kept_id: Option<String>,
+    /// How long the system took to refuse a second booking of the slot.
+    pub(crate) clash_refused_in_ms: Option<i64>,
+}
+
+/// Reads only, unless there is a request to `book`. `items` are requests to look up; without any,
+/// it looks up a bare reference, unless there is a `mapping`. Prints its steps.
+/// After a signal it still cancels its bookings; a second one ends that, too.
+/// With `clash`, it asks for the booked slot under a second reference.
+///
+/// # Errors
+/// One line for each thing that is wrong, and for each booking that is left.
+pub(crate) async fn run(
+    system: &dyn Adapter,
+    settings: &SettleSettings,
+    items: &[Details],
+    book: Option<&(Details, Extras)>,
+    clash: bool,
+    mapping: Option<&Mapping>,
+    stop: &mut StopSignal,
+) -> Result<CheckFindings, Vec<String>> {
+    let check = BookingCheck { system, settings, mapping };
+    let mut trials =
+        book.map(|(details, extras)| [(); 5].map(|()| TrialBooking::new(details, extras)));
+    let mut findings = CheckFindings::default();
+    let (mut wrong, doubts) = transcript::record(async {
+        let steps = async {
+            check.run_read_only_checks(items).await?;
+            let Some(trials) = &mut trials else { return Ok(()) };
+            check.run_writing_checks(trials, clash, &mut findings).await
+        };
+        let mut wrong = Vec::from_iter(
+            stop.unless("the booking system", steps).await.err().map(|error| error.to_string()),
+        );
+        for trial in trials.iter().flatten().filter(|trial| trial.may_exist) {
+            let clean_up = async { Ok::<_, String>(check.clean_up(trial).await) };
+            if !matches!(stop.unless("the cancellation", clean_up).await, Ok(true)) {
+                let reference = system.form_of(&trial.reference);
+                let ids: String = trial.ids.iter().map(|id| format!(" (id {id})")).collect();
+                wrong.push(format!(
+                    "a booking with the reference {reference}{ids} may be left; cancel it in \
+                         the booking system"
+                ));
+            }
+        }
+        wrong
+    })
+    .await;
+    wrong.splice(0..0, doubts);
+    if wrong.is_empty() { Ok(findings) } else { Err(wrong) }
+}
+
+struct BookingCheck<'a> {
+    system: &'a dyn Adapter,
+    settings: &'a SettleSettings,
+    /// A mapping lists the changes that the system can make, and sends no others.
+    mapping: Option<&'a Mapping>,
+}
+
+impl BookingCheck<'_> {
+    fn can_cancel(&self) -> bool {
+        self.mapping.is_none_or(Mapping::has_cancel)
+    }
+
+    fn mapping_lacks_lookup(&self) -> bool {
+        self.mapping.is_some_and(|mapping| !mapping.has_find())
+    }
+
+    const fn advice_if_mapping(&self, advice: &'static str) -> &'static str {
+        if self.mapping.is_some() { advice } else { "" }
+    }
+
+    async fn run_read_only_checks(&self, items: &[Details]) -> Result<(), String> {
+        if self.mapping.is_none() || !items.is_empty() {
+            print_step("Checking the address and the credentials");
+        }
+        self.system.check().await.map_err(|error| error.to_string())?;
+        if self.mapping.is_none() && items.is_empty() {
+            return self.expect_absence(None).await;
+        }
+        for details in items {
+            self.expect_absence(Some(details)).await?;
+        }
+        Ok(())
+    }
+
+    async fn run_writing_checks(
+        &self,
+        [first, in_ascii, rival, successor, second]: &mut [TrialBooking; 5],
+        clash: bool,
+        findings: &mut CheckFindings,
+    ) -> Result<(), String> {
+        let booked = match self.book_and_verify(first).await {
+            Err(why) if first.was_refused && first.details.reserved_by == GUEST => {
+                print_step(format_args!("For \"{GUEST}\", {why}. Trying a name in ASCII"));
+                for trial in [&mut *in_ascii, &mut *rival, &mut *successor, &mut *second] {
+                    trial.details.reserved_by = ASCII_GUEST.into();
+                }
+                self.book_and_verify(in_ascii).await?;
+                // The search has shown a later booking, so it would show this one too.
+                if self.settings.capabilities.lookup
+                    && !is_absent_or_inactive(&self.look_up(first).await)
+                {
+                    return Err(format!("{why}, but the lookup does not confirm that"));
+                }
+                findings.needs_ascii = true;
+                in_ascii
+            }
+            result => result.map(|()| first)?,
+        };
+        // A booking that waits need not block its slot.
+        if clash && !booked.is_pending {
+            findings.clash_refused_in_ms = self.try_conflicting_booking(rival).await?;
+            self.expect_booking(booked).await?;
+        }
+        self.read_and_change(booked).await?;
+        findings.was_undecided = booked.is_pending;
+        if !self.can_cancel() {
+            findings.kept_id = booked.ids.first().cloned();
+            booked.may_exist = false;
+            return Ok(());
+        }
+        if self.mapping_lacks_lookup() {
+            self.cancel_and_check_id_reuse(booked, successor).await?;
+        } else {
+            self.cancel_twice(booked).await?;
+        }
+        if self.settings.capabilities.idempotent {
+            self.check_concurrent_duplicates(second).await
+        } else {
+            Ok(())
+        }
+    }
+}
