@@ -18,7 +18,16 @@ const BODY_LIMIT: usize = 1500;
 #[derive(Default)]
 struct Transcript {
     secrets: Secrets,
-    doubts: BTreeSet<String>,
+    findings: AdapterFindings,
+}
+
+/// What the adapter has noticed during a check, one line for each thing.
+#[derive(Default)]
+pub(crate) struct AdapterFindings {
+    /// These make the check fail.
+    pub(crate) problems: BTreeSet<String>,
+    /// These may be mistakes, but the check passes.
+    pub(crate) unproven: BTreeSet<String>,
 }
 
 tokio::task_local! {
@@ -26,10 +35,10 @@ tokio::task_local! {
     static RESPONSE_IS_SECRET: ();
 }
 
-/// Prints the calls of `work`. Returns its result and the doubts of the adapter.
-pub(crate) async fn record<T>(work: impl Future<Output = T>) -> (T, BTreeSet<String>) {
+/// Prints the calls of `work`.
+pub(crate) async fn record<T>(work: impl Future<Output = T>) -> (T, AdapterFindings) {
     TRANSCRIPT
-        .scope(RefCell::default(), async { (work.await, TRANSCRIPT.with(RefCell::take).doubts) })
+        .scope(RefCell::default(), async { (work.await, TRANSCRIPT.with(RefCell::take).findings) })
         .await
 }
 
@@ -53,7 +62,15 @@ pub(super) fn print_note(line: impl Display) {
 pub(super) fn record_problem(line: impl Display) -> bool {
     print_note(&line);
     TRANSCRIPT
-        .try_with(|transcript| transcript.borrow_mut().doubts.insert(line.to_string()))
+        .try_with(|transcript| transcript.borrow_mut().findings.problems.insert(line.to_string()))
+        .is_ok()
+}
+
+/// Records something that the check calls `NOT PROVEN`. Returns false if no check runs.
+pub(super) fn record_unproven(line: impl Display) -> bool {
+    print_note(&line);
+    TRANSCRIPT
+        .try_with(|transcript| transcript.borrow_mut().findings.unproven.insert(line.to_string()))
         .is_ok()
 }
 

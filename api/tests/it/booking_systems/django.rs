@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::own_systems::{
-    BY_ROOM, LISTED, LITERAL, TutorialFile, expect_failure, expect_unsettled, request,
+    BY_ROOM, COMPLETE, LISTED, LITERAL, TutorialFile, expect_failure, expect_unsettled, request,
 };
 use crate::common::process::{Process, Program};
 use crate::support::gateway::{Call, Fault, Gateway};
@@ -16,6 +16,7 @@ tests!("needs Django": sqlite [
     with_a_filter_the_search_recovers_a_lost_response,
     without_a_filter_the_check_fails_and_nothing_books_twice,
     a_list_by_room_with_a_literal_complete_books_once,
+    an_ignored_page_size_books_once,
     the_files_without_a_search_book_once,
 ]);
 
@@ -122,6 +123,14 @@ async fn a_list_by_room_with_a_literal_complete_books_once(case: &Case) {
     let service = django.program("api", TutorialFile::Search, &edits).start().await;
     django.expect_no_proof_of_absence(&service).await;
     expect_failure(&django.check(TutorialFile::Search, &edits).await, "shows a further page");
+}
+
+async fn an_ignored_page_size_books_once(case: &Case) {
+    let django = Django::with_30_bookings(case, DjangoFilter::Installed).await;
+    let page_size = ("[find]", "[find]\nquery.page_size = 100");
+    let edits = [BY_ROOM, page_size, (COMPLETE, "body.results | length < 100")];
+    let service = django.program("api", TutorialFile::Search, &edits).start().await;
+    django.expect_no_proof_of_absence(&service).await;
 }
 
 async fn the_files_without_a_search_book_once(case: &Case) {

@@ -106,8 +106,9 @@ pub(super) fn compare(chain: &Value, is_strict: bool, needs_numbers: &str) -> Re
         let has_no_order = is_order && is_mixed && (is_strict || (has_text && has_number));
         if has_no_order && (left.is_none() || right.is_none()) {
             return Err(filter_error(
-                "it compares with null, which may mean \"not counted\"; compare the number of rows \
-                 with the page size instead, as in `body.results | length < 100`",
+                "it compares with null, which may mean \"not counted\"; test the system's own sign \
+                 of a further page, as in `body.next is none`. Only if it has none, compare the \
+                 number of rows with the page size that it really uses",
             ));
         }
         let has_boolean = left.kind() == ValueKind::Bool || right.kind() == ValueKind::Bool;

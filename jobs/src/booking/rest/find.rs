@@ -74,14 +74,7 @@ impl RestBookingSystem {
         if has_others && self.mapping.searches_by_reference() {
             paging::report_ignored_filter(complete);
         }
-        // Beside our rows alone, a total may count all bookings of the system, not those found.
-        let complete = if ours.len() < row_count
-            && paging::detect_unexpected_next_page(complete, &response, row_count)
-        {
-            Ok(false)
-        } else {
-            complete.is_true(&response.scope)
-        };
+        let complete = self.mapping.is_list_complete(complete, &response, row_count, ours.len());
         let (standing, mut ended): (Vec<_>, Vec<_>) =
             ours.into_iter().partition(BookingRow::is_active);
         if standing.len() > 1 {

@@ -17,6 +17,7 @@ mod language;
 mod login;
 mod mapping;
 mod paging;
+mod paging_conventions;
 mod pending;
 mod reference;
 mod remarks;

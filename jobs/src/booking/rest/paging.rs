@@ -1,14 +1,148 @@
-//! Guards a literal `complete = true`. If the list has pages after all, a booking on the second
-//! page counts as absent, and the service books it again.
+//! Guards the claim of `complete` that a list has no further page. If it has one after all, a
+//! booking on that page counts as absent, and the service books it again.
+//!
+//! Some systems always send a next link, and some count other things in their total. So a running
+//! service overrules the file only on strong evidence, and `booking check` names every doubt.
+
+use std::sync::Once;
 
 use serde_json::Value;
 
+use super::document::TomlNode;
+use super::paging_conventions::{CONVENTIONS, Convention, Page, PageSign};
 use super::rules::{Response, RuleMeaning};
 use super::template::Template;
+use super::uses::UsedVariables;
 use super::{Mapping, MappingError, warnings};
 use crate::booking::transcript;
 
+/// The field `complete` of a rule.
+#[derive(Debug)]
+pub(super) struct Complete {
+    condition: Template,
+    /// The expression without its `=`. Empty for a literal.
+    source: String,
+    warning: Once,
+}
+
+/// What a response says about a list that the file calls complete.
+#[derive(Debug, PartialEq, Eq)]
+enum Verdict {
+    Believed,
+    /// This list has no further page, but `complete` would overlook one.
+    Unproven(&'static Convention),
+    /// The response shows a further page, but this system may always do so.
+    Doubted(&'static Convention),
+    /// A next link and a total agree that rows are missing.
+    Overruled(&'static Convention),
+    /// This header or field contradicts a literal `true`.
+    LiteralOverruled(&'static str),
+}
+
+impl Complete {
+    pub(super) fn read(
+        node: TomlNode,
+        names: &[&str],
+        uses: &mut UsedVariables,
+    ) -> Result<Self, MappingError> {
+        let source = node.text().unwrap_or_default().replacen('=', "", 1).trim().to_owned();
+        let condition = Template::read_condition(node, names, uses, true)?;
+        Ok(Self { condition, source, warning: Once::new() })
+    }
+
+    fn judge(&self, page: &Page<'_>) -> Verdict {
+        let with_sign = |sign| CONVENTIONS.iter().filter(move |it| page.sign(it) == Some(sign));
+        let is_named = |convention: &Convention| convention.is_named_in(&self.source);
+        let further_page = with_sign(PageSign::FurtherPage).next();
+        // Beside our rows alone, a total may count all bookings of the system, not those found.
+        let has_other_rows = page.own_row_count < page.row_count;
+        if has_other_rows && !self.source.eq_ignore_ascii_case("true") {
+            if self.condition.is_literal_true()
+                && let Some(sign) = page.sign_against_literal()
+            {
+                return Verdict::LiteralOverruled(sign);
+            }
+            if let Some(convention) = further_page
+                && page.has_total_above_rows()
+            {
+                return Verdict::Overruled(convention);
+            }
+        }
+        match further_page {
+            Some(_) if with_sign(PageSign::FurtherPage).any(is_named) => Verdict::Believed,
+            Some(convention) => Verdict::Doubted(convention),
+            None if with_sign(PageSign::LastPage).any(is_named) => Verdict::Believed,
+            None => {
+                with_sign(PageSign::LastPage).next().map_or(Verdict::Believed, Verdict::Unproven)
+            }
+        }
+    }
+
+    fn describe_unread_field(&self, convention: &Convention) -> MappingError {
+        let Convention { name, field, complete, .. } = convention;
+        self.condition.place.error(format!(
+            "does not read `{}`, with which {name} shows a further page, so a booking on that page \
+             would be made again. Write complete = \"= {complete}\"",
+            field.join(".")
+        ))
+    }
+
+    fn report_further_page(&self, page: &Page<'_>, evidence: &str) {
+        let advice =
+            match CONVENTIONS.iter().find(|it| page.sign(it) == Some(PageSign::FurtherPage)) {
+                Some(convention) => format!("write complete = \"= {}\"", convention.complete),
+                None => "let `complete` test for that".into(),
+            };
+        let what = format!(
+            "{evidence} in the response shows a further page, so this list proves no booking \
+             absent. Make the search fit one page, and {advice}. Only if this list never has a \
+             second page, write complete = \"= true\""
+        );
+        warnings::report_mapping_problem("further page", self.condition.place.error(what));
+    }
+}
+
 impl Mapping {
+    /// Whether a booking that the list lacks is absent. It reports each doubt about `complete`.
+    pub(super) fn is_list_complete(
+        &self,
+        complete: &Complete,
+        response: &Response,
+        row_count: usize,
+        own_row_count: usize,
+    ) -> Result<bool, MappingError> {
+        if !complete.condition.is_true(&response.scope)? {
+            return Ok(false);
+        }
+        let headers = &response.scope.json_of("headers");
+        let body = response.body.as_ref().unwrap_or(&Value::Null);
+        let page = Page { headers, body, row_count, own_row_count };
+        let verdict = complete.judge(&page);
+        match verdict {
+            Verdict::Believed => {}
+            // The bookings of one reference never fill a page.
+            Verdict::Unproven(_) if self.searches_by_reference() => {}
+            Verdict::Unproven(convention) => {
+                transcript::record_unproven(complete.describe_unread_field(convention));
+            }
+            Verdict::Doubted(convention) => {
+                let doubt = complete.describe_unread_field(convention);
+                if !transcript::record_unproven(&doubt) {
+                    complete.warning.call_once(|| tracing::warn!("BOOKING_MAPPING: {doubt}"));
+                }
+            }
+            Verdict::Overruled(convention) => {
+                let field = convention.field.join(".");
+                complete
+                    .report_further_page(&page, &format!("is true, but `{field}` with the total"));
+            }
+            Verdict::LiteralOverruled(sign) => {
+                complete.report_further_page(&page, &format!("is always true, but `{sign}`"));
+            }
+        }
+        Ok(!matches!(verdict, Verdict::Overruled(_) | Verdict::LiteralOverruled(_)))
+    }
+
     pub(super) fn searches_by_reference(&self) -> bool {
         self.find.as_ref().is_some_and(|find| find.sends.unsliced.has("reference"))
     }
@@ -18,8 +152,8 @@ impl Mapping {
     pub(crate) fn pagination_warning(&self) -> Option<MappingError> {
         let find = self.find.as_ref().filter(|_| !self.searches_by_reference())?;
         find.rules.iter().find_map(|rule| match &rule.meaning {
-            RuleMeaning::List { complete, .. } if complete.is_literal_true() => {
-                Some(complete.place.error(
+            RuleMeaning::List { complete, .. } if complete.condition.is_literal_true() => {
+                Some(complete.condition.place.error(
                     "is always true, but [find] does not search by `reference`, so a second page \
                      would book twice. If this list can have pages, let `complete` test for the \
                      last one",
@@ -31,7 +165,7 @@ impl Mapping {
 }
 
 /// Fails `booking check`. A running service warns only if no expression tests for a further page.
-pub(super) fn report_ignored_filter(complete: &Template) {
+pub(super) fn report_ignored_filter(Complete { condition: complete, .. }: &Complete) {
     const IGNORED: &str = "the search for one reference returns bookings with others, so the system \
          ignores the filter of [find]";
     if complete.is_literal_true() {
@@ -39,74 +173,5 @@ pub(super) fn report_ignored_filter(complete: &Template) {
         warnings::report_mapping_problem("ignored filter", complete.place.error(what));
     } else {
         transcript::record_problem(IGNORED);
-    }
-}
-
-/// Whether a response with this many rows disproves a literal `complete = true`. It reports that.
-pub(super) fn detect_unexpected_next_page(
-    complete: &Template,
-    response: &Response,
-    row_count: usize,
-) -> bool {
-    if !complete.is_literal_true() {
-        return false;
-    }
-    let body = response.body.as_ref().unwrap_or(&Value::Null);
-    let headers = response.scope.json_of("headers");
-    let Some(sign) = sign_of_further_page(&headers, body, row_count) else { return false };
-    let what = format!(
-        "is always true, but `{sign}` in the response shows a further page, so this list proves no \
-         booking absent. Make the search fit one page, and let `complete` test for that"
-    );
-    warnings::report_mapping_problem("further page", complete.place.error(what));
-    true
-}
-
-/// Returns the name of the header or field. It knows only the most common ways of paging.
-fn sign_of_further_page(headers: &Value, body: &Value, row_count: usize) -> Option<&'static str> {
-    if headers["link"].as_str().is_some_and(links_to_next) {
-        return Some("Link");
-    }
-    if body["next"].as_str().is_some_and(|next| !next.is_empty()) {
-        return Some("next");
-    }
-    let row_count = u64::try_from(row_count).ok()?;
-    ["count", "total"].into_iter().find(|name| body[name].as_u64().is_some_and(|n| n > row_count))
-}
-
-/// Reads a `Link` header (RFC 8288), in which one `rel` may have several words.
-fn links_to_next(link: &str) -> bool {
-    let parameters = link.split([';', ',']).filter_map(|parameter| parameter.split_once('='));
-    parameters
-        .filter(|(name, _)| name.trim().eq_ignore_ascii_case("rel"))
-        .flat_map(|(_, words)| words.split([' ', '"', '\'']))
-        .any(|word| word.eq_ignore_ascii_case("next"))
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::sign_of_further_page;
-
-    #[test]
-    fn the_common_signs_of_a_further_page_are_read() {
-        for (link, body, sign) in [
-            (r#"</b?page=1>; rel="first", </b?page=2>; rel="next""#, json!([]), Some("Link")),
-            ("</b?page=2>;REL=Next", json!([]), Some("Link")),
-            (r#"</b?page=2>; rel="last next""#, json!([]), Some("Link")),
-            (r#"</next?rel=next>; rel="prev"; title="next""#, json!([]), None),
-            ("", json!({"next": "abc"}), Some("next")),
-            ("", json!({"count": 3}), Some("count")),
-            ("", json!({"count": 2, "total": 3}), Some("total")),
-            ("", json!({"next": "", "count": 2, "total": 19.5}), None),
-            ("", json!({"next": null, "room": {"total": 3}}), None),
-        ] {
-            assert_eq!(
-                sign_of_further_page(&json!({"link": link}), &body, 2),
-                sign,
-                "{link} {body}"
-            );
-        }
     }
 }

@@ -6,6 +6,7 @@ use serde_json::{Map, Value, json};
 
 use super::CallFailure;
 use super::document::{MappingError, SourceLocation, TomlNode};
+use super::paging::Complete;
 use super::template::{Template, VariableScope};
 use super::uses::UsedVariables;
 use crate::booking::adapter::Fault;
@@ -39,7 +40,7 @@ pub(super) enum RuleMeaning {
     },
     List {
         rows: Template,
-        complete: Template,
+        complete: Complete,
     },
     Absent,
     Done,
@@ -130,14 +131,13 @@ impl Rule {
                 rows: computed(
                     table.required("rows", "the list of bookings, such as \"= body.results\"")?,
                 )?,
-                complete: Template::read_condition(
+                complete: Complete::read(
                     table.required(
                         "complete",
                         "whether there is no further page, such as \"= body.next is none\"",
                     )?,
                     &names,
                     uses,
-                    true,
                 )?,
             },
             "absent" => RuleMeaning::Absent,

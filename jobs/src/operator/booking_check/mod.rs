@@ -39,6 +39,8 @@ pub(crate) struct CheckFindings {
     pub(crate) kept_id: Option<String>,
     /// How long the system took to refuse a second booking of the slot.
     pub(crate) clash_refused_in_ms: Option<i64>,
+    /// Parts of the mapping that may be wrong, although no step has failed.
+    pub(crate) unproven: Vec<String>,
 }
 
 /// Reads only, unless there is a request to `book`. `items` are requests to look up; without any,
@@ -61,7 +63,7 @@ pub(crate) async fn run(
     let mut trials =
         book.map(|(details, extras)| [(); 5].map(|()| TrialBooking::new(details, extras)));
     let mut findings = CheckFindings::default();
-    let (mut wrong, doubts) = transcript::record(async {
+    let (mut wrong, noticed) = transcript::record(async {
         let steps = async {
             check.run_read_only_checks(items).await?;
             let Some(trials) = &mut trials else { return Ok(()) };
@@ -84,7 +86,11 @@ pub(crate) async fn run(
         wrong
     })
     .await;
-    wrong.splice(0..0, doubts);
+    wrong.splice(0..0, noticed.problems);
+    findings.unproven.extend(noticed.unproven);
+    findings
+        .unproven
+        .extend(mapping.and_then(Mapping::pagination_warning).map(|it| it.to_string()));
     if wrong.is_empty() { Ok(findings) } else { Err(wrong) }
 }
 

@@ -77,19 +77,6 @@ pub async fn run(
 pub(super) async fn check(
     booking: &BookingArgs,
     keys: &KeyArgs,
-    arguments: &CheckArgs,
-    stop: &mut StopSignal,
-) -> Result<String, Box<dyn Error>> {
-    let conclusion = try_settings(booking, keys, arguments, stop).await?;
-    Ok(match booking.rest.mapping().and_then(|mapping| mapping.pagination_warning()) {
-        Some(doubt) => format!("{conclusion}\nNOT PROVEN: {doubt}."),
-        None => conclusion,
-    })
-}
-
-async fn try_settings(
-    booking: &BookingArgs,
-    keys: &KeyArgs,
     CheckArgs { book, with, clash }: &CheckArgs,
     stop: &mut StopSignal,
 ) -> Result<String, Box<dyn Error>> {
@@ -150,29 +137,38 @@ async fn try_settings(
         wrong.iter().flat_map(|text| text.lines()).for_each(print_error);
         "the check failed"
     })?;
-    if book.is_none() {
-        if mapping.is_some() && items.is_empty() {
-            return Ok(
-                "NOT PROVEN: [find] needs an item, and the file lists none, so nothing was \
-                       sent. Add --book ITEM."
-                    .into(),
-            );
+    let mut lines = vec![match request {
+        Some((details, _)) => {
+            format_findings(&findings, settings.capabilities, details.starts_at.is_some(), *clash)
         }
-        // The check of OCTO has read the products.
-        let probe = wrong_path_gives_not_found(booking, &address, items.first());
-        if booking.protocol() != Protocol::Octo && stop.unless("the booking system", probe).await? {
-            return Ok(format!(
-                "NOT PROVEN: {address} says that an unused reference is absent, but so does a \
-                 wrong path.\nOnly --book ITEM shows whether BOOKING_URL is right."
-            ));
-        }
-        return Ok(
-            "OK: the system answers lookups.\nNot verified: that a lookup finds a booking, and all \
-             that writes. Add --book ITEM.".into()
-        );
+        None => conclude_read_only_check(booking, &address, items.first(), stop).await?,
+    }];
+    lines.extend(findings.unproven.iter().map(|doubt| format!("NOT PROVEN: {doubt}.")));
+    Ok(lines.join("\n"))
+}
+
+/// What a check without `--book` has proven. `item` is a request that it has looked up.
+async fn conclude_read_only_check(
+    booking: &BookingArgs,
+    address: &str,
+    item: Option<&Details>,
+    stop: &mut StopSignal,
+) -> Result<String, Box<dyn Error>> {
+    if booking.rest.mapping().is_some() && item.is_none() {
+        return Ok("NOT PROVEN: [find] needs an item, and the file lists none, so nothing was \
+                   sent. Add --book ITEM."
+            .into());
     }
-    let has_times = request.is_some_and(|(details, _)| details.starts_at.is_some());
-    Ok(format_findings(&findings, settings.capabilities, has_times, *clash))
+    // The check of OCTO has read the products.
+    let probe = wrong_path_gives_not_found(booking, address, item);
+    if booking.protocol() != Protocol::Octo && stop.unless("the booking system", probe).await? {
+        return Ok(format!(
+            "NOT PROVEN: {address} says that an unused reference is absent, but so does a wrong \
+             path.\nOnly --book ITEM shows whether BOOKING_URL is right."
+        ));
+    }
+    Ok("OK: the system answers lookups.\nNot verified: that a lookup finds a booking, and all that \
+        writes. Add --book ITEM.".into())
 }
 
 /// What a check with `--book` has proven, and what it has not.

@@ -1,6 +1,7 @@
 //! In-house booking APIs, connected with the files of `docs/connect/rest.md`. The mock here has the
 //! routes of that page's practice system, and two rows per page.
 
+mod paging;
 mod requests;
 mod searches;
 mod without_find;
@@ -14,8 +15,9 @@ use crate::support::prelude::*;
 use crate::support::real_systems::Edits;
 use crate::support::service::{Exit, Setup};
 
-const COMPLETE: &str = "body.results | length <= 1";
-pub(super) const LITERAL: (&str, &str) = ("\"= body.results | length <= 1\"", "true");
+pub(super) const COMPLETE: &str = "body.results | length <= 1 and not (body.next | default(none))";
+pub(super) const LITERAL: (&str, &str) =
+    ("\"= body.results | length <= 1 and not (body.next | default(none))\"", "true");
 pub(super) const LISTED: (&str, &str) = ("[items.\"*\"]", "[items.A]");
 pub(super) const BY_ROOM: (&str, &str) =
     ("query.reference = \"= reference\"", "query.room = \"= item_code\"");
@@ -109,6 +111,9 @@ struct MockState {
     reuses_ids: bool,
     /// The list has only `results`, without `count`.
     hides_count: bool,
+    /// Further fields of the list.
+    paging: Option<Value>,
+    link: &'static str,
     troubles: VecDeque<Trouble>,
     /// The method and the target of each call.
     calls: Vec<String>,
@@ -125,7 +130,11 @@ impl MockState {
         if call.starts_with("GET") {
             let page = json!({"results": Vec::from_iter(self.rows.iter().take(2))});
             let count = (!self.hides_count).then_some(self.rows.len());
-            return Some((200, changed(&page, json!({"count": count}))));
+            let mut page = changed(&page, json!({"count": count}));
+            for (name, value) in self.paging.iter().flat_map(|it| it.as_object().unwrap()) {
+                page[name] = value.clone();
+            }
+            return Some((200, page));
         }
         let trouble = self.troubles.pop_front();
         if let Some(Trouble::Status(status)) = trouble {
@@ -163,7 +172,9 @@ async fn serve(state: Arc<Mutex<MockState>>, mut wire: HttpConnection) {
     while let Ok(request) = wire.read(UnframedBody::Empty).await {
         let Some((status, body)) = state.lock().unwrap().respond(&request) else { continue };
         let count = state.lock().unwrap().rows.len();
+        let link = state.lock().unwrap().link;
         let headers = [
+            ("Link", link),
             ("X-Has-More", if count > 2 { "True" } else { "false" }),
             ("X-More", if count > 2 { "yes" } else { "no" }),
             ("X-Offset", "1"),
