@@ -52,6 +52,7 @@ test-slow: tools ## run what `make test` leaves out: PostgreSQL, model checker, 
 tools:
 	@.ci/needs 'ls /usr/lib/postgresql/*/bin/initdb || command -v initdb' postgresql \
 		-- 'ls /usr/sbin/pgbouncer || command -v pgbouncer' pgbouncer \
+		-- 'ls /usr/sbin/nginx || command -v nginx' nginx-light \
 		-- 'promtool --version' prometheus \
 		-- 'npm --version' nodejs npm \
 		-- 'python3 -c "import ensurepip"' python3 python3-venv \
@@ -76,7 +77,7 @@ test-docs: build tools ## run the commands, cron lines and nginx.conf of the pag
 	.ci/readme --zsh README.ja.md
 	.ci/readme docs/operate/jobs.md
 	BOOKING_PROTOCOL=octo .ci/readme docs/connect/octo.md
-	.ci/needs 'command -v sqlite3' sqlite3 -- 'ls /usr/sbin/nginx || command -v nginx' nginx-light
+	.ci/needs 'command -v sqlite3' sqlite3
 	.ci/nginx
 	bash -c 'source .ci/python && .ci/credentials'
 	.ci/with-postgres bash -c '.ci/readme docs/start/idempotency.md && .ci/readme docs/start/idempotency.ja.md'

@@ -38,6 +38,8 @@ from django.contrib.auth.models import User
 from django.core.management import call_command
 from django.core.validators import MaxValueValidator
 from django.db import connection, models
+from django.http import HttpResponse
+from django.urls import path
 from rest_framework import routers, serializers, viewsets
 from rest_framework.authtoken.models import Token
 
@@ -76,7 +78,7 @@ class BookingViewSet(viewsets.ModelViewSet):
 
 router = routers.SimpleRouter()
 router.register("bookings", BookingViewSet)
-urlpatterns = router.urls
+urlpatterns = [*router.urls, path("health/", lambda request: HttpResponse("ok"))]
 
 if __name__ == "__main__":
     call_command("migrate", verbosity=0)

@@ -34,6 +34,12 @@ pub trait Adapter: std::fmt::Debug + Send + Sync {
         Ok(())
     }
 
+    /// Sends the health check that precedes this adapter's writes, for `booking check`.
+    #[doc(hidden)]
+    async fn check_health(&self) -> Result<(), Fault> {
+        Ok(())
+    }
+
     /// Asks for a booking, or for a hold that [`Adapter::confirm`] turns into one.
     async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> WriteReply<Created>;
 

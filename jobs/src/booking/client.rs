@@ -184,11 +184,21 @@ impl Client {
         reply
     }
 
-    async fn send_and_read(
+    /// Sends a health check past caches. It reads no body, so neither its size nor its coding counts.
+    pub(super) async fn send_for_status(
         &self,
         request: RequestBuilder,
-        limit_bytes: usize,
-    ) -> Result<HttpReply, TransportFailure> {
+    ) -> Result<u16, TransportFailure> {
+        if let Some(described) = transcript::describe(&request) {
+            transcript::print_note(described);
+        }
+        let status = self.send_for_head(with_no_cache_header(request)?).await?.status().as_u16();
+        transcript::print_note(format_args!("< {status}"));
+        Ok(status)
+    }
+
+    /// Returns the response before its body is read.
+    async fn send_for_head(&self, request: RequestBuilder) -> Result<Response, TransportFailure> {
         traffic::count_request();
         let began = BootInstant::now();
         let response =
@@ -200,12 +210,21 @@ impl Client {
                 None => classify_error(&e),
             })?;
         self.reuse.record_response();
+        if response.status() == 429 {
+            traffic::record_retry_after(retry_after_s(response.headers()));
+        }
+        Ok(response)
+    }
+
+    async fn send_and_read(
+        &self,
+        request: RequestBuilder,
+        limit_bytes: usize,
+    ) -> Result<HttpReply, TransportFailure> {
+        let response = self.send_for_head(request).await?;
         let status = response.status();
         let retry_after_s = retry_after_s(response.headers());
         let json = is_json(response.headers());
-        if status == 429 {
-            traffic::record_retry_after(retry_after_s);
-        }
         let headers = response.headers().clone();
         self.age_detector.observe(&headers);
         let body = read_limited(response, limit_bytes).await.map_err(TransportFailure::Unknown)?;

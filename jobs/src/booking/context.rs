@@ -30,6 +30,8 @@ pub struct Context<'a> {
     pub is_recent: bool,
     /// An earlier request of this key may have had an effect.
     pub was_sent: bool,
+    /// `booking check` sends a copy of a request. A health check would keep two copies apart.
+    pub(crate) is_duplicate: bool,
     /// The caller tells a pending booking from an unknown outcome.
     pub awaits_decision: bool,
     /// The booking with `booking_id` was shown as pending after a write of this key.
@@ -76,6 +78,7 @@ impl<'a> Context<'a> {
             booking_id: None,
             is_recent: false,
             was_sent: false,
+            is_duplicate: false,
             awaits_decision: false,
             is_waiting: false,
             before_change: BeforeChange::Booked,

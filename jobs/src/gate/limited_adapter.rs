@@ -80,6 +80,10 @@ impl Adapter for LimitedAdapter {
         self.booking.check().await
     }
 
+    async fn check_health(&self) -> Result<(), Fault> {
+        self.call(self.booking.check_health()).await?
+    }
+
     async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> WriteReply<Created> {
         self.call(self.booking.create(new, context)).await.unwrap_or_else(WriteReply::NoEffect)
     }

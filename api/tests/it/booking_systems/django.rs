@@ -18,6 +18,7 @@ tests!("needs Django": sqlite [
     a_list_by_room_with_a_literal_complete_books_once,
     an_ignored_page_size_books_once,
     the_files_without_a_search_book_once,
+    an_outage_of_a_minute_behind_nginx_needs_no_operator,
 ]);
 
 #[derive(Clone, Copy, PartialEq)]
@@ -30,7 +31,7 @@ struct Django<'a> {
     case: &'a Case,
     port: u16,
     gateway: Gateway,
-    _process: Process,
+    process: Process,
 }
 
 impl<'a> Django<'a> {
@@ -47,7 +48,7 @@ impl<'a> Django<'a> {
         let mut program = Program::new(python, settings, case.folder(), "django");
         program.arguments = vec![path("docs/connect/practice_system.py"), port.to_string()];
         let gateway = Gateway::to(port).await;
-        let django = Self { case, port, gateway, _process: Process::start(program) };
+        let django = Self { case, port, gateway, process: Process::start(program) };
         let connects = async || tokio::net::TcpStream::connect(("127.0.0.1", port)).await.ok();
         eventually("Django listens", connects).await;
         for _ in 0..30 {
@@ -159,4 +160,48 @@ async fn the_files_without_a_search_book_once(case: &Case) {
         service.delete(&id).await.expect_problem(422, "booking-rejected");
         assert_eq!((django.gateway.pending(), django.count().await), (0, 33));
     }
+}
+
+/// Starts nginx in front of this port, and returns its own.
+async fn nginx_before(case: &Case, upstream: u16) -> (Process, u16) {
+    let paths = ["/usr/sbin/nginx", "/usr/bin/nginx", "/usr/local/bin/nginx"].map(Path::new);
+    let path = paths.iter().find(|path| path.exists()).expect("nginx is missing: run `make tools`");
+    let port = free_port();
+    let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
+    let temporary = temporary.map(|name| format!("{name}_temp_path {name};")).concat();
+    let settings = format!(
+        "daemon off; master_process off; pid nginx.pid; events {{}}
+         http {{ access_log off; {temporary} server {{
+             listen 127.0.0.1:{port}; location / {{ proxy_pass http://127.0.0.1:{upstream}; }}
+         }} }}"
+    );
+    std::fs::write(case.folder().join("nginx.conf"), settings).unwrap();
+    let mut program = Program::new(path.into(), BTreeMap::new(), case.folder(), "nginx");
+    program.arguments = ["-p", ".", "-c", "nginx.conf", "-e", "stderr"].map(str::to_owned).into();
+    let nginx = Process::start(program);
+    let connects = async || tokio::net::TcpStream::connect(("127.0.0.1", port)).await.ok();
+    eventually("nginx listens", connects).await;
+    (nginx, port)
+}
+
+async fn an_outage_of_a_minute_behind_nginx_needs_no_operator(case: &Case) {
+    let django = Django::with_30_bookings(case, DjangoFilter::Missing).await;
+    let (_nginx, port) = nginx_before(case, django.port).await;
+    let api = TutorialFile::CancelById.program(case, "api", port, &[]);
+    let service = api.with_default_settings().start().await;
+    service.settle(&case.key(), &request()).await.expect_reserved();
+
+    django.process.kill();
+    let keys = [(); 60].map(|()| case.key());
+    for key in &keys {
+        let (reply, ()) = tokio::join!(service.post(key, &request()).into_future(), sleep_ms(1000));
+        assert_eq!(reply.status, 503);
+        assert_eq!(service.key_state(key).await, None);
+    }
+    // The practice system starts without its earlier bookings.
+    django.process.restart();
+    for key in &keys {
+        service.settle(key, &request()).await.expect_reserved();
+    }
+    assert_eq!(django.count().await, 60);
 }

@@ -15,11 +15,11 @@ use super::rows::{COMPARED_FIELDS, RowReader};
 use super::rules::{self, Rule};
 use super::template::Template;
 use super::uses::{UsedVariables, VariableNames};
-use super::without_find;
+use super::{health, without_find};
 use crate::process::text_file;
 use crate::process::values::{duration, duration_or_zero};
 
-const TOP_LEVEL_KEYS: [&str; 17] = [
+const TOP_LEVEL_KEYS: [&str; 18] = [
     "format",
     "deduplicates",
     "absent_after",
@@ -30,6 +30,7 @@ const TOP_LEVEL_KEYS: [&str; 17] = [
     "rules",
     "reference",
     "login",
+    "health",
     "items",
     "create",
     "find",
@@ -65,6 +66,7 @@ pub struct Mapping {
     pub(super) rules: Vec<Rule>,
     pub(super) reference: Option<ReferenceFormat>,
     pub(super) login: Option<Login>,
+    pub(super) health: Option<RequestTemplate>,
     pub(super) items: Items,
     pub(super) create: MappedCall,
     pub(super) find: Option<MappedCall>,
@@ -138,6 +140,10 @@ impl Mapping {
         let login = file.optional("login").map(|node| Login::read(node, &mut uses)).transpose()?;
         let credentials: &[&str] = if login.is_some() { &["secret", "login"] } else { &["secret"] };
         let headers = HeaderTemplates::read(&mut file, credentials, &mut uses)?;
+        let health = file
+            .optional("health")
+            .map(|node| health::read(node, credentials, &mut uses))
+            .transpose()?;
         let rules = file
             .list("rules")
             .into_iter()
@@ -218,6 +224,7 @@ impl Mapping {
             rules,
             reference,
             login: login.map(|login| login.with_token_fields(&uses)),
+            health,
             items,
             create,
             find,

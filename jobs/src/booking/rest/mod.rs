@@ -12,6 +12,7 @@ mod continuity;
 mod document;
 mod filters;
 mod find;
+mod health;
 mod items;
 mod language;
 mod login;
@@ -230,6 +231,12 @@ impl RestBookingSystem {
         VariableScope::of(&names)
     }
 
+    /// The names `secret` and `login`, which only requests have.
+    fn credentials(&self, token: Option<&Token>) -> VariableScope {
+        let secrets = &self.secret_scope;
+        token.map_or_else(|| secrets.clone(), |token| secrets.union(&token.scope))
+    }
+
     /// Whether absence is an error: the booking was confirmed, and the system deletes none.
     fn is_absence_an_error(&self, context: &Context<'_>) -> bool {
         self.mapping.keeps_cancelled && context.booking_id.is_some()
@@ -298,8 +305,7 @@ impl RestBookingSystem {
         token: Option<&Token>,
         context: &Context<'_>,
     ) -> Result<(&'a RuleMeaning, Response), CallFailure> {
-        let secrets = scope.union(&self.secret_scope);
-        let names = token.map_or_else(|| secrets.clone(), |token| secrets.union(&token.scope));
+        let names = scope.union(&self.credentials(token));
         let build =
             || call.request.build(&self.client, &self.mapping.headers, &names, context.reference);
         let (request, remarks) = remarks::collect(build);
@@ -311,7 +317,14 @@ impl RestBookingSystem {
         }
         let request =
             request.map_err(|error| CallFailure::NoEffect(report_build_failure(&error)))?;
-        // A login or a lookup may have taken long.
+        // Skip the health check after a call in doubt. The outcome is unknown already, and only a
+        // repetition may settle it.
+        if !matches!(purpose, CallPurpose::LookUp) && !context.was_sent && !context.is_duplicate {
+            self.send_health_check(token, context.reference)
+                .await
+                .map_err(CallFailure::NoEffect)?;
+        }
+        // A login, a lookup or the health check may have taken long.
         if !(context.lease_lasts)() {
             return Err(CallFailure::NoEffect(Fault::LeaseTooShort));
         }
@@ -371,13 +384,15 @@ impl RestBookingSystem {
     async fn book(
         &self,
         new: &NewBooking<'_>,
-        &Context { extras, awaits_decision, .. }: &Context<'_>,
+        &Context { extras, awaits_decision, was_sent, is_duplicate, .. }: &Context<'_>,
     ) -> Result<WriteReply<Created>, CallFailure> {
         self.check_item_accepts(new.details, Some(extras))?;
         let context = Context {
             details: Some(new.details),
             extras,
             awaits_decision,
+            was_sent,
+            is_duplicate,
             lease_lasts: new.lease_lasts,
             ..Context::new(new.reference)
         };
@@ -468,6 +483,17 @@ impl Adapter for RestBookingSystem {
                 )))
             }
             Err(why) => Err(CheckError::Unavailable(lookup_fault(why).to_string())),
+        }
+    }
+
+    async fn check_health(&self) -> Result<(), Fault> {
+        transcript::register_secrets(&self.secrets);
+        let trace = uuid::Uuid::now_v7().to_string();
+        match &self.session {
+            Some(session) => {
+                self.send_health_check(Some(&session.token(&trace).await?), &trace).await
+            }
+            None => self.send_health_check(None, &trace).await,
         }
     }
 

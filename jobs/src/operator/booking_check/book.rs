@@ -69,8 +69,11 @@ impl BookingCheck<'_> {
             used_before,
             lease_lasts: &|| true,
         };
-        let context =
-            Context { awaits_decision: self.settings.capabilities.lookup, ..trial.context() };
+        let context = Context {
+            awaits_decision: self.settings.capabilities.lookup,
+            is_duplicate: used_before,
+            ..trial.context()
+        };
         match self.system.create(&new, &context).await {
             WriteReply::Done { status, result: Created::Booked(result) } => {
                 WriteReply::Done { status, result }

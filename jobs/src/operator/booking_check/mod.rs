@@ -119,6 +119,11 @@ impl BookingCheck<'_> {
             print_step("Checking the address and the credentials");
         }
         self.system.check().await.map_err(|error| error.to_string())?;
+        if self.mapping.is_some_and(Mapping::has_health) {
+            print_step("Sending the health check");
+            let health = self.system.check_health().await;
+            health.map_err(|why| format!("the service would send no booking: {why}"))?;
+        }
         if self.mapping.is_none() && items.is_empty() {
             return self.expect_absence(None).await;
         }

@@ -117,13 +117,13 @@ pub(super) async fn check(
             "This check makes a REAL booking of {item} at {address}. The mapping has no [cancel], \
              so that booking will stay."
         )),
-        None if mapping.is_some_and(|mapping| !mapping.has_find()) => {
+        None if mapping.is_some_and(|mapping| !mapping.has_find() && !mapping.has_health()) => {
             return Err("without [find] there is nothing to read; add --book ITEM".into());
         }
         Some(item) => show(&format!(
             "This check makes REAL bookings of {item} at {address}, changes them and cancels them."
         )),
-        None if !settings.capabilities.lookup => {
+        None if mapping.is_none() && !settings.capabilities.lookup => {
             return Err(
                 "with BOOKING_LOOKUP=false there is nothing to read; add --book ITEM".into()
             );
@@ -154,6 +154,9 @@ async fn conclude_read_only_check(
     item: Option<&Details>,
     stop: &mut StopSignal,
 ) -> Result<String, Box<dyn Error>> {
+    if booking.rest.mapping().is_some_and(|mapping| mapping.has_health()) && item.is_none() {
+        return Ok("NOT PROVEN: only [health] was tried; add --book ITEM.".into());
+    }
     if booking.rest.mapping().is_some() && item.is_none() {
         return Ok("NOT PROVEN: [find] needs an item, and the file lists none, so nothing was \
                    sent. Add --book ITEM."

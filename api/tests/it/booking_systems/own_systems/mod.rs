@@ -1,6 +1,7 @@
 //! In-house booking APIs, connected with the files of `docs/connect/rest.md`. The mock here has the
 //! routes of that page's practice system, and two rows per page.
 
+mod health;
 mod paging;
 mod requests;
 mod searches;
@@ -115,13 +116,20 @@ struct MockState {
     paging: Option<Value>,
     link: &'static str,
     troubles: VecDeque<Trouble>,
-    /// The method and the target of each call.
+    /// The statuses of the next health checks. `None` gets no response.
+    health: VecDeque<Option<u16>>,
+    health_checks: usize,
+    /// The method and the target of each other call.
     calls: Vec<String>,
 }
 
 impl MockState {
     fn respond(&mut self, request: &Message) -> Option<(u16, Value)> {
         let call = request.start_line.rsplit_once(' ').unwrap().0;
+        if call == "GET /health/" {
+            self.health_checks += 1;
+            return Some((self.health.pop_front().unwrap_or(Some(200))?, json!({})));
+        }
         self.calls.push(call.to_owned());
         if request.header("authorization") != Some("Token practice") {
             return Some((401, json!({"detail": "Invalid token."})));

@@ -275,7 +275,7 @@ async fn the_sandbox_is_named_with_every_file(case: &Case) {
 
 async fn without_cancel_the_check_leaves_one_booking(case: &Case) {
     let system = OwnSystem::start(case, Deduplication).await;
-    expect_failure(&system.run("booking check", &[]).await, "add --book");
+    expect_failure(&system.run("booking check", &[("[health]\npath", "#")]).await, "add --book");
     let checked = system.run(CHECK, &[]).await;
     let (steps, conclusion) = checked.expect_success().stdout.split_once("OK:").unwrap();
     assert!(steps.contains("will stay"), "{steps}");
