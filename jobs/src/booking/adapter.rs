@@ -125,7 +125,8 @@ pub enum WriteReply<T = AppliedChange> {
         status: u16,
         /// An approval may confirm the values that it shows.
         booking: Booking,
-        /// If not, nothing has shown what a change has left, and `booking` is the one before it.
+        /// If not, a lookup must show the state. `booking` then has only the id of a new booking,
+        /// or is the booking from before a change.
         is_shown: bool,
     },
     /// Like [`Lookup::Declined`].

@@ -11,6 +11,7 @@ mod moves;
 mod ordinary_day;
 mod simulation;
 mod unheard_refusals;
+mod unread_states;
 mod withdrawals;
 
 use crate::support::client::Request;

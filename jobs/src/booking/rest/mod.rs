@@ -402,11 +402,15 @@ impl RestBookingSystem {
         let (meaning, response) =
             self.send_with_login(CallPurpose::Book, &self.mapping.create, &scope, &context).await?;
         let booking = match meaning {
-            RuleMeaning::BookedAs(id) => Booking {
-                booking_id: rows::booking_id(id, &response.scope)
-                    .map_err(|error| response.report_expression_failure(error))?,
-                shown: Shown::default(),
-            },
+            RuleMeaning::BookedAs { id, has_condition } => {
+                let booking_id = rows::booking_id(id, &response.scope)
+                    .map_err(|error| response.report_expression_failure(error))?;
+                let booking = Booking { booking_id, shown: Shown::default() };
+                if self.properties().decides_later && !has_condition {
+                    return Ok(pending::unconfirmed_booking(response.status, booking, &context));
+                }
+                booking
+            }
             _ => match self.read_single_booking(
                 meaning,
                 &response,

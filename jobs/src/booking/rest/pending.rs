@@ -3,12 +3,12 @@
 
 use entity::key::BeforeChange;
 
-use super::Mapping;
 use super::rows::{BookingRow, State};
 use super::rules::RuleMeaning;
-use crate::booking::adapter::{Fault, Lookup};
+use super::{Mapping, MappingError};
+use crate::booking::adapter::{Fault, Lookup, WriteReply};
 use crate::booking::shown::Shown;
-use crate::booking::{Context, Refusal, ValuesComparison};
+use crate::booking::{Booking, Context, Created, Refusal, ValuesComparison};
 
 /// Whether the change in progress waits while a row that shows this is pending: it sets times, or a
 /// quantity that is not shown yet.
@@ -18,6 +18,36 @@ pub(super) fn change_needs_approval(context: &Context<'_>, shown: &Shown) -> boo
         "quantity" => shown.quantity_and_period().0 != Some(after.quantity.into()),
         other => other != "note",
     })
+}
+
+/// The result for a new booking of which the response shows only the id. The engine stores that the
+/// key waits, so it never sends the request again, and then looks the state up.
+pub(super) fn unconfirmed_booking(
+    status: u16,
+    booking: Booking,
+    context: &Context<'_>,
+) -> WriteReply<Created> {
+    if context.awaits_decision {
+        WriteReply::Pending { status, booking, is_shown: false }
+    } else {
+        WriteReply::Unknown(Fault::Undecided)
+    }
+}
+
+impl Mapping {
+    /// Names a rule that confirms a booking whose state nothing can read.
+    pub(super) fn unread_state_warning(&self) -> Option<MappingError> {
+        if self.has_find() || !self.booking.may_be_pending {
+            return None;
+        }
+        self.create.rules.iter().find_map(|rule| match &rule.meaning {
+            RuleMeaning::BookedAs { id, has_condition: false } => Some(id.place.error(
+                "confirms a booking without reading its `state`, so a pending one gets 201; remove \
+                 `id`, or add a `when` that only an approved booking meets",
+            )),
+            _ => None,
+        })
+    }
 }
 
 impl BookingRow {
@@ -76,7 +106,6 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::booking::Booking;
     use crate::booking::freshness::WriteHistory;
 
     fn mapping(find_rule: &str) -> Mapping {

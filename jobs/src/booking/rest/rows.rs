@@ -5,9 +5,9 @@
 use serde_json::{Map, Value, json};
 
 use super::document::{MappingError, NodeContent, TomlNode};
-use super::remarks;
 use super::template::{Template, VariableScope, as_text};
 use super::uses::UsedVariables;
+use super::{remarks, warnings};
 pub(super) use crate::booking::adapter::BookingState as State;
 use crate::booking::shown::Shown;
 use crate::booking::{Booking, is_booking_id, is_same_id};
@@ -143,6 +143,11 @@ impl RowReader {
             "booked, pending, cancelled, expired or refused",
             |value| STATES.iter().find(|(name, _)| value == *name).map(|(_, state)| *state),
         )?;
+        if state == State::Pending && !self.may_be_pending {
+            let what = "gave `pending`, but does not name it, so a change can get 200 before it is \
+                 approved; name it, as in \"= {'ok': 'booked', 'asked': 'pending'}[row.status]\"";
+            warnings::report_mapping_problem("unnamed pending", self.state.place.error(what));
+        }
         let mut shown = Map::new();
         let mut days = Vec::new();
         for (name, template) in &self.shown {

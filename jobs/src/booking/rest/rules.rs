@@ -33,7 +33,11 @@ const COMMON_MEANINGS: [&str; 3] = ["busy", "misconfigured", "unknown"];
 #[derive(Debug)]
 pub(super) enum RuleMeaning {
     /// The response has only the id of the new booking.
-    BookedAs(Template),
+    BookedAs {
+        id: Template,
+        /// The rule's `when` may tell an approved booking from a pending one.
+        has_condition: bool,
+    },
     /// The response has one booking: `row`, or else its whole body.
     Booking {
         row: Option<Template>,
@@ -121,9 +125,10 @@ impl Rule {
             return Err(table.place.error(what));
         }
         let meaning = match word {
-            "booked" if table.fields.contains_key("id") => {
-                RuleMeaning::BookedAs(computed(table.required("id", "")?)?)
-            }
+            "booked" if table.fields.contains_key("id") => RuleMeaning::BookedAs {
+                id: computed(table.required("id", "")?)?,
+                has_condition: when.is_some(),
+            },
             "booked" | "found" => {
                 RuleMeaning::Booking { row: table.optional("row").map(computed).transpose()? }
             }

@@ -29,8 +29,9 @@ impl Mapping {
         let retention = self
             .deduplicates
             .and_then(|it| retention_warning("`deduplicates` in BOOKING_MAPPING", it));
-        let paging = self.pagination_warning().map(|doubt| format!("BOOKING_MAPPING: {doubt}"));
-        quoted.chain(months).chain(retention).chain(paging).collect()
+        let doubts = self.pagination_warning().into_iter().chain(self.unread_state_warning());
+        let doubts = doubts.map(|doubt| format!("BOOKING_MAPPING: {doubt}"));
+        quoted.chain(months).chain(retention).chain(doubts).collect()
     }
 }
 

@@ -252,13 +252,9 @@ impl CreationWorker<'_, '_> {
                 self.store_booking(booking).await
             }
             WriteReply::Done { result: Created::Held, .. } => Continue(Step::Confirm),
-            WriteReply::Pending { booking, .. } => {
-                self.wait_for_approval(PendingSource::Response {
-                    booking,
-                    write: &write,
-                    is_shown: true,
-                })
-                .await
+            WriteReply::Pending { booking, is_shown, .. } => {
+                self.wait_for_approval(PendingSource::Response { booking, write: &write, is_shown })
+                    .await
             }
             WriteReply::Spent => self.after_hold_expired(&before),
             WriteReply::Refused(refusal) if write.is_conclusive => {
@@ -352,13 +348,9 @@ impl CreationWorker<'_, '_> {
             self.attempt.record_and_classify_write(EntryKind::Confirm, began, reply);
         match reply {
             WriteReply::Done { result: booking, .. } => self.store_booking(booking).await,
-            WriteReply::Pending { booking, .. } => {
-                self.wait_for_approval(PendingSource::Response {
-                    booking,
-                    write: &write,
-                    is_shown: true,
-                })
-                .await
+            WriteReply::Pending { booking, is_shown, .. } => {
+                self.wait_for_approval(PendingSource::Response { booking, write: &write, is_shown })
+                    .await
             }
             WriteReply::Unknown(why) => {
                 self.attempt.record_failed_call(&why);

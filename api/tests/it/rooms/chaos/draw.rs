@@ -45,6 +45,7 @@ pub fn profile(seed: u64) -> Profile {
         decides_later: rng.percent(70) && protocol != Own,
         deduplicates: rng.percent(35) || protocol == Octo,
         always_sends_age: rng.percent(50) && matches!(search, SearchBehaviour::Cache(_)),
+        reads_only_id: rng.percent(30),
         timeout: Duration::from_secs(1),
         absent_after: Duration::from_secs(3),
         lease: Duration::from_secs(3),

@@ -59,6 +59,8 @@ pub struct Profile {
     pub adds_minutes: i64,
     /// The mapping passes the system's own words on, so it never names `pending`.
     pub passes_states_on: bool,
+    /// The mapping reads only the id from the response to a new booking.
+    pub reads_only_id: bool,
     pub timeout: Duration,
     pub absent_after: Duration,
     pub lease: Duration,
@@ -79,6 +81,7 @@ impl Profile {
             deduplicates: protocol != Protocol::Mapping,
             adds_minutes: 0,
             passes_states_on: false,
+            reads_only_id: false,
             timeout: Duration::from_secs(4),
             absent_after: Duration::from_secs(2),
             lease: Duration::from_secs(5),
@@ -167,7 +170,9 @@ impl Profile {
             if self.deduplicates { "'24h'" } else { "false" },
             !self.deletes_cancelled,
         );
+        let id = if self.reads_only_id { ", id = '= body.id'" } else { "" };
         MAPPING
+            .replace("is = \"booked\"", &format!("is = 'booked'{id}"))
             .replace("deduplicates = false", &head)
             .replace("10m", &in_ms(self.absent_after))
             .replace("row.state", state)
