@@ -139,6 +139,9 @@ fn number(value: &Value) -> Result<f64, Error> {
 fn int(value: &Value) -> Result<i64, Error> {
     number(value)?;
     let text = text_of(value)?;
+    if text.contains('.') {
+        remarks::record_cut_number(&text);
+    }
     let whole = text.trim().split('.').next().filter(|_| !text.contains(['e', 'E']));
     whole
         .and_then(|digits| digits.parse().ok())

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
+use unicode_normalization::char::is_combining_mark;
 
 use super::document::{MappingError, TomlNode};
 use super::uses::UsedVariables;
@@ -50,12 +51,24 @@ impl Items {
     pub(super) fn get(&self, code: &str) -> Option<&MappedItem> {
         self.listed.get(code).or_else(|| self.wildcard.as_ref().filter(|_| is_plain_code(code)))
     }
+
+    pub(super) fn get_or_refuse(&self, code: &str) -> Result<&MappedItem, Refusal> {
+        self.get(code).ok_or_else(|| {
+            let detail = if self.wildcard.is_some() {
+                "`item_code` must begin with a letter or a digit, and contain only letters, digits, \
+                 `-`, `_` and `.`.".into()
+            } else {
+                format!("There is no item `{code}`.")
+            };
+            Refusal::before_sending(Reason::NotAvailable, detail)
+        })
+    }
 }
 
 /// Whether a code is free of the characters with which a caller could alter a path or a filter.
 fn is_plain_code(code: &str) -> bool {
     code.starts_with(char::is_alphanumeric)
-        && code.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c))
+        && code.chars().all(|c| c.is_alphanumeric() || is_combining_mark(c) || "-_.".contains(c))
 }
 
 #[derive(Debug)]

@@ -248,13 +248,7 @@ impl RestBookingSystem {
         details: &Details,
         extras: Option<&Extras>,
     ) -> Result<(), CallFailure> {
-        let unknown = || {
-            Refusal::before_sending(
-                Reason::NotAvailable,
-                format!("There is no item `{}`.", details.item_code),
-            )
-        };
-        let item = self.mapping.items.get(&details.item_code).ok_or_else(unknown);
+        let item = self.mapping.items.get_or_refuse(&details.item_code);
         let request = extras
             .map_or_else(|| detail_variables(details), |extras| request_variables(details, extras));
         item.and_then(|item| item.validate_request(&request)).map_err(CallFailure::Refused)
@@ -315,6 +309,10 @@ impl RestBookingSystem {
         {
             return Err(refused(why.into()));
         }
+        // Refuse only a new booking. An existing one must stay findable where it was made.
+        if remarks.cuts_unlisted_code && matches!(purpose, CallPurpose::Book) {
+            return Err(refused("The booking system needs a whole number as `item_code`.".into()));
+        }
         let request =
             request.map_err(|error| CallFailure::NoEffect(report_build_failure(&error)))?;
         // Skip the health check after a call in doubt. The outcome is unknown already, and only a
@@ -360,7 +358,7 @@ impl RestBookingSystem {
                         .iter()
                         .chain([&self.secrets])
                         .for_each(|value| secrets.add(value));
-                    CallFailure::Refused(response.refusal(*reason, text.as_ref(), &secrets)?)
+                    CallFailure::Refused(response.refusal(*reason, text.as_ref(), &secrets))
                 }
                 RuleMeaning::Busy => {
                     CallFailure::NoEffect(Fault::Busy { retry_after_s: response.retry_after_s })

@@ -266,21 +266,24 @@ impl Response {
         CallFailure::Unknown(Fault::unreadable("the body is not JSON"))
     }
 
-    /// Callers see the text, and a system may quote the request in it.
+    /// Builds the refusal of a rule that has matched, also if its text cannot be read. Secrets are
+    /// removed, because callers see the text, and a system may quote the request in it.
     pub(super) fn refusal(
         &self,
         reason: Option<Reason>,
         text: Option<&Template>,
         secrets: &Secrets,
-    ) -> Result<Refusal, MappingError> {
-        let text = text
-            .map(|text| {
-                text.evaluate_as(&self.scope, "a text", |value| {
-                    value.as_str().map(|text| secrets.redact(text))
-                })
-            })
-            .transpose()?;
-        let said = Refusal::said(self.status, None, text.as_deref());
-        Ok(Refusal { reason: reason.or(said.reason), ..said })
+    ) -> Refusal {
+        let read = |text: &Template| {
+            let redact = |value: Value| value.as_str().map(|text| secrets.redact(text));
+            let note = |error: &MappingError| {
+                transcript::print_note(format_args!(
+                    "{error}; callers get the refusal without a text"
+                ));
+            };
+            text.evaluate_as(&self.scope, "a text", redact).inspect_err(note).ok()
+        };
+        let said = Refusal::said(self.status, None, text.and_then(read).as_deref());
+        Refusal { reason: reason.or(said.reason), ..said }
     }
 }

@@ -232,11 +232,10 @@ impl Template {
             TemplateForm::Expression {
                 compiled, is_secret, is_callers, uses_item_code, ..
             } => {
+                let is_from_code = |text: &str| *uses_item_code && scope.is_in_unlisted_code(text);
                 let value = compiled.eval(scope.0.clone()).map_err(|error| {
-                    let is_from_caller = |text| {
-                        (*is_callers && scope.has_caller_input(text))
-                            || (*uses_item_code && scope.is_in_unlisted_code(text))
-                    };
+                    let is_from_caller =
+                        |text| (*is_callers && scope.has_caller_input(text)) || is_from_code(text);
                     if language::unparsable_input(&error).is_some_and(is_from_caller) {
                         super::remarks::record_invalid_input(
                             "A text of this request is not the number or the time that the booking \
@@ -245,6 +244,7 @@ impl Template {
                     }
                     language::redacted_cause(&error)
                 });
+                super::remarks::classify_cut_numbers(is_from_code);
                 let value = value
                     .and_then(|value| json(&value, &mut { VALUE_LIMIT }).map_err(str::to_owned));
                 let Some(value) =

@@ -4,6 +4,7 @@
 mod health;
 mod paging;
 mod requests;
+mod responses;
 mod searches;
 mod without_find;
 
@@ -103,6 +104,8 @@ enum Trouble {
     StatusAfterEffect(u16),
     /// It has no effect, and gets this status.
     Status(u16),
+    /// It has no effect, and gets this status and body.
+    Responds(u16, Value),
 }
 
 #[derive(Default)]
@@ -147,6 +150,9 @@ impl MockState {
         let trouble = self.troubles.pop_front();
         if let Some(Trouble::Status(status)) = trouble {
             return Some((status, json!({})));
+        }
+        if let Some(Trouble::Responds(status, body)) = trouble {
+            return Some((status, body));
         }
         let reply = if call.starts_with("POST") { self.book(request) } else { self.cancel(call) };
         match trouble {

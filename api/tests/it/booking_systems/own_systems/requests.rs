@@ -7,6 +7,7 @@ use crate::support::prelude::*;
 tests!(sqlite [
     the_wildcard_takes_plain_codes_that_are_not_listed,
     an_unlisted_code_that_is_no_number_is_refused,
+    int_cuts_every_fraction_but_that_of_a_new_unlisted_code,
     a_wrong_token_is_named,
     only_a_401_without_a_rule_has_no_effect,
     names_inside_a_slice_count,
@@ -29,7 +30,7 @@ async fn the_wildcard_takes_plain_codes_that_are_not_listed(case: &Case) {
         let body = changed(&request(), json!({"item_code": code, "quantity": 2}));
         service.post(&case.key(), &body).await
     };
-    for code in ["EQ-1999", "会議室_2.b", "7"] {
+    for code in ["EQ-1999", "会議室_2.b", "7", "ห้อง1", "कक्ष1"] {
         book(code).await.expect_created();
         assert_eq!(system.state().rows.pop().unwrap()["room"], code);
     }
@@ -37,6 +38,7 @@ async fn the_wildcard_takes_plain_codes_that_are_not_listed(case: &Case) {
     for code in ["A", "*", "..", "-1", "a/b", "a,b", "a;b", "a'b", "a%"] {
         assert_eq!(book(code).await.status, 422, "{code}");
     }
+    assert!(book("Room 101").await.text().contains("only letters, digits, `-`, `_` and `.`"));
     assert_eq!(system.count(), 0);
 }
 
@@ -48,6 +50,26 @@ async fn an_unlisted_code_that_is_no_number_is_refused(case: &Case) {
         let body = changed(&request(), json!({"item_code": code}));
         assert_eq!(service.post(&case.key(), &body).await.status, status, "{code}");
     }
+}
+
+async fn int_cuts_every_fraction_but_that_of_a_new_unlisted_code(case: &Case) {
+    let system = OwnSystem::start(case, Search).await;
+    let room = |code| changed(&request(), json!({"item_code": code, "note": "2.14"}));
+    let elsewhere = [
+        ("[create]", "[create]\njson.price = '= note | int'"),
+        ("[find]", "[find]\nquery.floor = '= item_code | int'"),
+        ("[cancel]", "[cancel]\nheaders.Floor = '= item_code | int'"),
+    ];
+    let service = system.program("api", &elsewhere).start().await;
+    let id = service.post(&case.key(), &room("2.14")).await.expect_reserved().id();
+    assert_eq!(system.state().rows[0]["price"], 2);
+    service.delete(&id).await.expect_no_content();
+
+    let edits = [("= item_code", "= item_code | int"), ("[create]", "[items.'3.5']\n[create]")];
+    let service = system.program("api", &edits).start().await;
+    service.post(&case.key(), &room("2.14")).await.expect_problem(422, "booking-rejected");
+    service.post(&case.key(), &room("3.5")).await.expect_created();
+    assert_eq!(system.state().rows[0]["room"], 3);
 }
 
 async fn a_wrong_token_is_named(case: &Case) {
