@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::rows::{BookingRow, RowOwner};
 use super::rules::{Response, RuleMeaning};
 use super::template::VariableScope;
-use super::{CallFailure, CallPurpose, MappingError, RestBookingSystem, paging};
+use super::{CallFailure, CallPurpose, MappingError, RestBookingSystem, advice, paging};
 
 use crate::booking::adapter::{Adapter as _, Fault};
 use crate::booking::{Context, transcript};
@@ -48,7 +48,9 @@ impl RestBookingSystem {
                 (rows, complete)
             }
             other => {
-                let row = self.read_single_booking(other, &response, &reference, &scope, needed)?;
+                let row = self
+                    .read_single_booking(other, &response, &reference, &scope, needed)
+                    .inspect_err(|_| advice::for_found_rule(other))?;
                 // One row does not prove that ours is gone.
                 if self.has_other_id(&row.json, &scope, context) {
                     return Err(CallFailure::Unknown(Fault::OtherBooking));
@@ -118,15 +120,7 @@ impl RestBookingSystem {
             (RuleMeaning::Booking { row: None }, Some(body)) => body.clone(),
             _ => return Err(CallFailure::Unknown(Fault::unreadable("the body is no JSON"))),
         };
-        let is_whole_body = matches!(meaning, RuleMeaning::Booking { row: None });
-        let owner = self.mapping.booking.classify_row(row, reference, scope, needed);
-        if is_whole_body && !matches!(owner, Ok(RowOwner::We(_))) {
-            transcript::print_note(
-                "if the booking is a part of the body, give the rule a `row`, such as row = \"= \
-                 body.data\"",
-            );
-        }
-        match owner? {
+        match self.mapping.booking.classify_row(row, reference, scope, needed)? {
             RowOwner::We(row) => Ok(*row),
             RowOwner::Doubtful(error) => Err(error.into()),
             RowOwner::Other | RowOwner::Nobody => {

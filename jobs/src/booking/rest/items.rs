@@ -154,6 +154,10 @@ impl MappedItem {
         self.requires.iter().any(|field| field == "starts_at" || field == "ends_at")
     }
 
+    pub(super) fn forbids(&self, field: &str) -> bool {
+        self.forbids.iter().any(|name| name == field)
+    }
+
     /// Removes from a request what the item forbids, and invents what it requires.
     pub(super) fn adapt_example_request(&self, request: &mut Value) {
         if let Some(fields) = request.as_object_mut() {

@@ -283,6 +283,11 @@ impl Mapping {
         self.items.get(item_code).is_some_and(MappedItem::needs_times)
     }
 
+    /// Whether the item refuses a request with this field.
+    pub(crate) fn forbids(&self, item_code: &str, field: &str) -> bool {
+        self.items.get(item_code).is_some_and(|item| item.forbids(field))
+    }
+
     /// Makes an example request, which has both times, fit the first item.
     #[doc(hidden)]
     pub fn fit_example(&self, request: &mut Value) {

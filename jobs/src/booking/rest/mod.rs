@@ -3,6 +3,7 @@
 //! The file says what to send and how to read a response. It decides nothing that can book twice:
 //! this adapter compares the references, and whatever the file does not explain is unknown.
 
+mod advice;
 mod ambiguity;
 mod change;
 mod change_plan;
@@ -409,13 +410,16 @@ impl RestBookingSystem {
                 }
                 booking
             }
-            _ => match self.read_single_booking(
-                meaning,
-                &response,
-                &self.form_of(new.reference),
-                &scope,
-                &COMPARED_FIELDS,
-            )? {
+            _ => match self
+                .read_single_booking(
+                    meaning,
+                    &response,
+                    &self.form_of(new.reference),
+                    &scope,
+                    &COMPARED_FIELDS,
+                )
+                .inspect_err(|_| advice::for_booked_rule(meaning, &response))?
+            {
                 BookingRow { state: State::Booked, booking, .. } => booking,
                 BookingRow { state: State::Pending, booking, .. } => {
                     return Ok(WriteReply::pending(response.status, booking, &context));

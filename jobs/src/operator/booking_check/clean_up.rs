@@ -8,6 +8,21 @@ use crate::booking::Context;
 use crate::booking::adapter::Lookup;
 
 impl BookingCheck<'_> {
+    /// Names the bookings whose end only a status has shown. Some systems send errors with 200.
+    pub(super) fn describe_unverified_cancellations(
+        &self,
+        trials: &[TrialBooking],
+    ) -> Option<String> {
+        let ids = Vec::from_iter(trials.iter().flat_map(|trial| &trial.ids).map(String::as_str));
+        (self.mapping_lacks_lookup() && self.can_cancel() && !ids.is_empty()).then(|| {
+            format!(
+                "no lookup can confirm a cancellation, so verify in the booking system that these \
+                 ids are cancelled: {}",
+                ids.join(", ")
+            )
+        })
+    }
+
     /// Cancels what is left of a trial. Returns false if a booking may still be active.
     pub(super) async fn clean_up(&self, trial: &TrialBooking) -> bool {
         print_step(format_args!("Cleaning up {}", self.system.form_of(&trial.reference)));

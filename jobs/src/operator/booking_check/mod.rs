@@ -37,6 +37,8 @@ pub(crate) struct CheckFindings {
     pub(crate) was_undecided: bool,
     /// The id of the booking that stays, because the mapping has no `[cancel]`.
     pub(crate) kept_id: Option<String>,
+    /// Asks the user to verify the cancellations that no lookup could.
+    pub(crate) unverified_cancellations: Option<String>,
     /// How long the system took to refuse a second booking of the slot.
     pub(crate) clash_refused_in_ms: Option<i64>,
     /// Parts of the mapping that may be wrong, although no step has failed.
@@ -91,7 +93,13 @@ pub(crate) async fn run(
     findings
         .unproven
         .extend(mapping.and_then(Mapping::pagination_warning).map(|it| it.to_string()));
-    if wrong.is_empty() { Ok(findings) } else { Err(wrong) }
+    findings.unverified_cancellations =
+        trials.and_then(|trials| check.describe_unverified_cancellations(&trials));
+    if wrong.is_empty() {
+        return Ok(findings);
+    }
+    wrong.extend(findings.unverified_cancellations);
+    Err(wrong)
 }
 
 struct BookingCheck<'a> {

@@ -103,11 +103,13 @@ pub(super) async fn check(
         .transpose()?;
     if let Some((details, _)) = &mut request
         && details.starts_at.or(details.ends_at).is_none()
-        && booking.rest.mapping().is_some_and(|mapping| mapping.needs_times(&details.item_code))
+        && let Some(mapping) = booking.rest.mapping()
+        && mapping.needs_times(&details.item_code)
         && let Some(near) = probe_details(&details.item_code)
     {
-        details.starts_at = near.starts_at;
-        details.ends_at = near.ends_at;
+        details.starts_at =
+            near.starts_at.filter(|_| !mapping.forbids(&details.item_code, "starts_at"));
+        details.ends_at = near.ends_at.filter(|_| !mapping.forbids(&details.item_code, "ends_at"));
     }
     let mapping: Option<&Mapping> = booking.rest.mapping().map(AsRef::as_ref);
     let items: Vec<_> =
@@ -227,7 +229,7 @@ fn format_findings(
     };
     let left = match &findings.kept_id {
         Some(id) => format!("the booking with the id {id} stays: cancel it in the booking system"),
-        None => "no booking is left".into(),
+        None => findings.unverified_cancellations.as_deref().unwrap_or("no booking is left").into(),
     };
     let copies = if deduplicates && findings.kept_id.is_some() {
         "NOT PROVEN: that two concurrent copies of a request book once. Without [cancel], that \

@@ -1,0 +1,36 @@
+//! What `booking check` advises if a rule has matched, but `[booking]` cannot read the response.
+
+use serde_json::Value;
+
+use super::rules::{Response, RuleMeaning};
+use crate::booking::transcript;
+
+const GIVE_ROW: &str =
+    "if the booking is a part of the body, give the rule a `row`, such as row = \"= body.data\"";
+
+pub(super) fn for_found_rule(meaning: &RuleMeaning) {
+    if matches!(meaning, RuleMeaning::Booking { row: None }) {
+        transcript::print_note(GIVE_ROW);
+    }
+}
+
+pub(super) fn for_booked_rule(meaning: &RuleMeaning, response: &Response) {
+    let is_nested = |value: &Value| value.is_object() || value.is_array();
+    let may_wrap_booking = match &response.body {
+        Some(Value::Object(fields)) => fields.values().any(is_nested),
+        body => body.as_ref().is_some_and(is_nested),
+    };
+    if may_wrap_booking && matches!(meaning, RuleMeaning::Booking { row: None }) {
+        transcript::print_note(GIVE_ROW);
+    }
+    let id = match &response.body {
+        None if response.is_page => "text | trim",
+        None => "headers.location | split('/') | last",
+        Some(body) if is_nested(body) => "body.id",
+        Some(_) => "body",
+    };
+    transcript::print_note(format_args!(
+        "if the response has only an id, give the rule an `id`, such as id = \"= {id}\"; if it is \
+         an error, put a rule `refused` with a `when` first"
+    ));
+}
