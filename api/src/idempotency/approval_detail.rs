@@ -18,8 +18,8 @@ enum WaitReason {
 }
 
 impl WaitReason {
-    /// Finds out whether any call has shown the request as pending. That is always so for a waiting
-    /// creation. For a change it reads the call log, which may lose entries, so the message for
+    /// Finds out whether any call has shown the request as pending. A waiting creation counts as
+    /// pending. For a change it reads the call log, which may lose entries, so the message for
     /// `Confirmation` must also be true of an approval.
     async fn of(keys: &Keys, key: &Record) -> Result<Self, StoreError> {
         let was_pending = key.operation == Operation::Create
