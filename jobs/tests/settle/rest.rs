@@ -252,10 +252,10 @@ async fn a_pending_booking_is_neither_booked_nor_absent() {
 
 #[tokio::test]
 async fn an_id_may_stand_in_a_header() {
-    let mut mapped = MappedSystem::with(&[(
-        "is = \"booked\"",
-        "is = \"booked\", id = \"= headers['content-length']\"",
-    )])
+    let mut mapped = MappedSystem::with(&[
+        ("is = \"booked\"", "is = \"booked\", id = \"= headers['content-length']\""),
+        ("= row.state", "booked"),
+    ])
     .await;
     let WriteReply::Done { result: Created::Booked(booking), .. } =
         mapped.create(&json!({}), &[(201, "")]).await

@@ -405,8 +405,8 @@ impl RestBookingSystem {
                 let booking_id = rows::booking_id(id, &response.scope)
                     .map_err(|error| response.report_expression_failure(error))?;
                 let booking = Booking { booking_id, shown: Shown::default() };
-                if self.properties().decides_later && !has_condition {
-                    return Ok(pending::unconfirmed_booking(response.status, booking, &context));
+                if !has_condition {
+                    return Ok(self.mapping.reply_for_id_alone(response.status, booking, &context));
                 }
                 booking
             }

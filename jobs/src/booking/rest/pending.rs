@@ -20,21 +20,28 @@ pub(super) fn change_needs_approval(context: &Context<'_>, shown: &Shown) -> boo
     })
 }
 
-/// The result for a new booking of which the response shows only the id. The engine stores that the
-/// key waits, so it never sends the request again, and then looks the state up.
-pub(super) fn unconfirmed_booking(
-    status: u16,
-    booking: Booking,
-    context: &Context<'_>,
-) -> WriteReply<Created> {
-    if context.awaits_decision {
-        WriteReply::Pending { status, booking, is_shown: false }
-    } else {
-        WriteReply::Unknown(Fault::Undecided)
-    }
-}
-
 impl Mapping {
+    /// Returns the result for a new booking of which the response shows only the id. In a system with
+    /// approvals, the key then waits, so the engine looks the state up and never sends it again.
+    pub(super) fn reply_for_id_alone(
+        &self,
+        status: u16,
+        booking: Booking,
+        context: &Context<'_>,
+    ) -> WriteReply<Created> {
+        if self.has_find() && self.booking.may_be_pending {
+            if context.awaits_decision {
+                return WriteReply::Pending { status, booking, is_shown: false };
+            }
+            // A caller of `BookingSystem` cannot wait. It keeps its result unless the file says
+            // that the system has approvals.
+            if self.booking.names_pending {
+                return WriteReply::Unknown(Fault::Undecided);
+            }
+        }
+        WriteReply::Done { status, result: Created::Booked(booking) }
+    }
+
     /// Names a rule that confirms a booking whose state nothing can read.
     pub(super) fn unread_state_warning(&self) -> Option<MappingError> {
         if self.has_find() || !self.booking.may_be_pending {

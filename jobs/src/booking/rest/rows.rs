@@ -69,6 +69,7 @@ pub(super) struct RowReader {
     shown: Vec<(&'static str, Template)>,
     /// `state` names `pending`, or passes on the system's own word.
     pub(super) may_be_pending: bool,
+    pub(super) names_pending: bool,
 }
 
 impl RowReader {
@@ -102,12 +103,14 @@ impl RowReader {
         if !state.text()?.trim_start().starts_with('=') {
             state.choice(&STATES[..1])?;
         }
-        let may_be_pending = state.text()?.contains("pending") || !state.text()?.contains("booked");
+        let names_pending = state.text()?.contains("pending");
+        let may_be_pending = names_pending || !state.text()?.contains("booked");
         let state = Template::read(state, &NAMES, uses)?;
         let shown = COMPARED_FIELDS.into_iter().filter_map(|name| {
             Some(Template::read_computed(table.optional(name)?, &NAMES, uses).map(|t| (name, t)))
         });
-        Ok(Self { reference, id, state, shown: shown.collect::<Result<_, _>>()?, may_be_pending })
+        let shown = shown.collect::<Result<_, _>>()?;
+        Ok(Self { reference, id, state, shown, may_be_pending, names_pending })
     }
 
     pub(super) fn maps_field(&self, field: &str) -> bool {

@@ -1,6 +1,6 @@
 //! What another crate sees of our adapters, through the released trait.
 
-use jobs::booking::{BookingSystem as _, LookupResult, Unknown};
+use jobs::booking::{BookingSystem as _, LookupResult, NewBooking, SendResult, Unknown};
 use tokio::io::AsyncWriteExt as _;
 
 use super::{ID, MappedSystem, list, row};
@@ -21,5 +21,26 @@ async fn a_result_that_the_trait_cannot_express_is_unknown() {
         let (found, served) = tokio::join!(system.look_up(ID), serve);
         served.unwrap();
         assert_eq!(found, expected, "{header}{body}");
+    }
+}
+
+#[tokio::test]
+async fn an_id_alone_is_a_booking_unless_the_file_names_pending() {
+    let only_id = ("is = \"booked\"", "is = 'booked', id = '= body.id'");
+    for (state, is_done) in [("row.state", true), ("'booked' if row.ok else 'pending'", false)] {
+        let mut mapped = MappedSystem::with(&[only_id, ("row.state", state)]).await;
+        let details = &super::details(&serde_json::json!({}));
+        let new = NewBooking {
+            reference: ID,
+            reservation_id: ID,
+            details,
+            used_before: false,
+            lease_lasts: &|| true,
+        };
+        let (result, ()) = tokio::join!(
+            mapped.system.create(&new),
+            mapped.server.respond(&[(201, r#"{"id":7}"#)])
+        );
+        assert_eq!(matches!(result, SendResult::Done { .. }), is_done, "{state}");
     }
 }
