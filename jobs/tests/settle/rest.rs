@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use crate::booking::BookingSystem;
 use crate::replies::{applied, status_fault, unreadable, worker_context};
 
+mod health;
 mod quirks;
 mod released_trait;
 mod surroundings;
