@@ -54,12 +54,15 @@ fn outcome_if_unwanted(settings: &Settings, worker: &Worker, state: &State) -> O
             && !settings.has_mutation(Mutation::MarkedKeyReleased),
         is_closed: state.order.is_closed(),
         order_has_reservation: settings.order && state.has_reservation(),
+        can_cancel: true,
     };
     match demand.verdict(Step::Send, &situation(settings, worker, state), &settings.timing()) {
         SendVerdict::Go => None,
         SendVerdict::Release => Some(Outcome::Release),
         SendVerdict::Withdraw => Some(Outcome::Rejected),
-        SendVerdict::CancelHold | SendVerdict::Stop => Some(stop(settings, worker, state, false)),
+        SendVerdict::CancelHold | SendVerdict::LeaveToOperator | SendVerdict::Stop => {
+            Some(stop(settings, worker, state, false))
+        }
     }
 }
 

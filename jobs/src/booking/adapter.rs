@@ -109,6 +109,8 @@ pub struct AdapterProperties {
     /// mapping does not set this, because its lookup before the write has filled that cache
     /// already.
     pub(crate) delays_lookups: bool,
+    /// Only staff can cancel a booking, so a booking for a cancelled order would stay.
+    pub(crate) never_cancels: bool,
 }
 
 /// Result of a request that creates, changes or cancels a booking.

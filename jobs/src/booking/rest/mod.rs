@@ -603,6 +603,7 @@ impl Adapter for RestBookingSystem {
         AdapterProperties {
             is_mapping: true,
             delays_lookups: false,
+            never_cancels: !self.mapping.has_cancel(),
             holds: false,
             asks_first: true,
             repeats_changes: true,

@@ -53,6 +53,8 @@ pub struct SendConditions {
     pub is_closed: bool,
     /// It is the key of an order that has a reservation.
     pub order_has_reservation: bool,
+    /// The service can cancel a booking that it makes for a closed order.
+    pub can_cancel: bool,
 }
 
 /// Whether to make a booking call or a confirmation, and what to do instead.
@@ -65,6 +67,8 @@ pub enum SendVerdict {
     Withdraw,
     /// Cancel the hold, and then store the refusal of a cancelled request.
     CancelHold,
+    /// Mark the key unknown without a recheck, which lists it for an operator.
+    LeaveToOperator,
     Stop,
 }
 
@@ -77,9 +81,12 @@ impl SendConditions {
         // With lookups, `policy.rs` proposes a call only after a trusted "not found". With
         // deduplication, an earlier call may still book. The final check finds that booking.
         let is_absent = situation.capabilities.lookup || situation.no_call_in_doubt();
+        let is_irreversible = self.is_closed && !self.can_cancel;
         match (step, self.trigger) {
             (Step::LookUp | Step::Release | Step::Stop, _) => SendVerdict::Go,
             (Step::Send, _) if self.is_marked && self.is_closed => SendVerdict::Withdraw,
+            // The release job decides what becomes of the key.
+            (_, Trigger::Request) if is_irreversible => SendVerdict::Stop,
             (_, Trigger::Request) => SendVerdict::Go,
             (Step::Confirm, _) if !is_unwanted => SendVerdict::Go,
             // Cancel the hold only after the in-flight window. A delayed confirmation could
@@ -92,9 +99,10 @@ impl SendConditions {
                 SendVerdict::Go
             }
             _ if is_absent => SendVerdict::Release,
-            // Only repeating the call can reveal the outcome. That is fine for a closed order,
-            // whose booking is cancelled afterwards. But stop if the order has a reservation,
+            // Only repeating the call can reveal the outcome. That is fine for a closed order if
+            // its booking can be cancelled afterwards. But stop if the order has a reservation,
             // because it would then have two bookings.
+            _ if is_irreversible => SendVerdict::LeaveToOperator,
             _ if self.order_has_reservation => SendVerdict::Stop,
             _ => SendVerdict::Go,
         }
@@ -282,6 +290,7 @@ mod tests {
             may_send_unattended: false,
             is_closed: false,
             order_has_reservation: false,
+            can_cancel: true,
         };
         let accepted = SendConditions { may_send_unattended: true, ..nobody };
         let rebook = SendConditions { trigger: JOB.trigger, ..nobody };
@@ -297,6 +306,12 @@ mod tests {
                 [Release, Release, Release, Stop, Stop, CancelHold],
             ),
             (request, [Go; 6]),
+            (SendConditions { can_cancel: false, ..accepted }, [Go; 6]),
+            (
+                SendConditions { can_cancel: false, ..closed },
+                [Release, Release, Release, SendVerdict::LeaveToOperator, Stop, CancelHold],
+            ),
+            (SendConditions { can_cancel: false, ..request }, [Stop; 6]),
             (
                 SendConditions { is_marked: true, ..request },
                 [Withdraw, Go, Withdraw, Withdraw, Go, Go],

@@ -118,6 +118,7 @@ impl CreationWorker<'_, '_> {
             (SendVerdict::Go, Step::NewReference) => Continue(self.store_new_reference().await),
             (SendVerdict::CancelHold, _) => self.cancel_hold(&Refusal::withdrawn()).await,
             (SendVerdict::Withdraw, _) => self.reject(&Refusal::withdrawn()).await,
+            (SendVerdict::LeaveToOperator, _) => Break(self.attempt.store_unknown(None).await),
             (SendVerdict::Release, _) | (_, Step::Release) => Break(self.attempt.release().await),
             (SendVerdict::Stop, _) | (_, Step::Stop) => Break(self.attempt.stop().await),
         }
@@ -212,7 +213,10 @@ impl CreationWorker<'_, '_> {
             SendVerdict::Go if self.attempt.begin_send().await => Ok(slot),
             SendVerdict::Go | SendVerdict::Stop => Err(Step::Stop),
             // Return the same step, so that `take` gets this verdict again and acts on it.
-            SendVerdict::Release | SendVerdict::Withdraw | SendVerdict::CancelHold => Err(step),
+            SendVerdict::Release
+            | SendVerdict::Withdraw
+            | SendVerdict::CancelHold
+            | SendVerdict::LeaveToOperator => Err(step),
         }
     }
 

@@ -97,7 +97,12 @@ impl Attempt<'_> {
                 Some(policy::backoff_ms(self.record.recheck_count).max(least_pause_ms))
             }
         };
-        let next_check = next_check.map(add_jitter_ms);
+        self.store_unknown(next_check.map(add_jitter_ms)).await
+    }
+
+    /// Marks the key `outcome_unknown`, with a recheck in `next_check` milliseconds. Without one,
+    /// only an operator settles the key.
+    pub(super) async fn store_unknown(&mut self, next_check: Option<i64>) -> Outcome {
         let sent = self.last_sent_ms_ago();
         let stored = self
             .store_outcome(|| self.settler.keys().mark_unknown(&self.lease, sent, next_check))

@@ -36,6 +36,7 @@ async fn load_send_conditions(
         may_send_unattended: attempt.accepted.may_send_unattended,
         is_closed: false,
         order_has_reservation: false,
+        can_cancel: !attempt.settler.raw_adapter().properties().never_cancels,
     };
     // Skip the reads for a request that has not failed yet, because its claim has checked the
     // order. After a failure, read again: a cancellation during that call could not withdraw the

@@ -4,7 +4,9 @@ use super::TutorialFile::{CancelById, Deduplication, Search};
 use super::{
     LISTED, OwnSystem, Trouble, end_in_flight_window, expect_failure, expect_log, request,
 };
+use crate::support::client::Request;
 use crate::support::prelude::*;
+use crate::support::real_systems::Edits;
 
 tests!(both [
     after_a_crash_cron_leaves_the_booking_to_an_operator,
@@ -13,6 +15,9 @@ tests!(both [
 ] sqlite [
     a_lost_response_is_repeated_and_a_cancellation_is_refused,
     a_refused_repetition_settles_nothing,
+    without_cancel_the_release_job_books_no_cancelled_order,
+    without_cancel_a_waiting_request_books_no_cancelled_order,
+    with_cancel_a_cancelled_order_is_repeated_and_cancelled,
     without_cancel_a_cancellation_is_refused_after_a_crash,
     cancel_cannot_be_removed_while_a_key_is_unsettled,
     only_the_file_calls_a_repeated_cancellation_done,
@@ -77,6 +82,78 @@ async fn a_lost_response_is_repeated_and_a_cancellation_is_refused(case: &Case) 
     eventually("an operator cancels between two checks of the order", is_cancelled).await;
     assert_eq!(system.calls(), ["POST /bookings/"; 3]);
     assert_eq!(system.count(), 1);
+}
+
+/// Returns the requests that book and cancel one order.
+fn ensure_and_cancel(service: &Service) -> (Request, Request) {
+    let number = json!({"client_reference": "order-1"});
+    let order = changed(&request(), number.clone());
+    (
+        service.request("POST", "/reservations/ensure").json(&order),
+        service.request("POST", "/reservations/cancel").json(&number),
+    )
+}
+
+/// Cancels an order whose calls have all got 502. The booking system works again afterwards.
+async fn cancel_order_after_502(system: &OwnSystem<'_>, edits: Edits<'_>) -> Service {
+    let server = system.program("api", edits).set("SCHEDULER", "off");
+    let service = server.start().await;
+    system.state().troubles.extend((0..100).map(|_| Trouble::Status(502)));
+    let (ensure, cancel) = ensure_and_cancel(&service);
+    let _connection = ensure.send().await.unwrap();
+    eventually("the call arrives", async || system.calls().pop()).await;
+    service.kill_9();
+    service.restart().await;
+    assert_ne!(cancel.await.status, 204);
+    system.case.expire_leases().await;
+    system.state().troubles.clear();
+    service
+}
+
+async fn without_cancel_the_release_job_books_no_cancelled_order(case: &Case) {
+    let system = OwnSystem::start(case, Deduplication).await;
+    let service = cancel_order_after_502(&system, &[]).await;
+    for _ in 0..2 {
+        assert_eq!(system.cron(&[]).await, ["outcome_unknown"]);
+        end_in_flight_window(case).await;
+    }
+    let listed = system.run("attention list", &[]).await;
+    assert!(listed.stdout.contains("order-1"), "{listed:?}");
+    system.run("keys release order-1 --reason absent", &[]).await.expect_success();
+    ensure_and_cancel(&service).1.until_final().await.expect_no_content();
+    assert_eq!(system.count(), 0);
+}
+
+async fn without_cancel_a_waiting_request_books_no_cancelled_order(case: &Case) {
+    let system = OwnSystem::start(case, Deduplication).await;
+    let server = system.program("api", &[]).set("SCHEDULER", "off");
+    let service =
+        server.set("BOOKING_TIMEOUT", "3s").set("BOOKING_CONNECT_TIMEOUT", "2s").start().await;
+    system.state().troubles.extend((0..100).map(|_| Trouble::Hangs));
+    let (ensure, cancel) = ensure_and_cancel(&service);
+    let waiting = tokio::spawn(ensure.attempt());
+    eventually("the call arrives", async || system.calls().pop()).await;
+    let _connection = cancel.send().await.unwrap();
+    let closed = "SELECT count(*) AS n FROM closed_order";
+    eventually("the order is closed", async || {
+        (case.database.number(closed).await == 1).then_some(())
+    })
+    .await;
+    let calls = system.calls();
+    let _ = waiting.await;
+    assert_eq!(system.calls(), calls);
+}
+
+async fn with_cancel_a_cancelled_order_is_repeated_and_cancelled(case: &Case) {
+    let system = OwnSystem::start(case, CancelById).await;
+    let edits = [
+        ("deduplicates = false", "deduplicates = \"24h\""),
+        ("json.room", "headers.Idempotency-Key = \"= key\"\njson.room"),
+    ];
+    let service = cancel_order_after_502(&system, &edits).await;
+    assert_eq!(system.cron(&edits).await[0], "completed");
+    ensure_and_cancel(&service).1.until_final().await.expect_no_content();
+    assert_eq!(system.calls().pop().unwrap(), "DELETE /bookings/1/");
 }
 
 async fn a_refused_repetition_settles_nothing(case: &Case) {
