@@ -18,6 +18,8 @@ export const CAUSES = {
     "a request for this key may still reach the booking system in the next {value} s",
     "このキーのリクエストが、あと {value} 秒は予約システムに届く可能性があります",
   ],
+  booking_id_taken: ["the confirmed reservation {value} has this booking id already", "この「予約システムの ID」は、確定済みの予約 {value} ですでに使われています"],
+  booking_id_repeated: ["the list has this booking id for the reservation {value} too", "一覧では、予約 {value} にも同じ「予約システムの ID」が付いています"],
   no_booking_system: ["BOOKING_URL is not set, so the booking system cannot be asked", "BOOKING_URL が未設定のため、予約システムに照会できません"],
   nothing_to_ask: ["the booking system supports neither lookups nor deduplication", "予約システムが照会にも重複排除にも対応していません"],
 

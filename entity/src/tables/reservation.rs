@@ -409,6 +409,28 @@ pub async fn find_by_booking(
     Ok(None)
 }
 
+statement!(
+    CONFIRMED_BOOKINGS = "scan confirmed bookings",
+    "SELECT id, booking_id FROM reservation WHERE id{{by_bytes}} >= $1 AND id{{by_bytes}} < $2 \
+     AND status = 'confirmed'"
+);
+
+/// Calls `visit` with the id and the booking id of each confirmed reservation. It reads the whole
+/// table.
+#[doc(hidden)]
+pub async fn for_each_confirmed(
+    db: &Database,
+    mut visit: impl FnMut(String, String),
+) -> Result<(), StoreError> {
+    let mut scan = TableScan::reservations(db, &CONFIRMED_BOOKINGS, Vec::new());
+    while let Some(rows) = scan.next().await? {
+        for row in rows {
+            visit(row.try_get_by_index(0)?, row.try_get_by_index(1)?);
+        }
+    }
+    Ok(())
+}
+
 /// Returns at most `limit` reservations of all accounts in the order of their ids, which are
 /// greater than `after`.
 ///

@@ -111,6 +111,8 @@ pub struct AdapterProperties {
     pub(crate) delays_lookups: bool,
     /// Only staff can cancel a booking, so a booking for a cancelled order would stay.
     pub(crate) never_cancels: bool,
+    /// No booking id ever passes to another booking.
+    pub(crate) has_unique_ids: bool,
 }
 
 /// Result of a request that creates, changes or cancels a booking.

@@ -13,6 +13,7 @@ use entity::timestamp::Timestamp;
 use futures_util::{StreamExt as _, stream};
 
 use super::booking_list::{BookingList, Export, PARTLY_CANCELLED};
+use super::booking_owners::{Assignment, BookingOwners};
 use super::{Cause, DeclinedAction, Finding, Operator, OperatorError};
 
 /// What an operator wants for a key.
@@ -20,6 +21,15 @@ use super::{Cause, DeclinedAction, Finding, Operator, OperatorError};
 pub enum Decision {
     Settle(Finding),
     LookAgain,
+}
+
+impl Decision {
+    fn assignment<'a>(&'a self, key: &'a Record) -> Option<Assignment<'a>> {
+        match self {
+            Self::Settle(finding) => Assignment::of(key, finding),
+            Self::LookAgain => None,
+        }
+    }
 }
 
 /// The most concurrent calls to the booking system.
@@ -39,6 +49,7 @@ pub struct Evidence {
     gap: Option<Cause>,
     /// When the list was made, if it has every booking.
     complete_at_ms: Option<i64>,
+    owners: BookingOwners,
 }
 
 impl Evidence {
@@ -192,7 +203,12 @@ impl Operator {
         }
         let cancelled = list.cancelled.clone();
         let unconfirmed = list.unconfirmed.clone();
+        let assignments = Vec::from_iter(list.ours.iter().map(|listed| Assignment {
+            reservation_id: &listed.reference,
+            booking_id: &listed.booking_id,
+        }));
         Ok(Evidence {
+            owners: self.read_booking_owners(&assignments).await?,
             bookings,
             cancelled,
             unconfirmed,
@@ -217,8 +233,8 @@ impl Operator {
                     Err(Cause::new("waits_for_approval", "its booking waits for approval"))
                 }
                 Ok(finding) => {
-                    let done =
-                        self.apply_decision(&key, &Decision::Settle(finding.clone()), by).await;
+                    let decision = Decision::Settle(finding.clone());
+                    let done = self.apply_with_owners(&key, &decision, by, &evidence.owners).await;
                     done.map(|_| finding).map_err(|error| error.cause())
                 }
                 Err(why) => Err(why),
@@ -236,6 +252,17 @@ impl Operator {
         decision: &Decision,
         by: Option<(&str, &str)>,
     ) -> Result<KeyState, DeclinedAction> {
+        let owners = self.read_booking_owners(decision.assignment(seen).as_slice()).await?;
+        self.apply_with_owners(seen, decision, by, &owners).await
+    }
+
+    async fn apply_with_owners(
+        &self,
+        seen: &Record,
+        decision: &Decision,
+        by: Option<(&str, &str)>,
+        owners: &BookingOwners,
+    ) -> Result<KeyState, DeclinedAction> {
         let action = |said: String| {
             by.map(|(reason, operator)| OperatorAction {
                 said,
@@ -249,8 +276,8 @@ impl Operator {
                 Ok(KeyState::OutcomeUnknown)
             }
             Decision::Settle(finding) => {
-                self.settle(seen, finding, action(finding.said(seen.operation)).as_ref(), false)
-                    .await
+                let action = action(finding.said(seen.operation));
+                self.settle_with_owners(seen, finding, action.as_ref(), false, owners).await
             }
         }
     }
@@ -262,8 +289,14 @@ impl Operator {
         decisions: Vec<(Record, Decision)>,
         by: Option<(&str, &str)>,
     ) -> Vec<(Record, Result<KeyState, DeclinedAction>)> {
+        let assignments =
+            Vec::from_iter(decisions.iter().filter_map(|(key, decision)| decision.assignment(key)));
+        let owners = &self.read_booking_owners(&assignments).await;
         let decide = |(key, decision): (Record, Decision)| async move {
-            let done = self.apply_decision(&key, &decision, by).await;
+            let done = match owners {
+                Ok(owners) => self.apply_with_owners(&key, &decision, by, owners).await,
+                Err(error) => Err(error.clone().into()),
+            };
             (key, done)
         };
         stream::iter(decisions).map(decide).buffered(CONCURRENT_CALLS).collect().await

@@ -6,6 +6,7 @@ mod advice;
 pub mod attention;
 mod booking_check;
 pub mod booking_list;
+mod booking_owners;
 pub mod bookings;
 #[doc(hidden)]
 pub mod cancel;

@@ -11,6 +11,7 @@ use entity::tables::daily_count;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
 
+use super::booking_owners::{Assignment, BookingOwners};
 use super::cause::{Cause, Contradiction, DeclinedAction};
 use super::{Finding, Operator, OperatorError};
 use crate::booking::adapter::{Fault, Lookup};
@@ -236,7 +237,22 @@ impl Operator {
         action: Option<&OperatorAction>,
         force: bool,
     ) -> Result<KeyState, DeclinedAction> {
+        let assignment = Assignment::of(seen, finding).filter(|_| !force);
+        let owners = self.read_booking_owners(assignment.as_slice()).await?;
+        self.settle_with_owners(seen, finding, action, force, &owners).await
+    }
+
+    /// Like [`Operator::settle`], for a caller that has read the `owners` of many ids in one scan.
+    pub(super) async fn settle_with_owners(
+        &self,
+        seen: &Record,
+        finding: &Finding,
+        action: Option<&OperatorAction>,
+        force: bool,
+        owners: &BookingOwners,
+    ) -> Result<KeyState, DeclinedAction> {
         let state = self.validate_resolution(seen, finding, force).await?;
+        owners.check(seen, finding)?;
         let Some(action) = action else { return Ok(state) };
         if self.store_resolution(seen, finding, action).await? == Transition::NotApplied {
             return Err(OperatorError::Changed.into());

@@ -61,6 +61,8 @@ pub struct Mapping {
     pub(crate) forgets_cancelled: bool,
     /// A booking keeps its id, whoever changes it.
     pub(crate) stable_ids: bool,
+    /// The file says `reuses_ids = false`.
+    pub(super) has_unique_ids: bool,
     pub(super) headers: HeaderTemplates,
     /// They follow the rules of each call.
     pub(super) rules: Vec<Rule>,
@@ -132,7 +134,7 @@ impl Mapping {
         if !has_find {
             without_find::check_tables(&file)?;
         }
-        file.optional("reuses_ids").map(flag).transpose()?;
+        let reuses_ids = file.optional("reuses_ids").map(flag).transpose()?;
         let keeps_cancelled = file.optional("keeps_cancelled").map(flag).transpose()?;
         let stable_ids = file.optional("stable_ids").map_or(Ok(false), flag)?;
 
@@ -220,6 +222,7 @@ impl Mapping {
             keeps_cancelled: keeps_cancelled == Some(true),
             forgets_cancelled: keeps_cancelled == Some(false),
             stable_ids,
+            has_unique_ids: reuses_ids == Some(false),
             headers,
             rules,
             reference,

@@ -604,6 +604,7 @@ impl Adapter for RestBookingSystem {
             is_mapping: true,
             delays_lookups: false,
             never_cancels: !self.mapping.has_cancel(),
+            has_unique_ids: self.mapping.has_unique_ids,
             holds: false,
             asks_first: true,
             repeats_changes: true,

@@ -370,14 +370,14 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
             ))
         }
         KeysCommand::Release { name, force, action } => {
-            Ok(resolve(operator, name, &Finding::NotBooked, action, *force).await?)
+            resolve(operator, name, &Finding::NotBooked, action, *force).await
         }
         KeysCommand::Resolve { name, finding, force, action } => {
             let finding = finding
                 .booking_id
                 .as_ref()
                 .map_or(Finding::NotBooked, |id| Finding::Booked(id.clone()));
-            Ok(resolve(operator, name, &finding, action, *force).await?)
+            resolve(operator, name, &finding, action, *force).await
         }
     }
 }
@@ -403,12 +403,17 @@ async fn resolve(
     finding: &Finding,
     action: &Action,
     force: bool,
-) -> Result<String, OperatorError> {
+) -> Result<String, Box<dyn Error>> {
     let key = operator.find_key(&name.into()).await?;
     let has_202 = operator.keys.marks(&key).await?.is_accepted;
     let said = (!action.dry_run).then(|| action.audit_action(&finding.said(key.operation)));
-    let state =
-        operator.settle(&key, finding, said.as_ref(), force).await.map_err(|why| why.error)?;
+    let state = match operator.settle(&key, finding, said.as_ref(), force).await {
+        Ok(state) => state,
+        Err(why) if matches!(why.error, OperatorError::Taken) => {
+            return Err(format!("{why}; check the id, or use --force if you are sure").into());
+        }
+        Err(why) => return Err(why.error.into()),
+    };
     let is = if action.dry_run { "would become" } else { "is" };
     let mut text = format!("{} {is} {state}\n", key.reference);
     if has_202 && state == KeyState::Released {

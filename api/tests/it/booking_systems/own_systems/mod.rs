@@ -1,6 +1,7 @@
 //! In-house booking APIs, connected with the files of `docs/connect/rest.md`. The mock here has the
 //! routes of that page's practice system, and two rows per page.
 
+mod entered_ids;
 mod health;
 mod paging;
 mod requests;
