@@ -69,9 +69,8 @@ test("an operator finds the stuck keys and settles them", async () => {
   await page.locator("#settle").getByLabel("Booking id").fill("BK-1");
   await page.getByRole("button", { name: "It was booked" }).click();
   await page.getByText("The booking system does not confirm this").waitFor();
-  await page.getByRole("button", { name: "Ask the booking system" }).click();
-  await page.getByText("The booking system says: It was booked BK-").waitFor();
-  const id = await page.locator("#settle").getByLabel("Booking id").inputValue();
+  const [id] = (await page.locator("#message").textContent()).match(/BK-\w+/);
+  assert.equal(await page.getByRole("button", { name: "Ask the booking system" }).count(), 0);
   // The id must not get into another key.
   const [one, another] = await page.locator("#keys tbody button").allTextContents();
   for (const reference of [another, one]) {
@@ -87,6 +86,9 @@ test("an operator finds the stuck keys and settles them", async () => {
   await page.getByText("Done. The key is now: completed").waitFor();
   await page.locator("#history li", { hasText: `booked as ${id}: seen in the booking system` }).waitFor();
   await page.locator("#keys tbody tr").nth(2).waitFor({ state: "detached" });
+  await page.goto(`${service.url}/console/reservations#${one}`);
+  await page.getByRole("button", { name: "Cancel…" }).waitFor();
+  assert.deepEqual(await page.locator("#actions :visible").allTextContents(), ["Cancel…"]);
   assert.deepEqual(problems, []);
 });
 

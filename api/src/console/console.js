@@ -157,6 +157,7 @@ async function show(name, keepFocus = false) {
     $("settle").hidden = shown?.state !== "outcome_unknown";
     $("help").textContent = t(detail.waits_for_approval ? "checkWaiting" : shown?.next_at ? "checkEarlier" : "checkThere");
     $("settle").querySelector("[value=look-again]").hidden = !shown?.next_at;
+    $("settle").querySelector("[value=ask]").hidden = detail.without_lookups === true;
     $("history").replaceChildren(...detail.history.map((event) => {
       const what = { confirm: "confirm_call", cancel: "cancel_call", attempt: "attempt_end" }[event.what] ?? event.what;
       const parts = [time(event.at), t(what), resultOf(event), event.status, event.duration_ms && `${event.duration_ms} ms`, event.by];

@@ -34,7 +34,8 @@ import { agreed, ask, say } from "./session.js";
  * @property {boolean} [booking_stands]
  */
 /** @typedef {{ account: string, reservation: Reservation }} Listed */
-/** @typedef {Listed & { version: number | null, history: Step[], values_missing?: true }} Detail */
+/** @typedef {{ values_missing?: true, without_lookups?: true }} Limits */
+/** @typedef {Listed & Limits & { version: number | null, history: Step[] }} Detail */
 /** @typedef {{ result: string, differences: string[], there?: Reservation }} Answer */
 
 /** An open outcome is read again after this time. */
@@ -196,7 +197,8 @@ export function drawDetail() {
         ...pairs.flatMap(([dt, dd]) => [element("dt", dt), element("dd", dd)]),
     );
     $("actions").hidden = !waits && (one.status !== "confirmed" || history.some(isOpen));
-    for (const id of ["ticket", "ask", "here-only"]) $(id).hidden = waits;
+    $("here-only").hidden = waits;
+    for (const id of ["ticket", "ask"]) $(id).hidden = waits || shown.without_lookups === true;
     $("answer").replaceChildren(
         ...(answer ? answerLines(answer, one) : []),
         ...(booking ? ticketLines(booking.details) : []),

@@ -168,7 +168,8 @@ impl OperatorApi {
         } else {
             false
         };
-        Ok(Json(KeyDetailBody::new(&found, reservation, history, is_waiting)))
+        let has_lookups = service.operator.settings.capabilities.lookup;
+        Ok(Json(KeyDetailBody::new(&found, reservation, history, is_waiting, has_lookups)))
     }
 
     /// Ask the booking system for the booking of a key

@@ -138,6 +138,9 @@ pub struct KeyDetailBody {
     request: Option<Any<Value>>,
     /// Oldest first.
     history: Vec<EventBody>,
+    /// Present if the booking system has no lookups, so the service cannot ask it.
+    #[oai(skip_serializing_if_is_none)]
+    without_lookups: Option<bool>,
 }
 
 /// A call to the booking system, the end of an attempt, or what an operator did.
@@ -167,6 +170,7 @@ impl KeyDetailBody {
         reservation: Option<Reservation>,
         history: History,
         is_waiting: bool,
+        has_lookups: bool,
     ) -> Self {
         let nothing_done =
             history.why_nothing_was_done().filter(|_| matches!(found, KeyTrace::Journal(_)));
@@ -215,6 +219,7 @@ impl KeyDetailBody {
             .map(|r| if r.status == Status::Confirmed { "confirmed" } else { "cancelled" });
         Self {
             reference: found.reference().to_owned(),
+            without_lookups: (!has_lookups).then_some(true),
             waits_for_approval: is_waiting.then_some(true),
             nothing_done_cause: nothing_done.as_ref().map(Into::into),
             nothing_done: nothing_done.map(|cause| cause.text),

@@ -79,6 +79,9 @@ pub struct ReservationDetail {
     /// Present if the values of some version were not kept, such as by a release before 0.6.0.
     #[oai(skip_serializing_if_is_none)]
     pub values_missing: Option<bool>,
+    /// Present if the booking system has no lookups, so the service cannot ask it.
+    #[oai(skip_serializing_if_is_none)]
+    pub without_lookups: Option<bool>,
 }
 
 /// A request for a reservation, or what an operator did.
@@ -314,7 +317,8 @@ impl Operator {
             0,
             ReservationEvent { at: now.reservation.created_at, what: "create".into(), ..first },
         );
-        Ok(Some(ReservationDetail { now, history, values_missing }))
+        let without_lookups = (!self.settings.capabilities.lookup).then_some(true);
+        Ok(Some(ReservationDetail { now, history, values_missing, without_lookups }))
     }
 
     async fn operator_events(&self, reference: &str) -> Result<Vec<ReservationEvent>, StoreError> {

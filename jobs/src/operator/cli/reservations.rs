@@ -278,6 +278,7 @@ fn format_detail(
         now: AccountReservation { account, reservation: one, .. },
         history,
         values_missing,
+        ..
     }: &ReservationDetail,
 ) -> String {
     let contact = one.contact.as_ref();
