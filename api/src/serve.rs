@@ -9,8 +9,6 @@ use entity::lifecycle::Keys;
 use entity::tables::api_token::{self, Role};
 use entity::tables::booking_system;
 use futures_util::FutureExt as _;
-use jobs::booking::origin::warn_of_other_origin;
-use jobs::booking::rest::{Mapping, refuse_bookings_of_sandbox};
 use jobs::config::{self as shared, AcceptedArgs, Protocol};
 use jobs::process::drain;
 use jobs::process::listener::{self, Limits};
@@ -83,17 +81,7 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
     let mut work =
         WorkerRuntime::start(keys, system, booking, &settings.keys, accepted, &mut stop_signal)
             .await?;
-    if sandbox.is_none() {
-        let lookup = work.settler.settings().capabilities.lookup;
-        let system = work.settler.limited_adapter(jobs::gate::Priority::Settling);
-        let refusal = refuse_bookings_of_sandbox(work.settler.keys(), &system, lookup);
-        stop_signal.unless("the booking system", refusal).await?;
-        stop_signal.unless("the database", warn_of_other_origin(&db, &booking_url)).await?;
-        let mapping = booking.rest.mapping().map(AsRef::as_ref);
-        stop_signal
-            .unless("the database", record_booking_system(&db, &booking_url, mapping))
-            .await?;
-    }
+    stop_signal.unless("the booking system", work.check_and_record_booking_system()).await?;
     stop_signal.unless("the database", record_settings(&db, &settings, accepted)).await?;
     match settings.http.scheduler {
         SchedulerMode::Embedded => work.start_scheduler(&settings.schedule).await?,
@@ -204,27 +192,7 @@ async fn refuse_sandbox_for_real_bookings(db: &Database) -> Result<(), StartErro
     .into())
 }
 
-/// A database that cannot store the note can still replay responses, so the start goes on.
-async fn record_booking_system(
-    db: &Database,
-    url: &Url,
-    mapping: Option<&Mapping>,
-) -> Result<(), StartError> {
-    if let Err(error) = booking_system::note(
-        db,
-        &url.origin().ascii_serialization(),
-        mapping.map(Mapping::sample_reference),
-    )
-    .await
-    {
-        tracing::warn!(
-            %error, "cannot note the booking system in the database; the next start tries again"
-        );
-    }
-    Ok(())
-}
-
-/// Like [`record_booking_system`].
+/// A database that cannot store the settings can still replay responses, so the start goes on.
 async fn record_settings(
     db: &Database,
     settings: &Settings,

@@ -11,7 +11,8 @@ use reqwest::Url;
 use tokio_util::task::TaskTracker;
 
 use crate::booking::adapter::{self, Fault, Lookup, WriteReply};
-use crate::booking::rest::{Mapping, check_mapping_continuity};
+use crate::booking::identity::{IdentityCheck, Occasion};
+use crate::booking::rest::Mapping;
 use crate::booking::{BookingSystem, LookupResult, SendResult, Standing, ThirdPartyAdapter};
 use crate::config::{
     BookingArgs, BuiltInAdapter, RETRY_ACCEPTED_FOR, built_in_adapter, check_adapter,
@@ -65,7 +66,8 @@ pub async fn check_continuity(
     booking: &dyn BookingSystem,
     mapping: Option<&Mapping>,
 ) -> Result<(), Box<dyn Error>> {
-    check_mapping_continuity(keys, &ThirdPartyAdapter(booking), mapping).await
+    let system = ThirdPartyAdapter(booking);
+    Ok(IdentityCheck::new(None, mapping).run(Occasion::Start, keys, Some(&system)).await?)
 }
 
 impl ConcurrencyLimiter {

@@ -13,10 +13,11 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::booking::adapter::Adapter;
-use crate::booking::rest::check_mapping_continuity;
+use crate::booking::identity::{IdentityCheck, IdentityError, Occasion};
 use crate::config::{self, AcceptedArgs, BookingArgs, KeyArgs, ScheduleArgs, ServerSettingsReader};
 use crate::engine::settle::Settler;
 use crate::engine::settle::journal::CallLog;
+use crate::gate::Priority;
 use crate::process::drain::{drain, for_work};
 use crate::process::telemetry::worker_id;
 use crate::scheduled;
@@ -32,10 +33,9 @@ pub async fn prepare_booking_system(
     stop_signal: &mut StopSignal,
 ) -> Result<Arc<dyn Adapter>, Box<dyn Error>> {
     let system = config::adapter(settings, url, None)?;
-    let mapping = settings.rest.mapping().map(AsRef::as_ref);
-    stop_signal
-        .unless("the booking system", check_mapping_continuity(keys, &*system, mapping))
-        .await?;
+    let identity = config::identity_check(settings);
+    let check = identity.run(Occasion::Start, keys, Some(&*system));
+    stop_signal.unless("the booking system", check).await?;
     Ok(system)
 }
 
@@ -49,6 +49,8 @@ pub struct WorkerRuntime {
     pub(crate) worker: String,
     /// Absent in `api`, whose own settings count.
     pub(crate) follower: Option<Arc<ServerSettingsReader>>,
+    /// Absent with the built-in sandbox.
+    identity: Option<Arc<IdentityCheck>>,
     tasks: TaskTracker,
     recovery_calls: usize,
     key_retention: Duration,
@@ -86,11 +88,28 @@ impl WorkerRuntime {
             call_log,
             worker,
             follower: None,
+            identity: booking.booking_url.is_some().then(|| config::identity_check(booking).into()),
             tasks,
             recovery_calls: usize::try_from(booking.recovery_calls)?,
             key_retention: key_settings.key_retention,
             scheduler: None,
         })
+    }
+
+    /// Checks the booking system of a server, and stores it as the one that all processes must use.
+    pub async fn check_and_record_booking_system(&self) -> Result<(), IdentityError> {
+        let Some(identity) = &self.identity else { return Ok(()) };
+        let keys = self.settler.keys();
+        let system: &dyn Adapter = &self.settler.limited_adapter(Priority::Settling);
+        let has_lookups = self.settler.settings().capabilities.lookup;
+        identity.run(Occasion::ServerStart, keys, has_lookups.then_some(system)).await?;
+        // A database that cannot store the record can still replay responses, so the start goes on.
+        if let Err(error) = identity.record(keys.db()).await {
+            tracing::warn!(
+                %error, "cannot note the booking system in the database; the next start tries again"
+            );
+        }
+        Ok(())
     }
 
     pub(crate) fn release_job(&self) -> ScheduledJob {
@@ -100,7 +119,9 @@ impl WorkerRuntime {
         let calls = self.recovery_calls;
         let db = settler.keys().db().clone();
         let job = ReleaseStaleLeases { settler, calls, time_limit: scheduled::RELEASE_TIME_LIMIT };
-        ScheduledJob::release_with_server_settings(job, self.follower.clone(), db, worker, stop)
+        let follower = self.follower.clone();
+        let identity = self.identity.clone().filter(|_| follower.is_some());
+        ScheduledJob::release_with_server_settings(job, follower, identity, db, worker, stop)
     }
 
     pub(crate) fn webhook_job(&self) -> ScheduledJob {

@@ -54,22 +54,31 @@ pub async fn note(db: &Database, origin: &str, mapping: Option<String>) -> Resul
 statement!(MOVE as Sql, {
     Sql::new(
         "move booking system",
-        "UPDATE booking_system SET origin = $1, mapping = $2 WHERE mapping = $3",
+        "INSERT INTO booking_system (id, origin, mapping) VALUES (1, $1, $2) ON CONFLICT (id) \
+         DO UPDATE SET origin = excluded.origin, mapping = excluded.mapping \
+         WHERE booking_system.origin = $3 AND coalesce(booking_system.mapping, '') = $4",
     )
 });
 
-/// Replaces the recorded mapping, and writes the audit log in the same commit. Returns false if the
-/// note is no longer the one from `before`.
+/// Replaces the row, and writes the audit log in the same commit. Returns false if the row is no
+/// longer the one from `before`.
 #[doc(hidden)]
-pub async fn store_new_url(
+pub async fn store_move(
     db: &Database,
-    origin: &str,
-    before: &str,
-    after: &str,
+    before: Option<Model>,
+    after: Model,
     action: &OperatorAction,
 ) -> Result<bool, StoreError> {
+    let (old_origin, old_mapping) =
+        before.map(|row| (row.origin, row.mapping.unwrap_or_default())).unwrap_or_default();
+    let values = vec![
+        after.origin.as_str().into(),
+        after.mapping.into(),
+        old_origin.as_str().into(),
+        old_mapping.into(),
+    ];
     let tx = db.begin().await?;
-    let is_moved = tx.execute(&MOVE, vec![origin.into(), after.into(), before.into()]).await? == 1;
+    let is_moved = tx.execute(&MOVE, values).await? == 1;
     if is_moved {
         action
             .write(&tx, AuditSubject { reference: "BOOKING_URL", account: "", attempt: 0 })

@@ -14,12 +14,11 @@ mod context;
 #[doc(hidden)]
 pub mod freshness;
 pub mod http;
-mod latest_bookings;
+#[doc(hidden)]
+pub mod identity;
 #[doc(hidden)]
 pub mod lookups;
 pub mod octo;
-#[doc(hidden)]
-pub mod origin;
 pub(crate) mod proxy;
 mod refusal;
 pub mod rest;

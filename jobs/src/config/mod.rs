@@ -19,7 +19,7 @@ pub use noted::record_settings;
 pub(crate) use noted::{EffectiveSettings, ServerSettingsReader};
 #[doc(hidden)]
 pub use parts::adapter;
-pub(crate) use parts::{BuiltInAdapter, built_in_adapter, check_adapter};
+pub(crate) use parts::{BuiltInAdapter, built_in_adapter, check_adapter, identity_check};
 pub use parts::{gate, octo, settle_settings};
 
 pub use crate::compat::{booking_system, check_booking_system};

@@ -9,9 +9,7 @@ use entity::database::{Database, StoreError};
 use entity::tables::server_settings::{self, Model};
 
 use super::booking::AdapterKind;
-use super::{AcceptedArgs, BookingArgs, KeyArgs, settle_settings};
-use crate::booking::adapter::Adapter;
-use crate::booking::origin::{OriginCheck, OriginError};
+use super::{AcceptedArgs, BookingArgs, KeyArgs};
 use crate::process::boot_clock::millis;
 
 fn settings_row(booking: &BookingArgs, keys: &KeyArgs) -> Model {
@@ -96,7 +94,6 @@ pub(crate) struct ServerSettingsReader {
     keys: KeyArgs,
     /// The note of which it has warned.
     warned_of: Mutex<Option<Model>>,
-    origin_check: OriginCheck,
 }
 
 /// The settings that such a program uses.
@@ -113,30 +110,7 @@ pub(crate) struct EffectiveSettings {
 
 impl ServerSettingsReader {
     pub(crate) fn new(booking: &BookingArgs, keys: &KeyArgs) -> Self {
-        Self {
-            booking: booking.clone(),
-            keys: keys.clone(),
-            warned_of: Mutex::default(),
-            origin_check: OriginCheck::default(),
-        }
-    }
-
-    /// Checks that `system` is the server's booking system. Call it before anything acts on that
-    /// system, or settles a key by its lookups.
-    pub(crate) async fn check_origin(
-        &self,
-        db: &Database,
-        followed: &EffectiveSettings,
-        system: &dyn Adapter,
-    ) -> Result<(), OriginError> {
-        let Some(url) = &self.booking.booking_url else { return Ok(()) };
-        if let Some(mapping) = self.booking.rest.mapping()
-            && mapping.conflicts_with_server(db).await?
-        {
-            return Err(OriginError::OtherMappingSettings);
-        }
-        let capabilities = settle_settings(&followed.booking, &followed.keys).capabilities;
-        self.origin_check.run(db, url, system, capabilities.lookup).await
+        Self { booking: booking.clone(), keys: keys.clone(), warned_of: Mutex::default() }
     }
 
     /// Takes the safer of each of its own values and the recorded one. A mapping has values of its

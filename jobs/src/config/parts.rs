@@ -10,6 +10,7 @@ use super::booking::AdapterKind;
 use super::{BookingArgs, KeyArgs, OctoEnvironment, OnAbsent};
 use crate::booking::adapter::Adapter;
 use crate::booking::http::HttpBookingSystem;
+use crate::booking::identity::IdentityCheck;
 use crate::booking::octo::{Items, OctoBookingSystem};
 use crate::booking::rest::RestBookingSystem;
 use crate::booking::{CheckError, HttpSettings};
@@ -116,6 +117,10 @@ pub(crate) async fn check_adapter(booking: &dyn Adapter) -> Result<(), String> {
             Ok(())
         }
     }
+}
+
+pub(crate) fn identity_check(booking: &BookingArgs) -> IdentityCheck {
+    IdentityCheck::new(booking.booking_url.as_ref(), booking.rest.mapping().map(AsRef::as_ref))
 }
 
 fn http_settings(booking: &BookingArgs, url: Url) -> HttpSettings {

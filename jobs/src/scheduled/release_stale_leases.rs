@@ -17,6 +17,8 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
+use crate::booking::adapter::Adapter;
+use crate::booking::identity::{IdentityCheck, IdentityError, Occasion};
 use crate::config::{self, ServerSettingsReader};
 use crate::engine::settle::policy::Trigger;
 use crate::engine::settle::{AttemptResult, AttemptSetup, Outcome, RecoveryPermits, Settler};
@@ -144,15 +146,13 @@ impl ReleaseStaleLeases {
     }
 
     /// Takes over the settings that the server has recorded by now. Fails if this process has
-    /// another protocol or another booking system.
+    /// another protocol.
     pub(super) async fn adopt_server_settings(
         &mut self,
         follower: &ServerSettingsReader,
     ) -> Result<(), Box<dyn Error + Send + Sync>> {
         let followed = follower.read(self.settler.keys().db()).await?;
         followed.check_protocol()?;
-        let system = self.settler.limited_adapter(Priority::Settling);
-        follower.check_origin(self.settler.keys().db(), &followed, &system).await?;
         let mut settings = config::settle_settings(&followed.booking, &followed.keys);
         // Never shorten the in-flight window, because the adapter still uses the timeout that it
         // got at startup.
@@ -161,6 +161,16 @@ impl ReleaseStaleLeases {
         let retry_for = followed.retry_accepted_for.unwrap_or(self.settler.retry_accepted_for());
         self.settler = self.settler.with_settings(settings, retry_for);
         Ok(())
+    }
+
+    /// Fails if this process has another booking system than the latest server.
+    pub(super) async fn check_booking_system(
+        &self,
+        identity: &IdentityCheck,
+    ) -> Result<(), IdentityError> {
+        let system: &dyn Adapter = &self.settler.limited_adapter(Priority::Settling);
+        let has_lookups = self.settler.settings().capabilities.lookup;
+        identity.run(Occasion::Action, self.settler.keys(), has_lookups.then_some(system)).await
     }
 
     /// The longest duration of a run whose database answers: the last key may be looked up, sent,

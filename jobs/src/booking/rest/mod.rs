@@ -9,7 +9,6 @@ mod change;
 mod change_plan;
 mod change_reply;
 mod comparisons;
-mod continuity;
 mod document;
 mod filters;
 mod find;
@@ -21,6 +20,7 @@ mod mapping;
 mod paging;
 mod paging_conventions;
 mod pending;
+mod record;
 mod reference;
 mod remarks;
 mod request;
@@ -43,9 +43,6 @@ use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use serde_json::{Map, Value, json};
 
-pub(crate) use continuity::check_mapping_continuity;
-#[doc(hidden)]
-pub use continuity::refuse_bookings_of_sandbox;
 pub use document::MappingError;
 pub use mapping::Mapping;
 pub use settings::RestArgs;
@@ -516,7 +513,7 @@ impl Adapter for RestBookingSystem {
 
     async fn cancel(&self, context: &Context<'_>, key: &str) -> WriteReply {
         let sent = self.send_cancellation(context, key).await.unwrap_or_else(Into::into);
-        // No earlier attempt has sent anything either: `continuity.rs` keeps a file without
+        // No earlier attempt has sent anything either: `booking/identity` keeps a file without
         // `[find]` from losing its `[cancel]` while a key is unsettled.
         if !self.mapping.has_cancel() {
             return sent;

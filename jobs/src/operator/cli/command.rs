@@ -22,7 +22,8 @@ use super::report::{self, Report};
 use super::reservations::{self, ReservationsCommand};
 use super::tokens::{self, TokenCommand};
 use super::webhooks::{self, WebhookCommand};
-use crate::booking::origin::warn_of_other_origin;
+use crate::booking::adapter::Adapter;
+use crate::booking::identity::Occasion;
 use crate::config::{self, BookingArgs, DatabaseArgs, KeyArgs, ServerSettingsReader};
 use crate::gate::Priority;
 use crate::operator::Operator;
@@ -222,8 +223,8 @@ impl Command {
                 None,
             ),
             Self::Checks(Checks::Moved(action)) => {
-                let db = config::open_existing(database, stop).await?;
-                let moved = booking_moved::run(&db, settings.booking, action);
+                let keys = Keys::new(config::open_existing(database, stop).await?);
+                let moved = booking_moved::run(&keys, settings.booking, action);
                 (stop.unless("the database", moved).await?, None)
             }
             Self::Checks(Checks::Check(command)) => {
@@ -291,13 +292,14 @@ impl Command {
             let limiter = config::gate(used.booking);
             limiter.limited_adapter(booking, Priority::Settling, settings.answer_within)
         });
-        if let (Some(system), Some(url)) = (&booking, &used.booking.booking_url) {
-            if self.acts_on_booking_system() {
-                let check = follower.check_origin(keys.db(), &followed, system);
-                stop.unless("the booking system", check).await?;
-            } else if self.may_call_booking_system() {
-                stop.unless("the database", warn_of_other_origin(keys.db(), url)).await?;
-            }
+        if let Some(system) = &booking
+            && self.may_call_booking_system()
+        {
+            let occasion =
+                if self.acts_on_booking_system() { Occasion::Action } else { Occasion::Reading };
+            let system = settings.capabilities.lookup.then_some(system as &dyn Adapter);
+            let identity = config::identity_check(used.booking);
+            stop.unless("the booking system", identity.run(occasion, &keys, system)).await?;
         }
         let operator = Operator::new(keys, booking, settings);
         Ok((stop.unless("the database", command(&operator, used)).await?, None))

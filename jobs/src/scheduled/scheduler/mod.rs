@@ -21,6 +21,7 @@ use tokio::sync::Mutex;
 use tokio_cron_scheduler::{Job, JobScheduler, JobSchedulerError};
 use tokio_util::sync::CancellationToken;
 
+use crate::booking::identity::IdentityCheck;
 use crate::config::ServerSettingsReader;
 use crate::process::boot_clock::BootInstant;
 pub use crate::process::schedule::check_schedule;
@@ -83,13 +84,15 @@ impl ScheduledJob {
         worker: String,
         stop: CancellationToken,
     ) -> Self {
-        Self::release_with_server_settings(job, None, db, worker, stop)
+        Self::release_with_server_settings(job, None, None, db, worker, stop)
     }
 
-    /// With a `follower`, each run first reads the settings of the server.
+    /// With a `follower`, each run first reads the settings of the server. With an `identity`, it
+    /// then checks that it has the booking system of the latest server.
     pub(crate) fn release_with_server_settings(
         job: ReleaseStaleLeases,
         follower: Option<Arc<ServerSettingsReader>>,
+        identity: Option<Arc<IdentityCheck>>,
         db: Database,
         worker: String,
         stop: CancellationToken,
@@ -99,9 +102,13 @@ impl ScheduledJob {
         let run: JobFunction = Arc::new(move |stop| {
             let mut job = job.clone();
             let follower = follower.clone();
+            let identity = identity.clone();
             Box::pin(async move {
                 if let Some(follower) = follower {
                     job.adopt_server_settings(&follower).await?;
+                }
+                if let Some(identity) = identity {
+                    job.check_booking_system(&identity).await?;
                 }
                 let report = job.run_once(&stop).await?;
                 // Do not report a failure if the booking system has neither lookups nor

@@ -1,0 +1,212 @@
+//! Decides whether a process may use its booking system. It reads no database and makes no call.
+
+use std::collections::HashMap;
+
+use super::messages::{EarlierUse, Mismatch, Origins, Warning};
+use super::record::{SystemRecord, WithoutFind};
+use super::samples::SampleResult::{
+    Denied, Empty, Failed, Found, FoundInOtherState, FoundOnlyOlder, NotAsked,
+};
+use super::samples::{Sample, SampleResult, is_outage};
+use Verdict::{Accept, Refuse, Warn};
+
+/// What the process is about to do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Occasion {
+    /// Any process starts. This compares the mappings.
+    Start,
+    /// A server has passed `Start`, and will store its settings. This compares the origins.
+    ServerStart,
+    /// The release job or a command writes to the booking system, or stores what a lookup shows. A
+    /// scheduler asks before each run, because a server may store other settings at any time.
+    Action,
+    /// A command only shows what the booking system says.
+    Reading,
+    /// `booking moved` stores the settings.
+    Move,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Facts {
+    /// The settings of the latest server.
+    pub(super) stored: SystemRecord,
+    pub(super) own: SystemRecord,
+    pub(super) contents: Option<Contents>,
+    pub(super) lookups: HashMap<Sample, SampleResult>,
+}
+
+/// What the database holds.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Contents {
+    pub(super) has_bookings: bool,
+    pub(super) has_unsettled_keys: bool,
+    /// The database has seen the built-in sandbox at most.
+    pub(super) is_of_sandbox: bool,
+}
+
+/// A fact that costs statements or calls, so the caller gathers it only on demand.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum MissingFact {
+    Contents,
+    Lookup(Sample),
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Verdict {
+    Accept,
+    Warn(Warning),
+    Refuse(Mismatch),
+}
+
+/// Returns the verdict, or the next fact that it depends on.
+pub(super) fn decide(occasion: Occasion, facts: &Facts) -> Result<Verdict, MissingFact> {
+    match occasion {
+        Occasion::Start => at_start(facts),
+        Occasion::ServerStart => match facts.different_origins() {
+            Some(origins) => Ok(Warn(Warning::OtherOrigin(origins))),
+            None if facts.stored.origin.is_none() => at_first_origin(facts),
+            None => Ok(Accept),
+        },
+        Occasion::Action => before_action(facts),
+        Occasion::Reading => {
+            Ok(facts.different_origins().map(Warning::OtherOrigin).map_or(Accept, Warn))
+        }
+        // Keys may be unsettled, because only the system at the new URL can settle them.
+        Occasion::Move if facts.differ_at_most_in_url() => Ok(Accept),
+        Occasion::Move if facts.own.without_find().is_some() => Ok(Refuse(Mismatch::MoreThanUrl)),
+        Occasion::Move => Ok(Refuse(Mismatch::MoveWithLookups)),
+    }
+}
+
+/// The mappings may differ, as when a mapping replaces a proxy, if no key is unsettled and the new
+/// settings find our bookings.
+fn at_start(facts: &Facts) -> Result<Verdict, MissingFact> {
+    if facts.stored.mapping == facts.own.mapping {
+        return Ok(Accept);
+    }
+    let contents = facts.contents()?;
+    if !contents.has_unsettled_keys && !contents.has_bookings {
+        return Ok(Accept);
+    }
+    if let Some((stored, own)) = facts.comparable_files()
+        && stored.url_hash == own.url_hash
+    {
+        return Ok(new_claim(stored, own)
+            .filter(|_| contents.has_unsettled_keys)
+            .map_or(Accept, Refuse));
+    }
+    if facts.differ_at_most_in_url() {
+        return Ok(Refuse(Mismatch::UrlChanged));
+    }
+    let earlier = facts.earlier_use(contents);
+    if contents.has_unsettled_keys {
+        return Ok(Refuse(Mismatch::UnsettledKeys(earlier)));
+    }
+    Ok(match facts.lookup(Sample::Latest)? {
+        Empty | NotAsked | Found | FoundOnlyOlder => Accept,
+        Failed { why, .. } if is_outage(&why) => Refuse(Mismatch::EditUnverified(earlier, why)),
+        _ if contents.is_of_sandbox => Refuse(Mismatch::MappingAfterSandbox),
+        // A system of another protocol may respond with anything.
+        FoundInOtherState | Denied { .. } | Failed { .. } => {
+            let lacks_find = facts.own.without_find().is_some();
+            Refuse(Mismatch::LatestNotFound {
+                earlier,
+                lacks_find,
+                sql_value: facts
+                    .own
+                    .mapping
+                    .as_ref()
+                    .map_or_else(|| "NULL".into(), |it| format!("'{it}'")),
+            })
+        }
+    })
+}
+
+/// Finds a claim of the `own` file that may be untrue for the calls of unsettled keys.
+const fn new_claim(stored: &WithoutFind, own: &WithoutFind) -> Option<Mismatch> {
+    if own.deduplicates && !stored.deduplicates {
+        // An earlier call may have had no key, so the system would not recognise its repetition.
+        Some(Mismatch::BeginsToDeduplicate)
+    } else if stored.cancels && !own.cancels {
+        Some(Mismatch::LosesCancel)
+    } else {
+        None
+    }
+}
+
+/// `ensure` would show the reservations of the sandbox as booked.
+fn at_first_origin(facts: &Facts) -> Result<Verdict, MissingFact> {
+    let contents = facts.contents()?;
+    if !contents.is_of_sandbox || !contents.has_bookings {
+        return Ok(Accept);
+    }
+    Ok(match facts.lookup(Sample::Latest)? {
+        Empty | Found | FoundOnlyOlder => Accept,
+        NotAsked => Warn(Warning::LooksLikeSandbox),
+        FoundInOtherState | Denied { .. } => Refuse(Mismatch::BookingsOfSandbox),
+        Failed { why, .. } => Refuse(Mismatch::SandboxUnverified(why)),
+    })
+}
+
+fn before_action(facts: &Facts) -> Result<Verdict, MissingFact> {
+    // A scheduler may have passed `Start` while the database was empty.
+    if let (Some(stored), Some(own)) = (&facts.stored.mapping, &facts.own.mapping)
+        && (stored.without_find.is_some() || own.without_find.is_some())
+        && stored != own
+    {
+        return Ok(Refuse(Mismatch::OtherMappingSettings));
+    }
+    let Some(origins) = facts.different_origins() else { return Ok(Accept) };
+    Ok(match facts.lookup(Sample::Latest)? {
+        Found | FoundInOtherState => Accept,
+        // A refusal would stop one system under two names whenever staff delete a booking.
+        Empty | NotAsked | FoundOnlyOlder => Warn(Warning::OtherOrigin(origins)),
+        Denied { .. } => Refuse(Mismatch::OtherSystem(origins)),
+        Failed { why, .. } => Refuse(Mismatch::OriginUnverified(origins, why)),
+    })
+}
+
+impl Facts {
+    fn contents(&self) -> Result<Contents, MissingFact> {
+        self.contents.ok_or(MissingFact::Contents)
+    }
+
+    fn lookup(&self, sample: Sample) -> Result<SampleResult, MissingFact> {
+        self.lookups.get(&sample).cloned().ok_or(MissingFact::Lookup(sample))
+    }
+
+    fn different_origins(&self) -> Option<Origins> {
+        let origins =
+            Origins { own: self.own.origin.clone()?, stored: self.stored.origin.clone()? };
+        (origins.own != origins.stored).then_some(origins)
+    }
+
+    /// Returns the stored file and our own, if both lack `[find]` and have the same `[reference]`.
+    fn comparable_files(&self) -> Option<(&WithoutFind, &WithoutFind)> {
+        let stored = self.stored.mapping.as_ref()?;
+        let own = self.own.mapping.as_ref()?;
+        let files = (stored.without_find.as_ref()?, own.without_find.as_ref()?);
+        (stored.sample_reference == own.sample_reference).then_some(files)
+    }
+
+    fn differ_at_most_in_url(&self) -> bool {
+        self.comparable_files().is_some_and(|(stored, own)| {
+            stored.deduplicates == own.deduplicates && stored.cancels == own.cancels
+        })
+    }
+
+    /// Says how the stored mapping differs from our own.
+    const fn earlier_use(&self, contents: Contents) -> EarlierUse {
+        match (&self.stored.mapping, &self.own.mapping) {
+            (None, _) if contents.is_of_sandbox => EarlierUse::Sandbox,
+            (None, _) => EarlierUse::WithoutMapping,
+            (Some(_), None) => EarlierUse::WithMapping,
+            (Some(stored), Some(own)) => match (&stored.without_find, &own.without_find) {
+                (Some(_), None) => EarlierUse::WithoutFind,
+                (None, Some(_)) => EarlierUse::WithFind,
+                (None, None) => EarlierUse::OtherReference,
+                (Some(_), Some(_)) => EarlierUse::OtherReferenceOrUrl,
+            },
+        }
+    }
+}

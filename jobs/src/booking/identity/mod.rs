@@ -1,0 +1,144 @@
+//! Decides whether the settings of a process lead to the booking system that has our bookings.
+//!
+//! Another system denies all our bookings, and so does ours if the references have another form. A
+//! process would then book unsettled keys again, and take each cancellation for done.
+//!
+//! Each server stores what identifies its system (`record.rs`). A different record proves nothing,
+//! because one system can have two names. So `decision.rs` may ask for lookups of our bookings
+//! (`samples.rs`). This file gathers the facts that it asks for, and carries out its verdict.
+
+mod decision;
+mod messages;
+mod record;
+mod samples;
+#[cfg(test)]
+mod tests;
+
+use entity::database::{Database, StoreError};
+use entity::lifecycle::Keys;
+use entity::tables::operator_action::OperatorAction;
+use entity::tables::{booking_system, reservation};
+use reqwest::Url;
+use tokio::sync::Mutex;
+
+pub use decision::Occasion;
+use decision::{Contents, Facts, MissingFact, Verdict, decide};
+use messages::{Mismatch, Warning};
+use record::SystemRecord;
+pub(super) use record::{MappingRecord, WithoutFind};
+use samples::SampleLookups;
+
+use super::adapter::Adapter;
+use super::rest::Mapping;
+
+/// Why a process may not use its booking system. Nothing was changed.
+#[derive(Debug, thiserror::Error)]
+pub enum IdentityError {
+    #[error(transparent)]
+    Mismatch(#[from] Mismatch),
+    #[error("another process has just recorded its settings; run this again")]
+    RecordChanged,
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+/// Compares the settings of one process with those of the latest server.
+#[derive(Debug)]
+pub struct IdentityCheck {
+    own: SystemRecord,
+    lookups: SampleLookups,
+    last_warning: Mutex<Option<Warning>>,
+}
+
+impl IdentityCheck {
+    pub(crate) fn new(url: Option<&Url>, mapping: Option<&Mapping>) -> Self {
+        let own = SystemRecord {
+            origin: url.map(|url| url.origin().ascii_serialization()),
+            mapping: mapping.map(Mapping::record),
+        };
+        Self { own, lookups: SampleLookups::default(), last_warning: Mutex::default() }
+    }
+
+    /// Succeeds if the process may go on. `system` is `None` if it has no lookups.
+    pub async fn run(
+        &self,
+        occasion: Occasion,
+        keys: &Keys,
+        system: Option<&dyn Adapter>,
+    ) -> Result<(), IdentityError> {
+        let stored = booking_system::noted(keys.db()).await?;
+        self.compare(SystemRecord::of_row(stored.as_ref()), occasion, keys, system).await
+    }
+
+    /// Stores the settings of a server that has passed [`Occasion::ServerStart`].
+    pub async fn record(&self, db: &Database) -> Result<(), StoreError> {
+        let row = self.own.to_row();
+        booking_system::note(db, &row.origin, row.mapping).await
+    }
+
+    /// Stores the settings for `booking moved`. Returns false if they are stored already. Without
+    /// an `action`, it makes the same checks and changes nothing.
+    pub(crate) async fn record_move(
+        &self,
+        keys: &Keys,
+        action: Option<&OperatorAction>,
+    ) -> Result<bool, IdentityError> {
+        let before = booking_system::noted(keys.db()).await?;
+        self.compare(SystemRecord::of_row(before.as_ref()), Occasion::Move, keys, None).await?;
+        let after = self.own.to_row();
+        if before.as_ref() == Some(&after) {
+            return Ok(false);
+        }
+        if let Some(action) = action
+            && !booking_system::store_move(keys.db(), before, after, action).await?
+        {
+            return Err(IdentityError::RecordChanged);
+        }
+        Ok(true)
+    }
+
+    async fn compare(
+        &self,
+        stored: SystemRecord,
+        occasion: Occasion,
+        keys: &Keys,
+        system: Option<&dyn Adapter>,
+    ) -> Result<(), IdentityError> {
+        let mut facts = Facts { stored, own: self.own.clone(), ..Facts::default() };
+        // Each round adds the fact that was missing, so the loop ends.
+        loop {
+            match decide(occasion, &facts) {
+                Ok(Verdict::Accept) => return Ok(()),
+                Ok(Verdict::Warn(warning)) => {
+                    self.warn_once(warning).await;
+                    return Ok(());
+                }
+                Ok(Verdict::Refuse(mismatch)) => return Err(mismatch.into()),
+                Err(MissingFact::Contents) => facts.contents = Some(read_contents(keys).await?),
+                Err(MissingFact::Lookup(sample)) => {
+                    let result = self.lookups.run(sample, keys.db(), system).await?;
+                    facts.lookups.insert(sample, result);
+                }
+            }
+        }
+    }
+
+    async fn warn_once(&self, warning: Warning) {
+        let mut last = self.last_warning.lock().await;
+        if last.as_ref() != Some(&warning) {
+            tracing::warn!("{warning}");
+            *last = Some(warning);
+        }
+    }
+}
+
+async fn read_contents(keys: &Keys) -> Result<Contents, StoreError> {
+    let backlog = keys.backlog().await?;
+    let waiting = keys.count_waiting().await?;
+    let unsettled = backlog.in_progress + backlog.outcome_unknown + backlog.released + waiting;
+    Ok(Contents {
+        has_unsettled_keys: unsettled > 0,
+        has_bookings: !reservation::latest_confirmed(keys.db(), 1).await?.is_empty(),
+        is_of_sandbox: booking_system::used(keys.db()).await?.is_none(),
+    })
+}

@@ -1,0 +1,103 @@
+//! Looks up a few of our bookings, to tell whether a booking system is the one that made them.
+
+use entity::database::{Database, StoreError};
+use entity::tables::reservation::{self, Reservation};
+use tokio::sync::Mutex;
+
+use crate::booking::adapter::Adapter;
+use crate::booking::{Context, Standing, Unknown};
+
+/// One booking is not enough, because staff may have deleted it.
+const LATEST_BOOKINGS: u64 = 5;
+
+/// Which confirmed reservations to look up.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Sample {
+    Latest,
+}
+
+/// What a booking system says about a [`Sample`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum SampleResult {
+    /// The sample has no reservation.
+    Empty,
+    /// The check runs without lookups.
+    NotAsked,
+    /// The system shows one of the bookings as active or ended.
+    Found,
+    /// The same, but it denies a newer one. Staff have deleted that, or another system has made it.
+    FoundOnlyOlder,
+    /// It shows one of them only in another state, as when a change waits for approval.
+    FoundInOtherState,
+    /// It denies each of them, such as the booking of this reservation.
+    Denied { id: String },
+    /// It shows none of them, and the lookup for this reservation failed.
+    Failed { id: String, why: Unknown },
+}
+
+impl Sample {
+    /// Returns the newest first.
+    async fn read(self, db: &Database) -> Result<Vec<Reservation>, StoreError> {
+        match self {
+            Self::Latest => reservation::latest_confirmed(db, LATEST_BOOKINGS).await,
+        }
+    }
+}
+
+/// Remembers the last reservations of which it found one, so an idle scheduler makes no calls.
+#[derive(Debug, Default)]
+pub(super) struct SampleLookups {
+    last_found: Mutex<Option<(Vec<String>, SampleResult)>>,
+}
+
+impl SampleLookups {
+    pub(super) async fn run(
+        &self,
+        sample: Sample,
+        db: &Database,
+        system: Option<&dyn Adapter>,
+    ) -> Result<SampleResult, StoreError> {
+        let Some(system) = system else { return Ok(SampleResult::NotAsked) };
+        let reservations = sample.read(db).await?;
+        let ids = Vec::from_iter(reservations.iter().map(|reservation| reservation.id.clone()));
+        if let Some((found_ids, result)) = &*self.last_found.lock().await
+            && *found_ids == ids
+        {
+            return Ok(result.clone());
+        }
+        let result = look_up(&reservations, system).await;
+        if matches!(
+            result,
+            SampleResult::Found | SampleResult::FoundOnlyOlder | SampleResult::FoundInOtherState
+        ) {
+            *self.last_found.lock().await = Some((ids, result.clone()));
+        }
+        Ok(result)
+    }
+}
+
+async fn look_up(reservations: &[Reservation], system: &dyn Adapter) -> SampleResult {
+    let Some(newest) = reservations.first() else { return SampleResult::Empty };
+    let mut result = SampleResult::Denied { id: newest.id.clone() };
+    let mut if_found = SampleResult::Found;
+    for reservation in reservations {
+        let context = Context::of(reservation.reference(), None, Some(reservation));
+        let standing = system.standing(&context).await;
+        match standing.unwrap_or_else(|why| Standing::Unknown(why.into())) {
+            Standing::Booked(_) | Standing::Ended { .. } => return if_found,
+            Standing::NotFound => if_found = SampleResult::FoundOnlyOlder,
+            Standing::Other => result = SampleResult::FoundInOtherState,
+            Standing::Unknown(why) => {
+                if result != SampleResult::FoundInOtherState {
+                    result = SampleResult::Failed { id: reservation.id.clone(), why };
+                }
+            }
+        }
+    }
+    result
+}
+
+/// Whether a later lookup may succeed with the same settings.
+pub(super) const fn is_outage(why: &Unknown) -> bool {
+    matches!(why, Unknown::TimedOut | Unknown::Disconnected | Unknown::Status(408 | 429 | 500..))
+}

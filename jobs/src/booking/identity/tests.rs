@@ -1,0 +1,148 @@
+//! The table of the decision. Each row has only the facts that its verdict may cost.
+
+use super::decision::Verdict::{Accept, Refuse, Warn};
+use super::decision::{Contents, Facts, Occasion, Verdict, decide};
+use super::messages::Mismatch::*;
+use super::messages::Warning::*;
+use super::messages::{EarlierUse, Origins};
+use super::record::{MappingRecord, SystemRecord, WithoutFind};
+use super::samples::Sample::{self, *};
+use super::samples::SampleResult::{self, *};
+use crate::booking::Unknown;
+
+const NOTHING: Contents =
+    Contents { has_bookings: false, has_unsettled_keys: false, is_of_sandbox: false };
+const BOOKED: Contents = Contents { has_bookings: true, ..NOTHING };
+const UNSETTLED: Contents = Contents { has_unsettled_keys: true, ..BOOKED };
+const SANDBOX: Contents = Contents { is_of_sandbox: true, ..BOOKED };
+const OUTAGE: Unknown = Unknown::Status(503);
+
+/// Each text has an origin, and may have the stored text of a mapping after a space.
+fn change(stored: &str, own: &str) -> Facts {
+    let record = |text: &str| {
+        let mut words = text.split_whitespace();
+        SystemRecord {
+            origin: words.next().map(Into::into),
+            mapping: words.next().map(MappingRecord::parse),
+        }
+    };
+    Facts { stored: record(stored), own: record(own), ..Facts::default() }
+}
+
+impl Facts {
+    fn with(self, contents: Contents) -> Self {
+        Self { contents: Some(contents), ..self }
+    }
+
+    fn and(mut self, sample: Sample, result: SampleResult) -> Self {
+        self.lookups.insert(sample, result);
+        self
+    }
+}
+
+fn denied() -> SampleResult {
+    Denied { id: "1".into() }
+}
+
+fn failed(why: Unknown) -> SampleResult {
+    Failed { id: "1".into(), why }
+}
+
+fn origins() -> Origins {
+    Origins { stored: "a".into(), own: "b".into() }
+}
+
+#[track_caller]
+fn expect(occasion: Occasion, rows: impl IntoIterator<Item = (Facts, Verdict)>) {
+    for (facts, verdict) in rows {
+        assert_eq!(decide(occasion, &facts), Ok(verdict), "{facts:?}");
+    }
+}
+
+#[test]
+fn a_record_keeps_its_stored_text() {
+    let file =
+        |deduplicates, cancels| Some(WithoutFind { url_hash: "0f".into(), deduplicates, cancels });
+    for (text, without_find) in [
+        ("0-7", None),
+        ("0-7-at-0f", file(false, true)),
+        ("0-7-at-0f-deduplicates", file(true, true)),
+        ("0-7-at-0f-never-cancels", file(false, false)),
+        ("0-7-at-0f-deduplicates-never-cancels", file(true, false)),
+    ] {
+        let record = MappingRecord { sample_reference: "0-7".into(), without_find };
+        assert_eq!(MappingRecord::parse(text), record);
+        assert_eq!(record.to_string(), text);
+    }
+}
+
+#[test]
+fn a_start_compares_the_mappings() {
+    let edit = || change("a x", "a y");
+    let earlier = EarlierUse::OtherReference;
+    let not_found =
+        || Refuse(LatestNotFound { earlier, lacks_find: false, sql_value: "'y'".into() });
+    let rows = [
+        (change("a x", "b x"), Accept),
+        (edit().with(NOTHING), Accept),
+        (edit().with(UNSETTLED), Refuse(UnsettledKeys(earlier))),
+        (edit().with(BOOKED).and(Latest, FoundOnlyOlder), Accept),
+        (edit().with(BOOKED).and(Latest, denied()), not_found()),
+        (edit().with(BOOKED).and(Latest, FoundInOtherState), not_found()),
+        (edit().with(BOOKED).and(Latest, failed(Unknown::Unreadable)), not_found()),
+        (edit().with(BOOKED).and(Latest, failed(OUTAGE)), Refuse(EditUnverified(earlier, OUTAGE))),
+        (change("", "a x").with(SANDBOX).and(Latest, denied()), Refuse(MappingAfterSandbox)),
+        (change("a x-at-1", "a x-at-2").with(BOOKED), Refuse(UrlChanged)),
+        (change("a x-at-1", "a x-at-1-deduplicates").with(BOOKED), Accept),
+        (change("a x-at-1", "a x-at-1-deduplicates").with(UNSETTLED), Refuse(BeginsToDeduplicate)),
+        (change("a x-at-1", "a x-at-1-never-cancels").with(UNSETTLED), Refuse(LosesCancel)),
+        (change("a x-at-1-deduplicates-never-cancels", "a x-at-1").with(UNSETTLED), Accept),
+    ];
+    expect(Occasion::Start, rows);
+}
+
+#[test]
+fn a_server_compares_the_origins() {
+    let after_sandbox = |result| change("", "a").with(SANDBOX).and(Latest, result);
+    let rows = [
+        (change("a", "a"), Accept),
+        (change("", "a").with(UNSETTLED), Accept),
+        (after_sandbox(Found), Accept),
+        (after_sandbox(NotAsked), Warn(LooksLikeSandbox)),
+        (after_sandbox(denied()), Refuse(BookingsOfSandbox)),
+        (after_sandbox(failed(OUTAGE)), Refuse(SandboxUnverified(OUTAGE))),
+        (change("a", "b"), Warn(OtherOrigin(origins()))),
+    ];
+    expect(Occasion::ServerStart, rows);
+}
+
+#[test]
+fn an_action_needs_the_system_of_the_server() {
+    let latest = |result| change("a", "b").and(Latest, result);
+    let rows = [
+        (change("a", "a"), Accept),
+        (change("", "a"), Accept),
+        (change("a x-at-1", "a x-at-2"), Refuse(OtherMappingSettings)),
+        (change("a x", "a x-at-1"), Refuse(OtherMappingSettings)),
+        (latest(Found), Accept),
+        (latest(FoundInOtherState), Accept),
+        (latest(FoundOnlyOlder), Warn(OtherOrigin(origins()))),
+        (latest(Empty), Warn(OtherOrigin(origins()))),
+        (latest(denied()), Refuse(OtherSystem(origins()))),
+        (latest(failed(OUTAGE)), Refuse(OriginUnverified(origins(), OUTAGE))),
+        (latest(NotAsked), Warn(OtherOrigin(origins()))),
+    ];
+    expect(Occasion::Action, rows);
+    expect(Occasion::Reading, [(change("a", "b"), Warn(OtherOrigin(origins())))]);
+}
+
+#[test]
+fn a_move_changes_only_the_url() {
+    let rows = [
+        (change("a x-at-1", "b x-at-2"), Accept),
+        (change("a x-at-1", "b y-at-2"), Refuse(MoreThanUrl)),
+        (change("a x-at-1", "b x-at-2-deduplicates"), Refuse(MoreThanUrl)),
+        (change("a x", "b x"), Refuse(MoveWithLookups)),
+    ];
+    expect(Occasion::Move, rows);
+}
