@@ -120,7 +120,7 @@ impl WorkerRuntime {
         let db = settler.keys().db().clone();
         let job = ReleaseStaleLeases { settler, calls, time_limit: scheduled::RELEASE_TIME_LIMIT };
         let follower = self.follower.clone();
-        let identity = self.identity.clone().filter(|_| follower.is_some());
+        let identity = self.identity.clone();
         ScheduledJob::release_with_server_settings(job, follower, identity, db, worker, stop)
     }
 

@@ -12,6 +12,29 @@ use crate::database::sql::{Sql, statement};
 use crate::key::{COLUMNS, Record, RecoveryObstacle};
 use crate::tables::operator_action::{AuditSubject, OperatorAction};
 
+/// The condition for the keys that [`Keys::park`] takes.
+fn may_be_parked() -> String {
+    format!(
+        "operation <> 'cancelReservation' AND (state = 'in_progress' OR state = 'outcome_unknown' \
+         OR (state = 'released' AND next_look_at_ms IS NOT NULL)) \
+         AND (operation <> 'createReservation' OR state = 'released' OR {} IS NULL)",
+        waiting_key_column("since_ms")
+    )
+}
+
+// Each state has its own partial index. One condition with `OR` could read the whole table.
+statement!(FIND_UNPARKED as Sql, {
+    let unparked = [
+        "state = 'in_progress'",
+        "state = 'outcome_unknown' AND parked_at_ms IS NULL",
+        "state = 'released' AND next_look_at_ms IS NOT NULL",
+    ];
+    let selects = unparked.map(|state| {
+        format!("SELECT 1 FROM idempotency_key WHERE {state} AND {}", may_be_parked())
+    });
+    Sql::new("find unparked key", &format!("{} LIMIT 1", selects.join(" UNION ALL ")))
+});
+
 // Incrementing the attempt ends any lease and invalidates the mark *not sent*. An unsettled key
 // keeps its 202, so a later release lists the request as given up. For a released key, this
 // statement combines the transitions "claim" and "mark unknown".
@@ -20,11 +43,8 @@ statement!(
     "UPDATE idempotency_key SET state = 'outcome_unknown', attempt = attempt + 1, \
      lease_token = NULL, lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, \
      accepted_at_ms = CASE WHEN state <> 'released' THEN accepted_at_ms END, \
-     maybe_sent_until_ms = {{now}}, parked_at_ms = {{now}} WHERE operation <> 'cancelReservation' \
-     AND (state = 'in_progress' OR state = 'outcome_unknown' \
-     OR (state = 'released' AND next_look_at_ms IS NOT NULL)) \
-     AND (operation <> 'createReservation' OR state = 'released' OR {} IS NULL) RETURNING {}",
-    waiting_key_column("since_ms"),
+     maybe_sent_until_ms = {{now}}, parked_at_ms = {{now}} WHERE {} RETURNING {}",
+    may_be_parked(),
     *COLUMNS
 );
 
@@ -54,6 +74,11 @@ impl Keys {
             None => tx.rollback().await?,
         }
         Ok(parked)
+    }
+
+    /// Whether [`Keys::park`] would take a key that is not parked yet.
+    pub async fn has_keys_to_park(&self) -> Result<bool, StoreError> {
+        Ok(!self.db.read(&FIND_UNPARKED, Vec::new()).await?.is_empty())
     }
 
     /// Sets or clears the obstacle that lists the key for an operator. Recovery goes on either way.

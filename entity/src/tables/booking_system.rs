@@ -6,6 +6,7 @@ use sea_orm::sea_query::OnConflict;
 use sea_orm::{ActiveValue::Set, Condition, QuerySelect as _, QueryTrait as _};
 
 use super::operator_action::{AuditSubject, OperatorAction};
+use super::origin_change;
 use super::reservation::row as reservation;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
@@ -37,8 +38,13 @@ const SANDBOX_IDS: [&str; 2] = ["BK-____________", "OC-____________"];
 /// # Errors
 /// [`StoreError`]: it may or may not be recorded.
 pub async fn note(db: &Database, origin: &str, mapping: Option<String>) -> Result<(), StoreError> {
-    if noted(db).await?.is_some_and(|noted| noted.origin == origin && noted.mapping == mapping) {
+    let before = noted(db).await?;
+    if before.as_ref().is_some_and(|noted| noted.origin == origin && noted.mapping == mapping) {
         return Ok(());
+    }
+    // The time comes first. After a crash in between, the next start still sees a change.
+    if before.is_some_and(|noted| noted.origin != origin) {
+        db.execute_uncounted("note origin change", &origin_change::upsert(db, origin)).await?;
     }
     let insert = Entity::insert(ActiveModel {
         id: Set(1),
@@ -80,6 +86,10 @@ pub async fn store_move(
     let tx = db.begin().await?;
     let is_moved = tx.execute(&MOVE, values).await? == 1;
     if is_moved {
+        if old_origin != after.origin {
+            tx.execute_built("note origin change", &origin_change::upsert(db, &after.origin))
+                .await?;
+        }
         action
             .write(&tx, AuditSubject { reference: "BOOKING_URL", account: "", attempt: 0 })
             .await?;

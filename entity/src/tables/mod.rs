@@ -19,6 +19,8 @@ pub mod failed_cancellation;
 pub mod idempotency_key;
 pub mod job_run;
 pub mod operator_action;
+#[doc(hidden)]
+pub mod origin_change;
 pub mod reservation;
 pub(crate) mod reservation_list;
 #[doc(hidden)]

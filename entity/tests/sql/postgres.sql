@@ -487,6 +487,34 @@ DELETE FROM idempotency_key
   WHERE webhook.account = idempotency_key.account))
   AND accepted_at_ms IS NULL;
 
+-- entity::lifecycle::park::FIND_UNPARKED
+SELECT 1 FROM idempotency_key
+  WHERE state = 'in_progress'
+  AND operation <> 'cancelReservation'
+  AND (state = 'in_progress' OR state = 'outcome_unknown' OR (state = 'released'
+  AND next_look_at_ms IS NOT NULL))
+  AND (operation <> 'createReservation' OR state = 'released' OR (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL) UNION ALL
+  SELECT 1 FROM idempotency_key
+  WHERE state = 'outcome_unknown'
+  AND parked_at_ms IS NULL
+  AND operation <> 'cancelReservation'
+  AND (state = 'in_progress' OR state = 'outcome_unknown' OR (state = 'released'
+  AND next_look_at_ms IS NOT NULL))
+  AND (operation <> 'createReservation' OR state = 'released' OR (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL) UNION ALL
+  SELECT 1 FROM idempotency_key
+  WHERE state = 'released'
+  AND next_look_at_ms IS NOT NULL
+  AND operation <> 'cancelReservation'
+  AND (state = 'in_progress' OR state = 'outcome_unknown' OR (state = 'released'
+  AND next_look_at_ms IS NOT NULL))
+  AND (operation <> 'createReservation' OR state = 'released' OR (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL) LIMIT 1;
+
 -- entity::lifecycle::park::NOTE_OBSTACLE
 UPDATE idempotency_key
   SET obstacle = $3
@@ -889,9 +917,11 @@ INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) OVE
   AND state = 'released' FOR UPDATE;
 
 -- entity::tables::booking_system::MOVE
-UPDATE booking_system
-  SET origin = $1, mapping = $2
-  WHERE mapping = $3;
+INSERT INTO booking_system (id, origin, mapping) VALUES (1, $1, $2)
+  ON CONFLICT (id) DO UPDATE
+  SET origin = excluded.origin, mapping = excluded.mapping
+  WHERE booking_system.origin = $3
+  AND coalesce(booking_system.mapping, '') = $4;
 
 -- entity::tables::broken_promise::DELETE_ENDED
 DELETE FROM broken_promise
@@ -1013,6 +1043,12 @@ INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, (extract(epoch FR
 
 -- entity::tables::operator_action::WRITE
 INSERT INTO operator_action (id, at_ms, reference, account, attempt, said, reason, operator) OVERRIDING SYSTEM VALUE VALUES ((extract(epoch FROM statement_timestamp()) * 1000)::bigint * 1000000 + $1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $2, $3, $4, $5, $6, $7);
+
+-- entity::tables::reservation::CONFIRMED_BOOKINGS
+SELECT id, booking_id FROM reservation
+  WHERE id COLLATE "C" >= $1
+  AND id COLLATE "C" < $2
+  AND status = 'confirmed';
 
 -- entity::tables::reservation::WITH_BOOKING
 SELECT id FROM reservation

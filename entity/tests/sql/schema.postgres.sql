@@ -165,6 +165,13 @@ CREATE INDEX operator_action_reference_idx ON operator_action USING btree (refer
 CREATE UNIQUE INDEX operator_action_pkey ON operator_action USING btree (id);
 -- constraint operator_action_reason
 
+CREATE TABLE origin_change (
+    id bigint NOT NULL,
+    origin text NOT NULL,
+    changed_at_ms bigint NOT NULL
+);
+CREATE UNIQUE INDEX origin_change_pkey ON origin_change USING btree (id);
+
 CREATE TABLE reservation (
     id text NOT NULL,
     account text NOT NULL,

@@ -174,6 +174,12 @@ CREATE TABLE operator_action (
                 ) STRICT;
 CREATE INDEX operator_action_reference_idx ON operator_action (reference);
 
+CREATE TABLE origin_change (
+    id            integer PRIMARY KEY NOT NULL,
+    origin        text NOT NULL,
+    changed_at_ms integer NOT NULL
+) STRICT;
+
 CREATE TABLE reservation (
     id            text PRIMARY KEY NOT NULL,
     account       text NOT NULL,

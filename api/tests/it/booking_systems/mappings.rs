@@ -387,6 +387,12 @@ async fn an_error_in_the_settings_stops_the_start(case: &Case) {
     }
 }
 
+/// Returns the arguments of the command that a refusal advises.
+fn advised_command(refusal: &str) -> impl Iterator<Item = &str> {
+    let rest = refusal.split_once("`reservation-ctl ").unwrap().1;
+    rest.split_once('`').unwrap().0.split(' ')
+}
+
 async fn no_process_speaks_another_language_than_its_database(case: &Case) {
     const FORM: (&str, &str) = (
         "[create]",
@@ -413,9 +419,12 @@ async fn no_process_speaks_another_language_than_its_database(case: &Case) {
     case.database.execute("UPDATE booking_system SET mapping = NULL").await;
     server.program(case, "jobs", &[]).arguments(["--once"]).run().await.expect_success();
     let refused = hashed().await;
-    case.database
-        .execute(refused.expect_refusal().stderr.split_once("run: ").unwrap().1.trim())
-        .await;
+    server
+        .program(case, "jobs", &[FORM])
+        .arguments(advised_command(&refused.expect_refusal().stderr))
+        .run()
+        .await
+        .expect_success();
     hashed().await.expect_success();
 
     case.database.execute("UPDATE booking_system SET mapping = NULL").await;
@@ -691,7 +700,7 @@ async fn the_bookings_of_the_sandbox_do_not_pass_as_those_of_another_system(case
     let refused = case.api(&upstream).run().await;
     let stderr = &refused.expect_refusal().stderr;
     assert!(stderr.contains("reservations of the sandbox"), "{stderr}");
-    case.database.execute(stderr.split_once("run: ").unwrap().1.trim()).await;
+    case.jobs(&upstream).arguments(advised_command(stderr)).run().await.expect_success();
     case.api(&upstream).start().await;
 }
 

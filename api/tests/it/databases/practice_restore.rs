@@ -18,6 +18,13 @@ async fn the_copy_reaches_nothing_live(case: &Case) {
         ctl(case, &format!("webhook create --account local {}", receiver.url())).await;
     }
     let id = live.post(&case.key(), &case.body()).await.expect_reserved().id();
+    // The server of the copy starts only if the steps have parked this key.
+    let unsettled = case.body();
+    upstream.on_post(&unsettled, [vec![Book, Silence]]);
+    let crashing = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let _connection = crashing.post(&case.key(), &unsettled).send().await.unwrap();
+    upstream.wait_for_booking(&unsettled).await;
+    crashing.kill_9();
     ctl(case, "database backup monday.db").await;
     let calls = upstream.request_count();
 

@@ -173,7 +173,9 @@ async fn opens_whole(case: &Case, release: &str) -> (Upstream, Service) {
     database.close().await.unwrap();
     let mut written = case.database.columns().await;
     // Each start saves its booking system and its settings, and the test has other ones.
-    written.retain(|(table, _)| table != "booking_system" && table != "server_settings");
+    written.retain(|(table, _)| {
+        !["booking_system", "origin_change", "server_settings"].contains(&table.as_str())
+    });
     let rows = case.database.rows_of(&written).await;
     assert!(rows.len() >= 15, "{rows:?}");
     let as_text = |column: &str| match case.engine {

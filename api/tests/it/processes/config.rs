@@ -293,7 +293,7 @@ async fn a_start_that_cannot_look_up_its_bookings_advises_no_deletion(case: &Cas
         let exit = case.api(&upstream).run().await;
         let line = exit.expect_refusal().stderr.lines().last().unwrap();
         assert!(
-            line.contains(words) && !line.contains("delete") && !line.contains("INSERT"),
+            line.contains(words) && !line.contains("delete") && !line.contains("--force"),
             "{line}"
         );
     };

@@ -1,4 +1,4 @@
-//! A job or a command whose `BOOKING_URL` differs from that of the server.
+//! A process whose `BOOKING_URL` differs from that of the latest server.
 
 use crate::booking_systems::adapters::{SYSTEMS, Supplier};
 use crate::common::mock;
@@ -8,7 +8,15 @@ use crate::support::prelude::*;
 use crate::support::rooms::{Rooms, ScriptedAction};
 use crate::support::service::{Exit, Setup};
 
-tests!(both [cron_settles_no_key_at_another_system] sqlite [
+tests!(both [
+    cron_settles_no_key_at_another_system,
+    after_a_move_only_the_newer_bookings_count,
+    a_server_moves_to_another_system_only_with_parked_keys,
+    a_forced_move_needs_parked_keys_and_is_audited,
+] sqlite [
+    the_scheduler_of_a_server_that_stayed_behind_touches_no_key,
+    a_server_with_unsettled_keys_starts_unless_its_bookings_are_denied,
+    a_cancellation_does_not_stop_a_move_but_a_final_check_does,
     only_commands_that_act_on_the_booking_system_are_refused,
     a_failed_lookup_touches_no_key_and_a_scheduler_asks_again,
     a_scheduler_notices_that_the_server_has_moved,
@@ -22,6 +30,7 @@ tests!(both [cron_settles_no_key_at_another_system] sqlite [
 const RELEASE: &str = "--once --job release";
 const DENIED: &str = "has none of our latest bookings";
 const WARNING: &str = "make sure that both are the same booking system";
+const MAY_MISS: &str = "DELETE may miss earlier bookings";
 
 /// No call of these tests may time out on a busy machine.
 fn patient(setup: Setup) -> Setup {
@@ -169,12 +178,125 @@ async fn a_scheduler_notices_that_the_server_has_moved(case: &Case) {
     wait_for_log(&second, WARNING).await;
     assert!(!first.log().contains(WARNING));
     second.settle(&case.key(), &case.body()).await.expect_reserved();
+    wait_for_log(&scheduler, DENIED).await;
+}
+
+async fn after_a_move_only_the_newer_bookings_count(case: &Case) {
+    let old = case.upstream().await;
+    let new = case.upstream().await;
+    start(case.api(&old)).await.settle(&case.key(), &case.body()).await.expect_reserved();
+    let id = crash_after_one_booking(case, &new).await;
+    // A restart is no move.
+    start(case.api(&new)).await;
+    expect_only_our_system_works(case, &id, || case.jobs(&old)).await;
+    assert_eq!(count_keys(case, "state <> 'completed'").await, 0);
+    assert_eq!(old.bookings().len(), 1);
+
+    // A server of 0.9.0 has moved since, so the time of the last move is unknown.
+    case.database.execute("UPDATE booking_system SET origin = 'http://127.0.0.1:1'").await;
     let doubted = run(case.jobs(&old), RELEASE).await;
     assert!(doubted.expect_success().stderr.contains(WARNING), "{doubted:?}");
-    for _ in 0..4 {
-        second.settle(&case.key(), &case.body()).await.expect_reserved();
+}
+
+async fn the_scheduler_of_a_server_that_stayed_behind_touches_no_key(case: &Case) {
+    let old = case.upstream().await;
+    let new = case.upstream().await;
+    let behind = patient(case.api(&old)).start().await;
+    behind.settle(&case.key(), &case.body()).await.expect_reserved();
+    start(case.api(&new)).await.settle(&case.key(), &case.body()).await.expect_reserved();
+    wait_for_log(&behind, DENIED).await;
+    crash_after_one_booking(case, &new).await;
+    let calls = old.request_count();
+    eventually("two more runs", async || (old.request_count() > calls + 4).then_some(())).await;
+    assert_eq!(untouched_keys(case).await, 2);
+
+    // A server with another name of the new system goes on settling keys.
+    let (url, _proxy) = second_name(case).await;
+    let _renamed = patient(case.api(&new)).set("BOOKING_URL", url).start().await;
+    crash_after_one_booking(case, &new).await;
+    eventually("the keys are settled", async || {
+        (count_keys(case, "state <> 'completed'").await == 0).then_some(())
+    })
+    .await;
+}
+
+async fn a_server_moves_to_another_system_only_with_parked_keys(case: &Case) {
+    let old = case.upstream().await;
+    let new = case.upstream().await;
+    crash_after_one_booking(case, &old).await;
+    let mut records = case.database.columns().await;
+    records.retain(|(table, _)| {
+        ["booking_system", "origin_change", "server_settings"].contains(&table.as_str())
+    });
+    let before = case.database.rows_of(&records).await;
+    let refused = patient(case.api(&new)).set("ABSENT_AFTER", "77s").run().await;
+    for part in [DENIED, "keys park", &old.url(), &new.url()] {
+        assert!(refused.expect_refusal().stderr.contains(part), "{refused:?}");
     }
-    wait_for_log(&scheduler, DENIED).await;
+    assert_eq!(case.database.rows_of(&records).await, before);
+
+    run(case.jobs(&new), "keys park --reason move").await.expect_success();
+    wait_for_log(&start(case.api(&new)).await, MAY_MISS).await;
+    run(case.jobs(&new), RELEASE).await.expect_success();
+    assert!(new.requests("POST").is_empty());
+}
+
+async fn a_server_with_unsettled_keys_starts_unless_its_bookings_are_denied(case: &Case) {
+    let ours = case.upstream().await;
+    crash_after_one_booking(case, &ours).await;
+    let (url, _proxy) = second_name(case).await;
+    let renamed = start(case.api(&ours).set("BOOKING_URL", url)).await;
+    renamed.settle(&case.key(), &case.body()).await.expect_reserved();
+    wait_for_log(&renamed, WARNING).await;
+    assert!(!renamed.log().contains(MAY_MISS));
+
+    let failing = case.upstream().await;
+    failing.on_lookup([vec![Status(500)]]);
+    wait_for_log(&start(case.api(&failing)).await, MAY_MISS).await;
+    assert_eq!(failing.request_count(), 1, "an outage delays the start by one lookup");
+    start(case.api(&case.upstream_with(true, false).await)).await;
+    case.database.execute("UPDATE reservation SET status = 'cancelled'").await;
+    start(case.api(&case.upstream().await)).await;
+}
+
+async fn a_cancellation_does_not_stop_a_move_but_a_final_check_does(case: &Case) {
+    let old = case.upstream().await;
+    let new = case.upstream().await;
+    let id = crash_after_one_booking(case, &old).await;
+    let crashing = start(case.api(&old)).await;
+    old.on_change([vec![Silence]]);
+    let _connection = crashing.delete(&id).send().await.unwrap();
+    eventually("the cancellation arrives", async || old.requests("DELETE").pop()).await;
+    crashing.kill_9();
+    run(case.jobs(&old), "keys park").await.expect_success();
+    let release = format!("keys release {} --force --reason r", old.bookings()[2].reference);
+    run(case.jobs(&old), &release).await.expect_success();
+    let refused = patient(case.api(&new)).run().await;
+    assert!(refused.expect_refusal().stderr.contains("keys park"), "{refused:?}");
+    run(case.jobs(&old), "keys park").await.expect_success();
+    assert_eq!(count_keys(case, "state = 'in_progress'").await, 1);
+    start(case.api(&new)).await;
+}
+
+async fn a_forced_move_needs_parked_keys_and_is_audited(case: &Case) {
+    const FORCE: &str = "booking moved --force --reason forced";
+    let old = case.upstream().await;
+    let new = case.upstream().await;
+    crash_after_one_booking(case, &old).await;
+    let refused = run(case.jobs(&new), FORCE).await;
+    assert!(refused.expect_refusal().stderr.contains("unsettled keys"), "{refused:?}");
+    run(case.jobs(&new), "keys park").await.expect_success();
+    let audit = "SELECT said AS name FROM operator_action WHERE reason = 'forced'";
+    run(case.jobs(&new), &format!("{FORCE} --dry-run")).await.expect_success();
+    assert!(case.database.texts(audit).await.is_empty());
+    for _ in 0..2 {
+        run(case.jobs(&new), FORCE).await.expect_success();
+    }
+    assert_eq!(case.database.texts(audit).await, [format!("moved to {} (forced)", new.url())]);
+
+    start(case.api(&new)).await.settle(&case.key(), &case.body()).await.expect_reserved();
+    let refused = run(case.jobs(&old), RELEASE).await;
+    assert!(refused.expect_refusal().stderr.contains(DENIED), "{refused:?}");
 }
 
 async fn without_lookups_or_bookings_cron_only_warns(case: &Case) {

@@ -24,6 +24,8 @@ pub enum Occasion {
     Reading,
     /// `booking moved` stores the settings.
     Move,
+    /// `booking moved --force` stores them. It makes no lookup.
+    ForcedMove,
 }
 
 #[derive(Debug, Default)]
@@ -40,6 +42,8 @@ pub(super) struct Facts {
 pub(super) struct Contents {
     pub(super) has_bookings: bool,
     pub(super) has_unsettled_keys: bool,
+    /// `keys park` would take a key that is not parked yet.
+    pub(super) has_unparked_keys: bool,
     /// The database has seen the built-in sandbox at most.
     pub(super) is_of_sandbox: bool,
 }
@@ -63,7 +67,7 @@ pub(super) fn decide(occasion: Occasion, facts: &Facts) -> Result<Verdict, Missi
     match occasion {
         Occasion::Start => at_start(facts),
         Occasion::ServerStart => match facts.different_origins() {
-            Some(origins) => Ok(Warn(Warning::OtherOrigin(origins))),
+            Some(origins) => at_new_origin(facts, origins),
             None if facts.stored.origin.is_none() => at_first_origin(facts),
             None => Ok(Accept),
         },
@@ -72,9 +76,10 @@ pub(super) fn decide(occasion: Occasion, facts: &Facts) -> Result<Verdict, Missi
             Ok(facts.different_origins().map(Warning::OtherOrigin).map_or(Accept, Warn))
         }
         // Keys may be unsettled, because only the system at the new URL can settle them.
-        Occasion::Move if facts.differ_at_most_in_url() => Ok(Accept),
+        Occasion::Move | Occasion::ForcedMove if facts.differ_at_most_in_url() => Ok(Accept),
         Occasion::Move if facts.own.without_find().is_some() => Ok(Refuse(Mismatch::MoreThanUrl)),
         Occasion::Move => Ok(Refuse(Mismatch::MoveWithLookups)),
+        Occasion::ForcedMove => before_forced_move(facts),
     }
 }
 
@@ -103,21 +108,16 @@ fn at_start(facts: &Facts) -> Result<Verdict, MissingFact> {
         return Ok(Refuse(Mismatch::UnsettledKeys(earlier)));
     }
     Ok(match facts.lookup(Sample::Latest)? {
+        Found | FoundOnlyOlder if facts.stored.without_find().is_some() => {
+            after_gaining_lookups(facts, earlier)?
+        }
         Empty | NotAsked | Found | FoundOnlyOlder => Accept,
         Failed { why, .. } if is_outage(&why) => Refuse(Mismatch::EditUnverified(earlier, why)),
         _ if contents.is_of_sandbox => Refuse(Mismatch::MappingAfterSandbox),
         // A system of another protocol may respond with anything.
         FoundInOtherState | Denied { .. } | Failed { .. } => {
             let lacks_find = facts.own.without_find().is_some();
-            Refuse(Mismatch::LatestNotFound {
-                earlier,
-                lacks_find,
-                sql_value: facts
-                    .own
-                    .mapping
-                    .as_ref()
-                    .map_or_else(|| "NULL".into(), |it| format!("'{it}'")),
-            })
+            Refuse(Mismatch::LatestNotFound { earlier, lacks_find })
         }
     })
 }
@@ -132,6 +132,30 @@ const fn new_claim(stored: &WithoutFind, own: &WithoutFind) -> Option<Mismatch> 
     } else {
         None
     }
+}
+
+/// A file without `[find]` may have begun to send the reference at any time. So the latest bookings
+/// do not show that a search finds the earlier ones.
+fn after_gaining_lookups(facts: &Facts, earlier: EarlierUse) -> Result<Verdict, MissingFact> {
+    Ok(match facts.lookup(Sample::OldestCurrent)? {
+        Empty | NotAsked | Found | FoundOnlyOlder | FoundInOtherState => Accept,
+        Failed { why, .. } if is_outage(&why) => Refuse(Mismatch::EditUnverified(earlier, why)),
+        Denied { id } | Failed { id, .. } => Refuse(Mismatch::OldestNotFound { id }),
+    })
+}
+
+/// A server may move to another system, but must not repeat there what the old one may have booked.
+/// It starts during an outage, because it can still replay responses.
+fn at_new_origin(facts: &Facts, origins: Origins) -> Result<Verdict, MissingFact> {
+    Ok(match facts.lookup(Sample::LatestUntilFailure)? {
+        Denied { .. } if facts.contents()?.has_unparked_keys => {
+            Refuse(Mismatch::UnparkedKeys(origins))
+        }
+        Denied { .. } | Failed { .. } | NotAsked | FoundOnlyOlder => {
+            Warn(Warning::MayMissBookings(origins))
+        }
+        Empty | Found | FoundInOtherState => Warn(Warning::OtherOrigin(origins)),
+    })
 }
 
 /// `ensure` would show the reservations of the sandbox as booked.
@@ -157,12 +181,29 @@ fn before_action(facts: &Facts) -> Result<Verdict, MissingFact> {
         return Ok(Refuse(Mismatch::OtherMappingSettings));
     }
     let Some(origins) = facts.different_origins() else { return Ok(Accept) };
-    Ok(match facts.lookup(Sample::Latest)? {
+    // The system that the server has left still shows the bookings from before the move.
+    let result = match facts.lookup(Sample::LatestSinceMove)? {
+        Empty => facts.lookup(Sample::Latest)?,
+        since_move => since_move,
+    };
+    Ok(match result {
         Found | FoundInOtherState => Accept,
         // A refusal would stop one system under two names whenever staff delete a booking.
         Empty | NotAsked | FoundOnlyOlder => Warn(Warning::OtherOrigin(origins)),
         Denied { .. } => Refuse(Mismatch::OtherSystem(origins)),
         Failed { why, .. } => Refuse(Mismatch::OriginUnverified(origins, why)),
+    })
+}
+
+/// Once the settings are stored, no start compares them. So every refusal for unsettled keys that a
+/// start could give applies here.
+fn before_forced_move(facts: &Facts) -> Result<Verdict, MissingFact> {
+    let is_new_origin = facts.stored.origin != facts.own.origin;
+    Ok(match at_start(facts)? {
+        Accept if is_new_origin && facts.contents()?.has_unparked_keys => {
+            Refuse(Mismatch::ForcedOverUnparkedKeys)
+        }
+        verdict => verdict,
     })
 }
 

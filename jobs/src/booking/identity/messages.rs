@@ -7,6 +7,10 @@ use crate::booking::Unknown;
 
 const LEAVE_SANDBOX: &str =
     "Stop the server of the sandbox and delete the folder data/, or use another DATABASE_URL";
+const FORCE: &str =
+    "run `reservation-ctl booking moved --force --reason ...` with the new settings";
+const SETTLE_OR_PARK: &str = "Settle them with the earlier BOOKING_URL first, or leave them to a \
+     person with `reservation-ctl keys park --reason ...`";
 
 /// Why the settings of a process do not fit its database.
 #[derive(Debug, PartialEq, Eq, Error)]
@@ -37,21 +41,37 @@ pub enum Mismatch {
     EditUnverified(EarlierUse, Unknown),
     #[error(
         "this database was used {earlier}, and these settings find none of its latest bookings. \
-         Use the earlier settings or another DATABASE_URL. If {}, run: INSERT INTO booking_system \
-         VALUES (1, '', {sql_value}) ON CONFLICT (id) DO UPDATE SET mapping = {sql_value}",
+         Use the earlier settings or another DATABASE_URL. If {}, {FORCE}",
         if *.lacks_find { "this is the same system with the same ids" } else { "all bookings are over" }
     )]
-    LatestNotFound { earlier: EarlierUse, lacks_find: bool, sql_value: String },
+    LatestNotFound { earlier: EarlierUse, lacks_find: bool },
+    #[error(
+        "this database was used without [find] in BOOKING_MAPPING, and these settings do not find \
+         the booking of the reservation {id}, the oldest that has not ended. DELETE could leave \
+         such a booking active. Add our references to the earlier bookings, or keep the earlier \
+         file until they have ended. To accept that risk, {FORCE}"
+    )]
+    OldestNotFound { id: String },
     #[error("this database has reservations of the sandbox. {LEAVE_SANDBOX}")]
     MappingAfterSandbox,
     #[error(
         "this database has reservations of the sandbox, and the booking system at BOOKING_URL does \
          not show them. Use another DATABASE_URL, or delete the folder data/. If they are real, \
-         run: INSERT INTO booking_system VALUES (1, '', NULL)"
+         {FORCE}"
     )]
     BookingsOfSandbox,
     #[error("{}", lookup_failed("may have reservations of the sandbox", .0))]
     SandboxUnverified(Unknown),
+    #[error(
+        "{0}. The system at BOOKING_URL has none of our latest bookings, and unsettled keys could \
+         book there a second time. {SETTLE_OR_PARK}"
+    )]
+    UnparkedKeys(Origins),
+    #[error(
+        "this database has unsettled keys, which could book a second time at a new BOOKING_URL. \
+         {SETTLE_OR_PARK}"
+    )]
+    ForcedOverUnparkedKeys,
     #[error(
         "{0}. The system at BOOKING_URL has none of our latest bookings, so nothing was changed. \
          Set BOOKING_URL as for the server"
@@ -69,7 +89,7 @@ pub enum Mismatch {
     )]
     OtherMappingSettings,
     #[error(
-        "this command is only for a BOOKING_MAPPING without [find]; with other \
+        "without --force, this command is only for a BOOKING_MAPPING without [find]; with other \
          settings, start `api` with the new BOOKING_URL"
     )]
     MoveWithLookups,
@@ -84,6 +104,11 @@ pub enum Mismatch {
 pub(super) enum Warning {
     #[error("{0}; make sure that both are the same booking system")]
     OtherOrigin(Origins),
+    #[error(
+        "{0}; make sure that both are the same booking system. Otherwise DELETE may miss earlier \
+         bookings: it reports success, and they stay active in the old system"
+    )]
+    MayMissBookings(Origins),
     #[error("the reservations of this database look like those of the sandbox")]
     LooksLikeSandbox,
 }

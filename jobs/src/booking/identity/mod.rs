@@ -81,10 +81,12 @@ impl IdentityCheck {
     pub(crate) async fn record_move(
         &self,
         keys: &Keys,
+        force: bool,
         action: Option<&OperatorAction>,
     ) -> Result<bool, IdentityError> {
         let before = booking_system::noted(keys.db()).await?;
-        self.compare(SystemRecord::of_row(before.as_ref()), Occasion::Move, keys, None).await?;
+        let occasion = if force { Occasion::ForcedMove } else { Occasion::Move };
+        self.compare(SystemRecord::of_row(before.as_ref()), occasion, keys, None).await?;
         let after = self.own.to_row();
         if before.as_ref() == Some(&after) {
             return Ok(false);
@@ -138,6 +140,7 @@ async fn read_contents(keys: &Keys) -> Result<Contents, StoreError> {
     let unsettled = backlog.in_progress + backlog.outcome_unknown + backlog.released + waiting;
     Ok(Contents {
         has_unsettled_keys: unsettled > 0,
+        has_unparked_keys: keys.has_keys_to_park().await?,
         has_bookings: !reservation::latest_confirmed(keys.db(), 1).await?.is_empty(),
         is_of_sandbox: booking_system::used(keys.db()).await?.is_none(),
     })

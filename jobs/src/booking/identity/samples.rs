@@ -1,6 +1,7 @@
 //! Looks up a few of our bookings, to tell whether a booking system is the one that made them.
 
 use entity::database::{Database, StoreError};
+use entity::tables::origin_change;
 use entity::tables::reservation::{self, Reservation};
 use tokio::sync::Mutex;
 
@@ -14,6 +15,12 @@ const LATEST_BOOKINGS: u64 = 5;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Sample {
     Latest,
+    /// The same, but the first failed lookup ends it, so an outage costs one timeout.
+    LatestUntilFailure,
+    /// Those of the latest that were requested after the stored origin last changed.
+    LatestSinceMove,
+    /// The oldest one that has not ended.
+    OldestCurrent,
 }
 
 /// What a booking system says about a [`Sample`].
@@ -39,7 +46,18 @@ impl Sample {
     /// Returns the newest first.
     async fn read(self, db: &Database) -> Result<Vec<Reservation>, StoreError> {
         match self {
-            Self::Latest => reservation::latest_confirmed(db, LATEST_BOOKINGS).await,
+            Self::Latest | Self::LatestUntilFailure => {
+                reservation::latest_confirmed(db, LATEST_BOOKINGS).await
+            }
+            Self::LatestSinceMove => {
+                let Some(moved_at_ms) = origin_change::changed_at_ms(db).await? else {
+                    return Ok(Vec::new());
+                };
+                let mut latest = reservation::latest_confirmed(db, LATEST_BOOKINGS).await?;
+                latest.retain(|reservation| reservation.created_at_ms >= moved_at_ms);
+                Ok(latest)
+            }
+            Self::OldestCurrent => reservation::current(db, "", 1).await,
         }
     }
 }
@@ -65,7 +83,7 @@ impl SampleLookups {
         {
             return Ok(result.clone());
         }
-        let result = look_up(&reservations, system).await;
+        let result = look_up(sample, &reservations, system).await;
         if matches!(
             result,
             SampleResult::Found | SampleResult::FoundOnlyOlder | SampleResult::FoundInOtherState
@@ -76,7 +94,11 @@ impl SampleLookups {
     }
 }
 
-async fn look_up(reservations: &[Reservation], system: &dyn Adapter) -> SampleResult {
+async fn look_up(
+    sample: Sample,
+    reservations: &[Reservation],
+    system: &dyn Adapter,
+) -> SampleResult {
     let Some(newest) = reservations.first() else { return SampleResult::Empty };
     let mut result = SampleResult::Denied { id: newest.id.clone() };
     let mut if_found = SampleResult::Found;
@@ -90,6 +112,9 @@ async fn look_up(reservations: &[Reservation], system: &dyn Adapter) -> SampleRe
             Standing::Unknown(why) => {
                 if result != SampleResult::FoundInOtherState {
                     result = SampleResult::Failed { id: reservation.id.clone(), why };
+                }
+                if sample == Sample::LatestUntilFailure {
+                    break;
                 }
             }
         }

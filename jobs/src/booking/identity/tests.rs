@@ -10,10 +10,15 @@ use super::samples::Sample::{self, *};
 use super::samples::SampleResult::{self, *};
 use crate::booking::Unknown;
 
-const NOTHING: Contents =
-    Contents { has_bookings: false, has_unsettled_keys: false, is_of_sandbox: false };
+const NOTHING: Contents = Contents {
+    has_bookings: false,
+    has_unsettled_keys: false,
+    has_unparked_keys: false,
+    is_of_sandbox: false,
+};
 const BOOKED: Contents = Contents { has_bookings: true, ..NOTHING };
-const UNSETTLED: Contents = Contents { has_unsettled_keys: true, ..BOOKED };
+const PARKED: Contents = Contents { has_unsettled_keys: true, ..BOOKED };
+const UNSETTLED: Contents = Contents { has_unparked_keys: true, ..PARKED };
 const SANDBOX: Contents = Contents { is_of_sandbox: true, ..BOOKED };
 const OUTAGE: Unknown = Unknown::Status(503);
 
@@ -80,8 +85,7 @@ fn a_record_keeps_its_stored_text() {
 fn a_start_compares_the_mappings() {
     let edit = || change("a x", "a y");
     let earlier = EarlierUse::OtherReference;
-    let not_found =
-        || Refuse(LatestNotFound { earlier, lacks_find: false, sql_value: "'y'".into() });
+    let not_found = || Refuse(LatestNotFound { earlier, lacks_find: false });
     let rows = [
         (change("a x", "b x"), Accept),
         (edit().with(NOTHING), Accept),
@@ -102,8 +106,25 @@ fn a_start_compares_the_mappings() {
 }
 
 #[test]
+fn a_new_search_must_find_the_oldest_reservation() {
+    let oldest = |result| {
+        change("a x-at-1", "a x").with(BOOKED).and(Latest, Found).and(OldestCurrent, result)
+    };
+    let rows = [
+        (oldest(Found), Accept),
+        (oldest(FoundInOtherState), Accept),
+        (oldest(Empty), Accept),
+        (oldest(denied()), Refuse(OldestNotFound { id: "1".into() })),
+        (oldest(failed(Unknown::Undecided)), Refuse(OldestNotFound { id: "1".into() })),
+        (oldest(failed(OUTAGE)), Refuse(EditUnverified(EarlierUse::WithoutFind, OUTAGE))),
+    ];
+    expect(Occasion::Start, rows);
+}
+
+#[test]
 fn a_server_compares_the_origins() {
     let after_sandbox = |result| change("", "a").with(SANDBOX).and(Latest, result);
+    let moved = |result| change("a", "b").and(LatestUntilFailure, result);
     let rows = [
         (change("a", "a"), Accept),
         (change("", "a").with(UNSETTLED), Accept),
@@ -111,14 +132,21 @@ fn a_server_compares_the_origins() {
         (after_sandbox(NotAsked), Warn(LooksLikeSandbox)),
         (after_sandbox(denied()), Refuse(BookingsOfSandbox)),
         (after_sandbox(failed(OUTAGE)), Refuse(SandboxUnverified(OUTAGE))),
-        (change("a", "b"), Warn(OtherOrigin(origins()))),
+        (moved(Found), Warn(OtherOrigin(origins()))),
+        (moved(Empty), Warn(OtherOrigin(origins()))),
+        (moved(FoundOnlyOlder), Warn(MayMissBookings(origins()))),
+        (moved(NotAsked), Warn(MayMissBookings(origins()))),
+        (moved(failed(OUTAGE)), Warn(MayMissBookings(origins()))),
+        (moved(denied()).with(PARKED), Warn(MayMissBookings(origins()))),
+        (moved(denied()).with(UNSETTLED), Refuse(UnparkedKeys(origins()))),
     ];
     expect(Occasion::ServerStart, rows);
 }
 
 #[test]
 fn an_action_needs_the_system_of_the_server() {
-    let latest = |result| change("a", "b").and(Latest, result);
+    let since_move = |result| change("a", "b").and(LatestSinceMove, result);
+    let latest = |result| since_move(Empty).and(Latest, result);
     let rows = [
         (change("a", "a"), Accept),
         (change("", "a"), Accept),
@@ -130,7 +158,9 @@ fn an_action_needs_the_system_of_the_server() {
         (latest(Empty), Warn(OtherOrigin(origins()))),
         (latest(denied()), Refuse(OtherSystem(origins()))),
         (latest(failed(OUTAGE)), Refuse(OriginUnverified(origins(), OUTAGE))),
-        (latest(NotAsked), Warn(OtherOrigin(origins()))),
+        (since_move(NotAsked), Warn(OtherOrigin(origins()))),
+        (since_move(Found), Accept),
+        (since_move(denied()), Refuse(OtherSystem(origins()))),
     ];
     expect(Occasion::Action, rows);
     expect(Occasion::Reading, [(change("a", "b"), Warn(OtherOrigin(origins())))]);
@@ -145,4 +175,18 @@ fn a_move_changes_only_the_url() {
         (change("a x", "b x"), Refuse(MoveWithLookups)),
     ];
     expect(Occasion::Move, rows);
+}
+
+#[test]
+fn force_overrides_no_refusal_for_unsettled_keys() {
+    let rows = [
+        (change("a x-at-1", "b x-at-2"), Accept),
+        (change("a x", "b y").with(BOOKED).and(Latest, NotAsked), Accept),
+        (change("a x", "a y").with(PARKED), Refuse(UnsettledKeys(EarlierUse::OtherReference))),
+        (change("a x-at-1", "a x-at-1-never-cancels").with(UNSETTLED), Refuse(LosesCancel)),
+        (change("", "a").with(SANDBOX), Accept),
+        (change("a", "b").with(PARKED), Accept),
+        (change("a", "b").with(UNSETTLED), Refuse(ForcedOverUnparkedKeys)),
+    ];
+    expect(Occasion::ForcedMove, rows);
 }

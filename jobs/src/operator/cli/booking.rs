@@ -10,7 +10,7 @@ use program::terminal::{print_error, show};
 use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 
-use super::Action;
+use super::booking_moved::MovedArgs;
 use crate::booking::adapter::Lookup;
 use crate::booking::rest::Mapping;
 use crate::booking::{Context, probe_details};
@@ -36,9 +36,9 @@ pub enum BookingCommand {
 pub enum Checks {
     /// Try the settings on the booking system; it only reads, unless you add --book
     Check(CheckArgs),
-    /// For a mapping without a search: record that BOOKING_URL is the same system as before, with
-    /// the same ids
-    Moved(Action),
+    /// Record that these settings lead to the same system as before, with the same ids; `api` says
+    /// when this is needed
+    Moved(MovedArgs),
 }
 
 #[doc(hidden)]

@@ -222,9 +222,9 @@ impl Command {
                     .await?,
                 None,
             ),
-            Self::Checks(Checks::Moved(action)) => {
+            Self::Checks(Checks::Moved(command)) => {
                 let keys = Keys::new(config::open_existing(database, stop).await?);
-                let moved = booking_moved::run(&keys, settings.booking, action);
+                let moved = booking_moved::run(&keys, settings.booking, command);
                 (stop.unless("the database", moved).await?, None)
             }
             Self::Checks(Checks::Check(command)) => {

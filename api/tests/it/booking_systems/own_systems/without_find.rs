@@ -12,6 +12,7 @@ tests!(both [
     after_a_crash_cron_leaves_the_booking_to_an_operator,
     after_a_crash_cron_repeats_a_deduplicated_booking,
     another_url_is_refused_until_the_move_is_recorded,
+    a_new_search_must_find_the_oldest_reservation_that_has_not_ended,
 ] sqlite [
     a_lost_response_is_repeated_and_a_cancellation_is_refused,
     a_refused_repetition_settles_nothing,
@@ -32,6 +33,7 @@ tests!(both [
 ]);
 
 const CHECK: &str = "booking check --book A";
+const FORCE: &str = "booking moved --force --reason checked";
 const SENDS_REFERENCE: (&str, &str) = ("json.room", "json.reference = \"= reference\"\njson.room");
 
 async fn after_a_crash_cron_leaves_the_booking_to_an_operator(case: &Case) {
@@ -310,13 +312,43 @@ async fn adding_or_removing_find_is_checked(case: &Case) {
     expect_failure(&system.run("booking moved --reason no", &[]).await, "more than");
     let refused = system.program("api", &[]).run().await;
     expect_failure(&refused, "used with [find]");
-    case.database.execute(refused.stderr.split_once("run: ").unwrap().1.trim()).await;
+    expect_failure(&refused, "booking moved --force");
+    system.run(FORCE, &[]).await.expect_success();
     service.restart().await;
     system.kill_during(&service, service.post(&case.key(), &request())).await;
     expect_failure(
         &with_find().run().await,
         "without [find] in BOOKING_MAPPING, and has unsettled",
     );
+    let searching = OwnSystem { file: Search, ..system };
+    expect_failure(&searching.run(FORCE, &[]).await, "has unsettled keys");
+}
+
+async fn a_new_search_must_find_the_oldest_reservation_that_has_not_ended(case: &Case) {
+    let system = OwnSystem::start(case, CancelById).await;
+    let service = system.program("api", &[SENDS_REFERENCE]).start().await;
+    let oldest = service.post(&case.key(), &request()).await.expect_reserved().id();
+    service.post(&case.key(), &request()).await.expect_reserved();
+    service.kill_9();
+    // The first booking was made before the file sent the reference.
+    system.state().rows[0]["reference"] = "".into();
+    let system = OwnSystem { file: Search, ..system };
+    let edits = [super::BY_ROOM, super::LITERAL];
+    let refused = system.program("api", &edits).run().await;
+    expect_failure(&refused, &oldest);
+    expect_failure(&refused, "booking moved --force");
+
+    let set = async |values| {
+        case.database
+            .execute(&format!("UPDATE reservation SET {values} WHERE id = '{oldest}'"))
+            .await
+    };
+    set("starts_at_us = 1, ends_at_us = 2").await;
+    system.run("keys list", &edits).await.expect_success();
+    set("starts_at_us = NULL, ends_at_us = NULL").await;
+    expect_failure(&system.run("keys list", &edits).await, &oldest);
+    system.run(FORCE, &edits).await.expect_success();
+    system.program("api", &edits).start().await;
 }
 
 /// The first call had no `Idempotency-Key`, so its repetition would be a new request.
@@ -344,7 +376,7 @@ async fn the_sandbox_is_named_with_every_file(case: &Case) {
     sandboxed.kill_9();
     for file in [Search, Deduplication, CancelById] {
         let refused = OwnSystem::start(case, file).await.program("api", &[]).run().await;
-        let says = ["sandbox", "delete the folder data/", "INSERT"];
+        let says = ["sandbox", "delete the folder data/", "--force"];
         let said = says.map(|text| refused.expect_refusal().stderr.contains(text));
         assert_eq!(said, [true, true, false], "{refused:?}");
     }
