@@ -1,8 +1,8 @@
 //! Black-box tests: they start the real programs, talk to them over real sockets, and script the
 //! booking system.
 //!
-//! No test calls the code of the service. `support/ledger.rs` checks the rules that hold for every
-//! test.
+//! A test uses our crates only to prepare or inspect its data. `support/ledger.rs` checks the rules
+//! that hold for every test.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

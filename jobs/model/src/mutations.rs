@@ -44,11 +44,11 @@ pub enum Mutation {
     SendingNotCommitted,
     /// "Sending" does not compare the lease token.
     SendingWithoutToken,
-    /// A delayed statement can write the mark after "sending".
+    /// A delayed statement can write the mark *not sent* after "sending".
     MarkWithoutVersion,
-    /// The mark still counts after a takeover by 0.4.0.
+    /// The mark *not sent* still counts after a takeover by 0.4.0.
     MarkOutlivesItsAttempt,
-    /// A worker writes the mark after a call with an unknown outcome.
+    /// A worker writes the mark *not sent* after a call with an unknown outcome.
     MarkAfterUnknownCall,
     /// The release job treats a marked key as `ON_ABSENT` says.
     MarkedKeyReleased,

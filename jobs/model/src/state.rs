@@ -101,10 +101,11 @@ pub struct Worker {
     pub maybe_sent: Option<MaybeSent>,
     /// `Attempt::absent`: a lookup found no booking, and that result is certain.
     pub absent: bool,
-    /// The worker may write the mark: it claimed a new key or took over a marked one, and none of
-    /// its calls can have had an effect.
+    /// The worker may mark the key as not sent: it claimed a new key or took over one with that
+    /// mark, and none of its calls can have had an effect.
     pub is_untouched: bool,
-    /// The worker has written the mark or taken it over, and has not committed "sending" since.
+    /// The worker has written the mark *not sent* or taken it over, and has not committed "sending"
+    /// since.
     pub may_be_marked: bool,
     /// The worker claimed a new key. Only runs with 202s note this.
     pub is_first: bool,
@@ -193,7 +194,7 @@ pub struct State {
     /// The same for a request that has found its order open.
     pub found_open: bool,
     pub order: OrderState,
-    /// A statement that writes the mark is on its way, and would still change the key.
+    /// A statement that writes the mark *not sent* is on its way, and would still change the key.
     pub late_mark: bool,
     /// What may still go wrong.
     pub budget: FaultBudget,

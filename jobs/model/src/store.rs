@@ -47,7 +47,7 @@ impl Store<'_> {
         let from = state.key.map(|k| k.state);
         let Ok(to) = next(from, event) else { return false };
         self.seen.add(event);
-        // The mark is written only under a lease that has not been ended.
+        // The mark *not sent* is written only under a lease that has not been ended.
         state.late_mark &= event == Event::Renew;
         match to {
             Some(to) => {
@@ -138,8 +138,9 @@ impl Store<'_> {
         true
     }
 
-    /// Like `NEW_ATTEMPT` in `lease.rs`: a worker that vanished may have sent until its lease was
-    /// over, so it counts as having done so, unless the key is marked. The mark is carried over.
+    /// Like `next_attempt_sql` in `entity`. A worker that vanished may have sent until its lease
+    /// ended, so it counts as having done so, unless the key has the mark *not sent*. The new
+    /// attempt keeps that mark.
     fn new_attempt(&self, state: &mut State) {
         invalidate_tokens(state);
         let Some(key) = &mut state.key else { return };

@@ -309,7 +309,7 @@ pub fn send_returns(
             match retry_context(&worker, state, !retries).after_no_effect(&busy) {
                 AfterNoEffect::Unclaim => end(Outcome::Unclaim),
                 AfterNoEffect::Stop => enter_step(settings, worker, Step::Stop, state),
-                // The mark is a step of its own, in `unsent.rs`.
+                // The mark *not sent* is a step of its own, in `unsent.rs`.
                 AfterNoEffect::MarkAndEnqueue | AfterNoEffect::Enqueue => {
                     enter_step(settings, worker, Step::Send, state)
                 }

@@ -106,7 +106,7 @@ impl Settler {
     }
 
     /// Stores a refusal for a `change` that is marked as not sent, so that a cancellation can claim
-    /// its reservation. Returns false if the key has no mark: its worker removes it before a call.
+    /// its reservation. Returns false if the change lacks that mark, because it may have been sent.
     ///
     /// # Errors
     /// [`StoreError`]: the refusal may be stored.

@@ -90,7 +90,7 @@ impl Settler {
             }
         });
         if let Some(obstacle) = looked.fault().and_then(Fault::recovery_obstacle) {
-            // Ignore a failure, because the next final check stores the obstacle again.
+            // This lists the key for an operator. If it fails, the next final check does it.
             let _ = keys.store_obstacle(record, Some(obstacle)).await;
         }
         let stored = match &looked {

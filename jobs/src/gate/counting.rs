@@ -8,8 +8,8 @@ use super::{CallKind, Concurrency};
 /// The result of one call, as the circuit breakers and the limit each count it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct ClassifiedOutcome {
-    /// The circuit that the call counts for. It differs from the slot's if a slot for a write was
-    /// used for a lookup.
+    /// Selects the circuit breaker that counts this call. A worker may queue for a write and then
+    /// make a lookup instead, which counts against the breaker for lookups.
     pub(super) circuit: Circuit,
     pub(super) by_breakers: CallOutcome,
     pub(super) by_limit: CallOutcome,

@@ -59,8 +59,8 @@ pub struct ConcurrencyLimiter(Arc<LimiterInner>);
 struct LimiterInner {
     started: Instant,
     waited: Histogram,
-    /// A wait from this length on may warn that the limit is too low. It is a quarter of
-    /// `BOOKING_TIMEOUT`.
+    /// A quarter of `BOOKING_TIMEOUT`. If calls wait this long for a slot while the booking system
+    /// has spare capacity, the limiter warns that its limit is too low.
     long_wait: Duration,
     state: Mutex<LimiterState>,
 }
@@ -181,7 +181,8 @@ impl ConcurrencyLimiter {
     fn grant_slots(&self, state: &mut LimiterState, now: Duration) {
         while let Some((waiter, _)) = state.schedule.grant_next(now) {
             state.last_wait = waiter.since.elapsed();
-            // This cannot fail, because a place leaves the queue before it drops its receiver.
+            // This cannot fail, because a `QueuePlace` leaves the queue before it drops its
+            // receiver.
             let _ = waiter.sender.send(());
         }
         if self.is_limit_too_low(state) && now >= state.warns_at {
@@ -278,7 +279,7 @@ pub struct QueuePlace {
     id: PlaceId,
     since: Instant,
     receiver: oneshot::Receiver<()>,
-    /// How long the place waited for its slot. `None` while it still waits.
+    /// How long the call waited for its slot. `None` while it still waits.
     waited: Option<Duration>,
     call: Option<FinishedCall>,
 }

@@ -48,7 +48,7 @@ struct LaneState<W> {
     waiting: [BTreeMap<(Instant, u64), W>; 3],
 }
 
-/// Identifies a place, both while it waits and while it has its slot.
+/// Identifies a call and its position in the queue. It stays valid while the call has its slot.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PlaceId {
     pub(super) lane: Lane,
@@ -105,8 +105,8 @@ impl<W> FairQueue<W> {
         id
     }
 
-    /// Inserts or replaces the waiter of a place that has no slot yet, even if the place was
-    /// dismissed.
+    /// Puts a call that has no slot yet into the queue at the position `id`, and replaces any
+    /// waiter there. A call that the shutdown has dismissed gets its old position back in this way.
     pub(super) fn upsert_waiter(&mut self, id: PlaceId, waiter: W) {
         let share = SlotUsage { running: 0, since: self.counter };
         let state = self.lanes.entry(id.lane).or_insert_with(|| {
@@ -120,7 +120,7 @@ impl<W> FairQueue<W> {
         self.waiting += usize::from(replaced.is_none());
     }
 
-    /// Removes a place from the queue, if it still waits.
+    /// Removes a call from the queue, if it still waits.
     pub(super) fn remove(&mut self, id: PlaceId) {
         let Some(state) = self.lanes.get_mut(&id.lane) else { return };
         let removed = state.waiting[id.priority as usize].remove(&(id.arrived, id.number));

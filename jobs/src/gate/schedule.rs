@@ -24,7 +24,7 @@ pub(super) struct SlotScheduler<W> {
     pace: RateLimiter,
     concurrency: Concurrency,
     limit: AdaptiveLimit,
-    /// The slots in use, by the numbers of their places.
+    /// The slots in use, by the `number` of their [`PlaceId`].
     slots: HashMap<u64, SlotUse>,
     /// How many slots are in use for reads and cancellations.
     not_booking: usize,
@@ -116,7 +116,7 @@ impl<W> SlotScheduler<W> {
         matches!(self.slots.get(&id.number), Some(SlotUse::Probe))
     }
 
-    /// Removes a place from the queue, or frees its slot. `call` is `None` if it made no call.
+    /// Removes a waiter from the queue, or frees its slot. `call` is `None` if it made no call.
     pub(super) fn release_place(
         &mut self,
         id: PlaceId,

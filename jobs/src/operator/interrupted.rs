@@ -25,7 +25,7 @@ impl History {
 
     /// `is_cut`: the call log lacks its oldest entries.
     pub(super) fn add_interrupted(&mut self, key: &Record, marks: &KeyMarks, is_cut: bool) {
-        // The mark proves that no attempt has had an effect.
+        // The mark *not sent* proves that no attempt has had an effect.
         if marks.is_unsent {
             return;
         }

@@ -126,7 +126,9 @@ impl Evidence {
 }
 
 impl Operator {
-    /// Prepares a list. `complete_at` is when it was made, if it has every booking.
+    /// Turns the booking system's list into evidence for settling keys. Pass the time of the export
+    /// as `complete_at` only if the list has every booking: a missing booking may then count as not
+    /// booked.
     ///
     /// # Errors
     /// [`OperatorError::Incomplete`]: the list lacks a booking that we know.

@@ -45,7 +45,7 @@ use crate::engine::representation::UnreadableRequest;
 use crate::engine::settle::{SettleSettings, Settler};
 use crate::gate::Priority;
 
-/// The audit log's word for `keys park`. It outlasts the key's own mark.
+/// The audit log's word for `keys park`. The entry stays when `parked_at_ms` is cleared.
 const PARKED: &str = "parked";
 
 /// What the operator found out about an unknown key.

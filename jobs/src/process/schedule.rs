@@ -53,7 +53,8 @@ pub(crate) fn until_next(pattern: &Cron) -> Option<Duration> {
     (pattern.find_next_occurrence(&now, false).ok()? - now).to_std().ok()
 }
 
-/// How long ago the last run but one was due, of those that have had `time_to_end`.
+/// Returns how old a job's last success may be before the job has missed two runs. A run counts as
+/// missed only `time_to_end` after it was due, because it may still be running until then.
 fn overdue_threshold(schedule: &str, time_to_end: Duration) -> Option<Duration> {
     let pattern = parse(schedule)?;
     let now = utc_now();

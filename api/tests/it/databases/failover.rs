@@ -54,7 +54,7 @@ impl Load {
         Self { stopped, responses, callers }
     }
 
-    /// Waits for [`ANSWERS`] more responses.
+    /// Waits for [`RESPONSES`] more responses.
     async fn wait_for_more(&self) {
         let until = self.responses.load(Ordering::SeqCst) + RESPONSES;
         eventually("the callers get more responses", async || {

@@ -106,7 +106,7 @@ pub(super) struct AcceptedRequest {
     /// We have tried to write the mark *not sent*, so the database may hold it.
     pub(super) may_be_marked: bool,
     pub(super) effects: PossibleEffects,
-    /// Counts the writes of the mark, so that a delayed one cannot undo a later one.
+    /// Counts the writes of the mark *not sent*, so that a delayed one cannot undo a later one.
     pub(super) version: i64,
     /// The end of `RETRY_ACCEPTED_FOR`, which counts from the first failure.
     pub(super) give_up_at: Option<BootInstant>,

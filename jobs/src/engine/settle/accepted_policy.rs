@@ -138,7 +138,8 @@ pub enum AfterNoEffect {
     Stop,
     /// Mark the key as not sent, and wait for another slot.
     MarkAndEnqueue,
-    /// Wait for another slot. A hold may exist, so the mark would be untrue.
+    /// Wait for another slot, but do not mark the key as not sent: an earlier call may have made a
+    /// hold.
     Enqueue,
 }
 

@@ -199,8 +199,8 @@ impl<'a, 'b> ApprovalWorker<'a, 'b> {
             ApprovalStep::Withdraw => self
                 .is_withdrawal_overdue(requested_at_ms)
                 .then_some(RecoveryObstacle::NotWithdrawn),
-            // Keep the obstacle while a withdrawal has an unknown outcome, so that the key stays
-            // listed for operators.
+            // While a withdrawal has an unknown outcome, the key stays listed for operators with
+            // the reason that it has.
             _ if row.withdrawn_at_ms.is_some() => self.attempt.marks.obstacle,
             _ => (is_missing && is_long).then_some(RecoveryObstacle::Vanished),
         };
@@ -347,7 +347,7 @@ impl<'a, 'b> ApprovalWorker<'a, 'b> {
         match self.attempt.waiting.as_deref().cloned() {
             Some(row) if is_same_id(&row.booking_id, &booking_id) => row,
             // The booking has a new id that no response has named, so clear `answered_until_ms`.
-            // Keep the withdrawal's mark, because a lagging search may show the cancelled booking
+            // Keep `withdrawn_at_ms`, because a lagging search may show the cancelled booking
             // again.
             Some(row) => Model { booking_id, answered_until_ms: None, ..row },
             None => {

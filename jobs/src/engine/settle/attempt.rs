@@ -33,7 +33,7 @@ pub(super) struct Attempt<'a> {
     /// it.
     pub(super) before: Option<Arc<Reservation>>,
     pub(super) started: BootInstant,
-    /// The start of `ANSWER_WITHIN`: the claim, or the moment at which `place` got its slot.
+    /// The start of `ANSWER_WITHIN`: the claim, or the moment at which the request got its slot.
     answer_from: BootInstant,
     /// The place in the limiter's queue that the request took before its claim.
     pub(super) place: Option<QueuePlace>,
@@ -46,7 +46,8 @@ pub(super) struct Attempt<'a> {
     /// The booking's current reference, if the original one was replaced, for example after its
     /// hold expired.
     pub(super) replacement_reference: Option<String>,
-    /// The marks of the key, as the attempt found them or has written them since.
+    /// What the key stores beside its state for the next worker, such as *not sent*
+    /// (`entity/src/key/marks.md`). The attempt updates this copy when it writes one of them.
     pub(super) marks: KeyMarks,
     /// The key's row in `waiting_key`, if it waits for approval. It is boxed because most attempts
     /// have none.

@@ -151,8 +151,9 @@ impl Attempt<'_> {
         self.record_and_classify_write(EntryKind::Cancel, began, reply)
     }
 
-    /// Stores the obstacle that `fault` reveals, or clears it after a successful call. Other
-    /// failures change nothing. For a key that waits for approval, only `approval.rs` clears it.
+    /// Lists the key for an operator if `fault` needs a person, as two bookings under one reference
+    /// do. A successful call takes it off the list, and other failures change nothing. Only
+    /// `approval.rs` takes off a key that waits for approval.
     pub(super) async fn update_obstacle_from_fault(&mut self, fault: Option<&Fault>) {
         let obstacle = fault.and_then(Fault::recovery_obstacle);
         if obstacle.is_some() || (fault.is_none() && self.waiting.is_none()) {

@@ -419,8 +419,8 @@ impl ChangeWorker<'_, '_> {
         attempt.finalize(representation::cancelled(), ReservationEffect::Cancel { id, at_ms }).await
     }
 
-    /// Clears the mark of an overwritten edit once no search can show that edit. Otherwise every
-    /// later change of the reservation would wait like a change back.
+    /// Forgets that our last change overwrote an edit by staff, once no search can show that edit.
+    /// Otherwise every later change of the reservation would wait like a change back.
     async fn clear_overwritten_edit_mark(&self) {
         let Attempt { settler, record, lease, marks, .. } = &*self.attempt;
         let Some(history) = self.request.history.filter(|it| it.overwrote_staff_edit()) else {

@@ -212,7 +212,7 @@ impl CreationWorker<'_, '_> {
         match wanted::check_still_wanted(self.attempt, step, self.details).await {
             SendVerdict::Go if self.attempt.begin_send().await => Ok(slot),
             SendVerdict::Go | SendVerdict::Stop => Err(Step::Stop),
-            // Return the same step, so that `take` gets this verdict again and acts on it.
+            // Return the same step, so that `run_step` gets this verdict again and acts on it.
             SendVerdict::Release
             | SendVerdict::Withdraw
             | SendVerdict::CancelHold

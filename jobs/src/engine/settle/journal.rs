@@ -189,7 +189,8 @@ impl CallEntry {
 
     fn no_effect(why: &Fault) -> Self {
         let class = match why.class() {
-            // The system has answered the lookup, which only came too soon after a write.
+            // The adapter sent no write, because its lookup may not show our last one yet. The
+            // system did answer, so this must not count as a failed call.
             _ if *why == Fault::Outdated => LOOKUP_ONLY,
             FaultClass::Unavailable => NoEffectCause::NoConnection.as_str(),
             FaultClass::Misconfigured => NoEffectCause::NotAccepted.as_str(),

@@ -33,11 +33,11 @@ impl Capabilities {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Timing {
-    /// `BOOKING_TIMEOUT`.
+    /// How long we wait for the response to one call (`BOOKING_TIMEOUT`).
     pub booking_timeout_ms: i64,
-    /// `ABSENT_AFTER`.
+    /// How long after its timeout a call may still take effect (`ABSENT_AFTER`).
     pub absent_after_ms: i64,
-    /// `BOOKING_KEY_RETENTION`.
+    /// How long the booking system recognises a repeated request (`BOOKING_KEY_RETENTION`).
     pub booking_key_retention_ms: i64,
 }
 

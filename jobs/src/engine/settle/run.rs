@@ -106,8 +106,8 @@ impl Settler {
 /// Reads what earlier attempts have stored, and does the work of the key's operation.
 async fn load_state_and_dispatch(attempt: &mut Attempt<'_>) -> Outcome {
     if attempt.origin != LeaseOrigin::First {
-        // Stop if the marks cannot be read. A call could otherwise leave the key marked as not
-        // sent, and the next worker would book again.
+        // Stop if we cannot read whether the key is marked as not sent. A call could otherwise
+        // leave that mark behind, and the next worker would book again.
         let Some(marks) =
             attempt.retry_statement(|| attempt.settler.keys().marks(&attempt.record)).await
         else {

@@ -28,7 +28,7 @@ use crate::process::boot_clock::{BootInstant, millis};
 const BLOCKED_RETAKE_DELAY: Duration = Duration::from_millis(250);
 
 impl Attempt<'_> {
-    /// Restores the state of an accepted request from the marks of earlier attempts.
+    /// Restores the state of an accepted request from what earlier attempts stored in its key.
     pub(super) fn restore_accepted_state(&mut self) {
         if self.origin == LeaseOrigin::AfterRelease {
             return;
