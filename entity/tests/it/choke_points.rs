@@ -90,11 +90,25 @@ fn lookups_pass_the_file_that_stamps_them() {
         if name.contains("operator/booking_check") || name.ends_with("cli/booking.rs") {
             continue;
         }
-        let code = without_tests(&path).to_lowercase();
-        for call in [".look_up(&context", ".standing(&context", ".inspect(&", ".describe(&"] {
-            assert!(!code.contains(call), "{name} uses {call}: call `booking::lookups` instead");
-        }
+        let call = direct_lookup(&without_tests(&path));
+        assert_eq!(call, None, "{name} calls an adapter: call `booking::lookups` instead");
     }
+    for code in ["system.look_up(context)", "a.b().standing(&c)", "Adapter::inspect(system, c)"] {
+        assert!(direct_lookup(code).is_some(), "{code}");
+    }
+}
+
+/// Finds a call of a method that has the name of a lookup, whatever its arguments are.
+fn direct_lookup(code: &str) -> Option<&'static str> {
+    // These have the same names, but are no methods of an adapter.
+    let others =
+        ["attempt.look_up(", "operator.look_up(", "self.look_up()", "list.standing(", ".inspect(|"];
+    let code: String = code.split_whitespace().collect();
+    let code = others.iter().fold(code, |code, other| code.replace(other, ""));
+    let code = code.replace("lookups::", " ").replace("::", ".");
+    [".look_up(", ".look_up_with(", ".standing(", ".inspect(", ".describe("]
+        .into_iter()
+        .find(|call| code.contains(call))
 }
 
 /// A module of `jobs` may use only those before it.

@@ -252,7 +252,9 @@ async fn a_start_waits_for_a_lock_that_lasts() {
     let (other, starting) = (fresh.raw.begin().await.unwrap(), fresh.raw.clone());
     other.execute_unprepared("LOCK TABLE idempotency_key IN ACCESS EXCLUSIVE MODE").await.unwrap();
     let starting = tokio::spawn(async move { migration::up(&starting, Sessions::Own).await });
+    until_one_waits(&fresh).await;
     tokio::time::sleep(Duration::from_secs(12)).await;
+    assert!(!starting.is_finished(), "the start did not wait for the lock");
     other.commit().await.unwrap();
     starting.await.unwrap().unwrap();
 }

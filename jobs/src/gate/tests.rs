@@ -979,9 +979,12 @@ async fn a_kept_place_is_served_after_the_stop_in_its_order_of_arrival() {
 #[tokio::test]
 async fn a_timer_gives_the_slot_that_only_the_rate_held_back() {
     let limiter = ConcurrencyLimiter::new(&settings("off", "10/s"));
-    for _ in 0..3 {
+    let began = Instant::now();
+    for earlier_calls in 0..3 {
         let slot = limiter.slot(lane("a"), Priority::New, Duration::from_secs(60)).await.unwrap();
-        slot.call(async { crate::booking::LookupResult::NotFound }).await;
+        // A slow machine cannot break a lower bound.
+        assert!(began.elapsed() >= ms(100) * earlier_calls, "the rate held nothing back");
+        slot.call(async { crate::booking::adapter::Lookup::NotFound }).await;
     }
 }
 
