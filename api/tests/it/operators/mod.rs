@@ -8,6 +8,7 @@ mod desk;
 mod erase_ended;
 mod erase_files;
 mod interrupted;
+mod large_lists;
 pub(crate) mod operator;
 mod operator_api;
 mod operator_many;

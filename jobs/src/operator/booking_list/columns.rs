@@ -1,9 +1,12 @@
 //! Knows the columns by their names, and reads a row by them.
 
+use std::collections::HashSet;
+
 use super::cells::{
     contains_reference_prefix, is_float_formatted, is_real_id, normalize_name, unquoted,
 };
-use super::{Export, ExportError, ExportFormat, ReferenceForms, RowError, Table};
+use super::table::{Row, Table};
+use super::{Export, ExportError, ExportFormat, ReferenceForms, RowError};
 use crate::operator::bookings::{ListedBooking, ListedStatus};
 
 // All names and words are in `normalize_name` letters. Of several names, the best comes first. OCTO
@@ -120,7 +123,7 @@ pub(super) struct ColumnLayout {
     confirmed: Option<String>,
 }
 
-/// The places of the columns that have the `given` name, or else the best of the `usual` ones.
+/// The indexes of the columns that have the `given` name, or else the best of the `usual` ones.
 fn column_indexes<'a>(
     names: impl IntoIterator<Item = &'a String>,
     given: Option<&str>,
@@ -191,7 +194,7 @@ impl ColumnLayout {
             (1, "booking_id"),
             "--booking-id-column",
         )?;
-        let width = table.rows.first().map_or(0, |(_, cells)| cells.len());
+        let width = table.rows.first().and_then(|(_, row)| row.width()).unwrap_or(0);
         let names = table
             .names
             .clone()
@@ -205,8 +208,13 @@ impl ColumnLayout {
             Some((name, places)) if name == "none" || !places.is_empty() => Some(places),
             Some((name, _)) => Some(required(Some(name), &[], (0, ""), "--status-column")?),
         };
-        let column = |at: usize| table.rows.iter().filter_map(move |(_, cells)| cells.get(at));
-        let has_status_word = |at: usize| column(at).any(|cell| is_status_word(cell));
+        let mut filled = HashSet::new();
+        let mut with_status_word = HashSet::new();
+        table.for_each_cell(|at, cell| {
+            filled.extend((!unquoted(cell).is_empty()).then_some(at));
+            with_status_word.extend(is_status_word(cell).then_some(at));
+        });
+        let has_status_word = |at: usize| with_status_word.contains(&at);
         let kind = |at: usize| match &*normalize_name(&names[at]) {
             _ if at == reference || booking_id.contains(&at) => None,
             name if CANCELLED_FLAG_HEADERS.contains(&name) => Some(ColumnKind::Cancelled),
@@ -223,9 +231,8 @@ impl ColumnLayout {
             _ => (table.names.is_none() || has_status_word(at)).then_some(ColumnKind::MaybeStatus),
         };
         let statuses: Vec<_> = (0..names.len()).filter_map(|at| Some((at, kind(at)?))).collect();
-        let is_filled = statuses.iter().any(|(at, kind)| {
-            *kind == ColumnKind::Status && column(*at).any(|cell| !unquoted(cell).is_empty())
-        });
+        let is_filled =
+            statuses.iter().any(|(at, kind)| *kind == ColumnKind::Status && filled.contains(at));
         let quantity = column_indexes(header, None, &QUANTITY_HEADERS).first().copied();
         Ok(Self {
             names,
@@ -250,14 +257,16 @@ impl ColumnLayout {
 
     pub(super) fn parse_row<'a>(
         &self,
-        cells: &'a [String],
+        row: &'a Row,
         forms: &ReferenceForms,
     ) -> Result<ParsedRow<'a>, RowError> {
         // A comma or a line break in a name has moved the other cells.
-        if cells.len() != self.names.len() {
-            return Err(RowError::Fields { found: cells.len(), expected: self.names.len() });
+        if let Some(found) = row.width()
+            && found != self.names.len()
+        {
+            return Err(RowError::Fields { found, expected: self.names.len() });
         }
-        let cell = |at: usize| unquoted(&cells[at]);
+        let cell = |at: usize| unquoted(row.cell(at, &self.names[at]));
         let named = cell(self.reference);
         let booking_id = cell(self.booking_id[0]).to_owned();
         let mut references = forms.extract_references(named);
@@ -275,22 +284,26 @@ impl ColumnLayout {
             {
                 Err(RowError::NoBookingId)
             }
-            Some(reference) => {
-                let said: Vec<_> = self
-                    .statuses
-                    .iter()
-                    .map(|(at, kind)| self.read_status(*kind, cell(*at)))
-                    .collect();
-                let cancelled = said.iter().find(|said| **said == ListedStatus::Cancelled);
-                let standing = cancelled
-                    .or_else(|| said.iter().find(|said| **said != ListedStatus::Confirmed));
-                Ok(ParsedRow::Ours {
-                    booking: ListedBooking { reference, booking_id },
-                    standing: *standing.unwrap_or(&ListedStatus::Confirmed),
-                    quantity: self.quantity.map_or("", cell),
-                })
-            }
+            Some(reference) => Ok(ParsedRow::Ours {
+                booking: ListedBooking { reference, booking_id },
+                standing: self.row_status(cell),
+                quantity: self.quantity.map_or("", cell),
+            }),
         }
+    }
+
+    /// A cancellation in any column wins. Otherwise the first column that raises a doubt counts.
+    fn row_status<'a>(&self, cell: impl Fn(usize) -> &'a str) -> ListedStatus<'a> {
+        let read = |&(at, kind): &(usize, ColumnKind)| self.read_status(kind, cell(at));
+        let can_cancel = self
+            .statuses
+            .iter()
+            .filter(|(_, kind)| matches!(kind, ColumnKind::Status | ColumnKind::Cancelled));
+        if can_cancel.map(read).any(|said| said == ListedStatus::Cancelled) {
+            return ListedStatus::Cancelled;
+        }
+        let doubt = self.statuses.iter().map(read).find(|said| *said != ListedStatus::Confirmed);
+        doubt.unwrap_or(ListedStatus::Confirmed)
     }
 
     fn read_status<'a>(&self, kind: ColumnKind, cell: &'a str) -> ListedStatus<'a> {

@@ -1,13 +1,14 @@
 //! Finds the bookings in JSON, however they are wrapped, and notices a list that is only one page
 //! of several.
 
-use std::collections::BTreeSet;
+use std::rc::Rc;
 
 use serde_json::{Map, Value};
 
 use super::cells::{extract_references, normalize_name};
 use super::columns::{has_reference_column, is_unconfirmed_status};
-use super::{ExportError, ExportFormat, ListError, RowPosition, Table};
+use super::table::{Fields, Table};
+use super::{ExportError, ExportFormat, ListError};
 
 type Object = Map<String, Value>;
 
@@ -29,7 +30,8 @@ pub(super) fn read(
         let unnamed = || {
             if extract_references(text).is_empty() { ListError::Empty } else { ListError::Columns }
         };
-        walk.bookings.push(first_element(&whole).ok_or_else(unnamed)?.clone());
+        let first = first_element(&whole).ok_or_else(unnamed)?;
+        walk.bookings.push(Fields::new(cells(first), None));
     }
     let JsonWalker { bookings, beside, .. } = walk;
     if complete
@@ -39,21 +41,24 @@ pub(super) fn read(
     {
         return Err(ExportError::Page(sign));
     }
-    let names: Vec<String> =
-        bookings.iter().flat_map(Map::keys).collect::<BTreeSet<_>>().into_iter().cloned().collect();
-    let cell = |value: Option<&Value>| match value {
-        Some(Value::String(text)) => text.clone(),
-        Some(Value::Null) | None => String::new(),
-        Some(other) => other.to_string(),
-    };
-    let rows =
-        bookings.iter().map(|booking| names.iter().map(|name| cell(booking.get(name))).collect());
-    Ok(Table { rows: (1..).map(RowPosition::Object).zip(rows).collect(), names: Some(names) })
+    Ok(Table::of_objects(bookings))
+}
+
+fn cell(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Null => String::new(),
+        other => other.to_string(),
+    }
+}
+
+fn cells(object: &Object) -> impl Iterator<Item = (String, String)> {
+    object.iter().map(|(name, value)| (name.clone(), cell(value)))
 }
 
 struct JsonWalker<'a> {
     format: &'a ExportFormat,
-    bookings: Vec<Object>,
+    bookings: Vec<Fields>,
     /// The fields that appear beside the bookings, such as `has_more`.
     beside: Vec<(&'a str, &'a Value)>,
 }
@@ -72,60 +77,54 @@ impl<'a> JsonWalker<'a> {
 
     /// `around` has the fields of the array's element that the value is part of. An order's status
     /// counts for the booking in it.
-    fn visit(&mut self, value: &'a Value, around: Option<&Object>) {
+    fn visit(&mut self, value: &'a Value, around: Option<&Rc<Fields>>) {
         match value {
-            Value::Array(values) => values
-                .iter()
-                .for_each(|value| self.visit(value, Some(around.unwrap_or(&Object::new())))),
+            Value::Array(values) => {
+                let around = around.cloned().unwrap_or_default();
+                values.iter().for_each(|value| self.visit(value, Some(&around)));
+            }
             // A booking may lack the reference, because it came through another sales channel.
             Value::Object(object)
                 if has_reference_column(object.keys(), self.format)
                     || !self.contains_bookings(value) =>
             {
-                let fields = around
-                    .into_iter()
-                    .flatten()
-                    .chain(object)
-                    .map(|(name, value)| (name.clone(), value.clone()));
-                self.bookings.push(fields.chain(nested_unconfirmed_statuses(object)).collect());
+                let fields = cells(object).chain(nested_unconfirmed_statuses(object));
+                self.bookings.push(Fields::new(fields, around.cloned()));
             }
-            Value::Object(object) => {
-                let (inner, beside): (Vec<_>, Vec<_>) =
-                    object.iter().partition(|(_, value)| self.contains_bookings(value));
-                for (key, value) in &inner {
-                    let mut outer = around.cloned().unwrap_or_default();
-                    // The status of the envelope of a whole list is that of the request.
-                    if around.is_some()
-                        || value
-                            .as_object()
-                            .is_some_and(|one| has_reference_column(one.keys(), self.format))
-                    {
-                        outer.extend(
-                            beside
-                                .iter()
-                                .map(|(name, value)| (format!("outer {name}"), (*value).clone())),
-                        );
-                    }
-                    // Bookings may be grouped by their status.
-                    if inner.len() > 1 || is_unconfirmed_status(key) {
-                        outer.insert("status of the group".into(), key.as_str().into());
-                    }
-                    self.visit(value, (around.is_some() || !outer.is_empty()).then_some(&outer));
-                }
-                self.beside.extend(beside.into_iter().map(|(name, value)| (&**name, value)));
-            }
+            Value::Object(object) => self.visit_envelope(object, around),
             _ => {}
         }
+    }
+
+    /// Visits an object that is no booking, but has bookings in some of its fields.
+    fn visit_envelope(&mut self, object: &'a Object, around: Option<&Rc<Fields>>) {
+        let (inner, beside): (Vec<_>, Vec<_>) =
+            object.iter().partition(|(_, value)| self.contains_bookings(value));
+        let shared = beside.iter().map(|(name, value)| (format!("outer {name}"), cell(value)));
+        let shared = Rc::new(Fields::new(shared, around.cloned()));
+        for (key, value) in &inner {
+            let is_booking =
+                value.as_object().is_some_and(|one| has_reference_column(one.keys(), self.format));
+            // The status of the envelope of a whole list is that of the request.
+            let mut outer = (around.is_some() || is_booking).then(|| Rc::clone(&shared));
+            // Bookings may be grouped by their status.
+            if inner.len() > 1 || is_unconfirmed_status(key) {
+                let group = ("status of the group".to_owned(), (*key).clone());
+                outer = Some(Rc::new(Fields::new([group], outer)));
+            }
+            self.visit(value, outer.as_ref());
+        }
+        self.beside.extend(beside.into_iter().map(|(name, value)| (&**name, value)));
     }
 }
 
 /// Fields of the objects in a booking that say it may not be active, such as the status of its
 /// order.
-fn nested_unconfirmed_statuses(booking: &Object) -> impl Iterator<Item = (String, Value)> {
+fn nested_unconfirmed_statuses(booking: &Object) -> impl Iterator<Item = (String, String)> {
     let fields = booking.values().filter_map(Value::as_object).flatten();
     fields
         .filter(|(_, value)| value.as_str().is_some_and(is_unconfirmed_status))
-        .map(|(name, value)| (format!("inner {name}"), value.clone()))
+        .map(|(name, value)| (format!("inner {name}"), cell(value)))
 }
 
 /// The first object that appears in an array.

@@ -15,6 +15,7 @@ mod error;
 mod forms;
 mod json;
 mod rows;
+mod table;
 #[cfg(test)]
 mod tests;
 
@@ -134,13 +135,6 @@ impl Export {
     }
 }
 
-/// The names of the columns, and the rows below them.
-struct Table {
-    /// `None`: there is no header.
-    names: Option<Vec<String>>,
-    rows: Vec<(RowPosition, Vec<String>)>,
-}
-
 /// Reads a list. `complete`: the operator says that it has every booking.
 /// The list may have these `forms` in place of our references.
 ///
@@ -165,14 +159,12 @@ pub fn examine_with(
     let mut export = columns.empty_export();
     let mut not_cancelled = BTreeSet::new();
     let mut listed = BTreeSet::new();
-    for (place, cells) in &table.rows {
-        // JSON may escape a reference, so the text does not show all of them.
-        let in_row = cells.iter().flat_map(|cell| forms.extract_references(cell));
-        match columns.parse_row(cells, forms) {
+    let mut skipped_rows = Vec::new();
+    for (place, row) in &table.rows {
+        match columns.parse_row(row, forms) {
             Err(flaw) => {
                 export.skipped.push((*place, flaw));
-                export.unread.extend(in_row);
-                continue;
+                skipped_rows.push(row);
             }
             Ok(ParsedRow::Other { reference, booking_id })
                 if reference.is_empty() && booking_id.is_empty() => {}
@@ -207,8 +199,12 @@ pub fn examine_with(
                 export.list.ours.push(booking);
             }
         }
-        anywhere.extend(in_row);
     }
+    // JSON may escape a reference, so the text does not show all of them.
+    table.for_each_cell(|_, cell| anywhere.extend(forms.extract_references(cell)));
+    table.for_each_cell_of(skipped_rows, |_, cell| {
+        export.unread.extend(forms.extract_references(cell))
+    });
     export.unread.extend(anywhere.difference(&listed).cloned());
     let list = &mut export.list;
     // The list may have a row for each guest, and only some of them have cancelled.

@@ -4,7 +4,8 @@ use csv::{ReaderBuilder, Trim};
 
 use super::cells::{extract_references, unquoted};
 use super::columns::{has_booking_id_column, has_reference_column};
-use super::{ExportFormat, ListError, RowPosition, Table};
+use super::table::{Row, Table};
+use super::{ExportFormat, ListError, RowPosition};
 use crate::operator::bookings::reference;
 
 /// The space stands for any run of white space, and comes last.
@@ -37,7 +38,10 @@ pub(super) fn read(text: &str, format: &ExportFormat) -> Result<Table, ListError
     }
     Ok(Table {
         names,
-        rows: lines.into_iter().map(|(line, cells)| (RowPosition::Line(line), cells)).collect(),
+        rows: lines
+            .into_iter()
+            .map(|(line, cells)| (RowPosition::Line(line), Row::Line(cells)))
+            .collect(),
     })
 }
 

@@ -8,6 +8,7 @@ pub mod bookings;
 mod command;
 pub mod database;
 pub mod keys;
+mod list_file;
 mod many;
 pub mod octo;
 mod park;
@@ -18,7 +19,6 @@ mod reservations;
 pub mod tokens;
 pub mod webhooks;
 
-use std::io::Read as _;
 use std::path::Path;
 
 use chrono::{Local, NaiveDate};
@@ -84,14 +84,9 @@ async fn read_booking_export(
     format: &ExportFormat,
     complete: bool,
 ) -> Result<Export, String> {
-    let (name, bytes) = match file.filter(|file| file.as_os_str() != "-") {
-        Some(file) => (file.display().to_string(), std::fs::read(file)),
-        None => {
-            let mut bytes = Vec::new();
-            ("standard input".to_owned(), std::io::stdin().read_to_end(&mut bytes).map(|_| bytes))
-        }
-    };
-    let bytes = bytes.map_err(|error| format!("{name}: {error}"))?;
+    let file = file.filter(|file| file.as_os_str() != "-");
+    let name = file.map_or_else(|| "standard input".into(), |file| file.display().to_string());
+    let bytes = list_file::read(file).map_err(|error| format!("{name}: {error}"))?;
     let forms = operator.forms().await.map_err(|error| error.to_string())?;
     booking_list::examine_with(&bytes, format, complete, &forms)
         .map_err(|error| format!("{name}: {error}"))

@@ -1,0 +1,47 @@
+//! A list of bookings takes memory by its size, whatever its shape.
+
+use crate::support::prelude::*;
+
+tests!(sqlite [
+    no_shape_of_json_fills_the_memory: "needs Linux",
+    a_command_refuses_a_huge_file_before_reading_it,
+]);
+
+fn booking(number: usize) -> Value {
+    let reference = format!("017f22e2-79b0-7cc3-98c4-{number:012}");
+    json!({"reference": reference, "id": format!("BK-{number}")})
+}
+
+async fn no_shape_of_json_fills_the_memory(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let idle_kib = service.peak_memory_kib().unwrap();
+    let keyed_by_id = (0..2000).map(|number| {
+        let other_channel = json!({"id": format!("BK-{number}"), "guest": "Hanako Sato"});
+        (format!("BK-{number}"), if number % 2 == 0 { booking(number) } else { other_channel })
+    });
+    let with_own_fields =
+        (0..3000).map(|number| changed(&booking(number), json!({format!("answer {number}"): 1})));
+    let long_status = json!([{"status": "x".repeat(100_000), "bookings": Value::from_iter((0..1000).map(booking))}]);
+    for (shape, list, ours) in [
+        ("keyed by id", Value::from_iter(keyed_by_id), 1000),
+        ("a field per booking", Value::from_iter(with_own_fields), 3000),
+        ("a long shared field", long_status, 1000),
+    ] {
+        let request = service.request("POST", "/operator/lists/preview");
+        let request = request.header("Content-Type", "application/octet-stream");
+        let reading = request.bytes(list.to_string()).unchecked().await.json();
+        assert_eq!(reading["ours"], ours, "{shape}: {reading}");
+        let grown_kib = service.peak_memory_kib().unwrap().saturating_sub(idle_kib);
+        assert!(grown_kib < 64 * 1024, "{shape}: {grown_kib} KiB");
+    }
+}
+
+async fn a_command_refuses_a_huge_file_before_reading_it(case: &Case) {
+    let (upstream, _service) = case.start_service().await;
+    let path = case.folder().join("bookings.csv");
+    // The file is sparse, so it takes no room.
+    std::fs::File::create(&path).unwrap().set_len((512 << 20) + 1).unwrap();
+    let compare = case.jobs(&upstream).arguments(["bookings", "compare", path.to_str().unwrap()]);
+    let ended = compare.run().await;
+    assert!(ended.expect_refusal().stderr.contains("larger than 512 MiB"), "{ended:?}");
+}

@@ -1,0 +1,126 @@
+//! A list as columns and rows, whatever its format.
+//!
+//! Memory must follow the size of the file. So a row of JSON stores only the fields that it has,
+//! and shares those of the objects around it with its neighbours.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::rc::Rc;
+
+use super::RowPosition;
+
+/// A row reads only this much of a shared field, because each row may copy it as its status. No
+/// booking id and no known status is this long.
+const SHARED_CELL_CHARS: usize = 300;
+
+pub(super) struct Table {
+    /// The names of the columns. `None`: there is no header.
+    pub(super) names: Option<Vec<String>>,
+    pub(super) rows: Vec<(RowPosition, Row)>,
+}
+
+pub(super) enum Row {
+    /// A line of text, with its cells in the order of the columns.
+    Line(Vec<String>),
+    Object(Fields),
+}
+
+/// The fields of a JSON object, and those that it inherits from the objects around it.
+#[derive(Default)]
+pub(super) struct Fields {
+    /// Sorted by name.
+    own: Box<[(String, String)]>,
+    outer: Option<Rc<Self>>,
+}
+
+impl Fields {
+    /// Of several fields with one name, the last counts.
+    pub(super) fn new(
+        own: impl IntoIterator<Item = (String, String)>,
+        outer: Option<Rc<Self>>,
+    ) -> Self {
+        Self { own: BTreeMap::from_iter(own).into_iter().collect(), outer }
+    }
+
+    fn get_own(&self, name: &str) -> Option<&str> {
+        let at = self.own.binary_search_by_key(&name, |(name, _)| name.as_str()).ok()?;
+        Some(&self.own[at].1)
+    }
+
+    fn get(&self, name: &str) -> Option<&str> {
+        self.get_own(name).or_else(|| {
+            let shared = self.ancestors().find_map(|outer| outer.get_own(name))?;
+            let cut = shared.char_indices().nth(SHARED_CELL_CHARS);
+            Some(cut.map_or(shared, |(end, _)| &shared[..end]))
+        })
+    }
+
+    fn ancestors(&self) -> impl Iterator<Item = &Self> {
+        std::iter::successors(self.outer.as_deref(), |fields| fields.outer.as_deref())
+    }
+
+    /// Returns its own fields, and the inherited ones that are not `seen` yet.
+    fn unseen<'a>(
+        &'a self,
+        seen: &mut HashSet<*const Self>,
+    ) -> impl Iterator<Item = &'a (String, String)> {
+        let new = self.ancestors().take_while(|outer| seen.insert(std::ptr::from_ref(*outer)));
+        self.own.iter().chain(new.flat_map(|outer| &outer.own))
+    }
+}
+
+impl Row {
+    /// The number of cells in a line. An object fits any header.
+    pub(super) const fn width(&self) -> Option<usize> {
+        match self {
+            Self::Line(cells) => Some(cells.len()),
+            Self::Object(_) => None,
+        }
+    }
+
+    /// Returns the cell in the column with this index and name, or an empty text.
+    pub(super) fn cell(&self, at: usize, name: &str) -> &str {
+        match self {
+            Self::Line(cells) => cells.get(at).map_or("", String::as_str),
+            Self::Object(fields) => fields.get(name).unwrap_or_default(),
+        }
+    }
+}
+
+impl Table {
+    /// Makes a column for each name that any object has, in sorted order.
+    pub(super) fn of_objects(objects: Vec<Fields>) -> Self {
+        let mut seen = HashSet::new();
+        let mut names = BTreeSet::new();
+        for object in &objects {
+            names.extend(object.unseen(&mut seen).map(|(name, _)| name));
+        }
+        let names = Some(names.into_iter().cloned().collect());
+        let rows = (1..).map(RowPosition::Object).zip(objects.into_iter().map(Row::Object));
+        Self { names, rows: rows.collect() }
+    }
+
+    /// Calls `visit` with the column and the whole text of each cell, once for a shared cell.
+    pub(super) fn for_each_cell(&self, visit: impl FnMut(usize, &str)) {
+        self.for_each_cell_of(self.rows.iter().map(|(_, row)| row), visit);
+    }
+
+    /// Like [`Self::for_each_cell`], for some of the rows.
+    pub(super) fn for_each_cell_of<'a>(
+        &self,
+        rows: impl IntoIterator<Item = &'a Row>,
+        mut visit: impl FnMut(usize, &str),
+    ) {
+        let names = self.names.as_deref().unwrap_or_default();
+        let mut seen = HashSet::new();
+        for row in rows {
+            match row {
+                Row::Line(cells) => cells.iter().enumerate().for_each(|(at, cell)| visit(at, cell)),
+                Row::Object(fields) => {
+                    for (name, cell) in fields.unseen(&mut seen) {
+                        visit(names.partition_point(|other| other < name), cell);
+                    }
+                }
+            }
+        }
+    }
+}

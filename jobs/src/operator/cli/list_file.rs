@@ -1,0 +1,48 @@
+//! Reads the bytes of a list of bookings, unless they would fill the memory.
+
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::Path;
+
+/// Reading a list takes many times its size, and a process without memory aborts.
+const LIMIT_BYTES: u64 = 512 << 20;
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ListFileError {
+    #[error(
+        "the list is larger than {} MiB; export a shorter period or fewer columns",
+        LIMIT_BYTES >> 20
+    )]
+    TooLarge,
+    #[error(transparent)]
+    Io(#[from] io::Error),
+}
+
+/// Reads the file, or standard input if there is none.
+pub(super) fn read(path: Option<&Path>) -> Result<Vec<u8>, ListFileError> {
+    let Some(path) = path else { return read_at_most(io::stdin(), LIMIT_BYTES) };
+    let file = File::open(path)?;
+    if file.metadata()?.len() > LIMIT_BYTES {
+        return Err(ListFileError::TooLarge);
+    }
+    read_at_most(file, LIMIT_BYTES)
+}
+
+/// A pipe does not tell its size. It must never be cut, because a missing row means "not booked".
+fn read_at_most(mut source: impl Read, limit_bytes: u64) -> Result<Vec<u8>, ListFileError> {
+    let mut bytes = Vec::new();
+    source.by_ref().take(limit_bytes).read_to_end(&mut bytes)?;
+    let has_more = bytes.len() as u64 == limit_bytes && source.read(&mut [0])? > 0;
+    if has_more { Err(ListFileError::TooLarge) } else { Ok(bytes) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pipe_is_read_whole_or_refused() {
+        assert!(read_at_most(&b"abc"[..], 3).is_ok_and(|bytes| bytes == b"abc"));
+        assert!(matches!(read_at_most(&b"abcd"[..], 3), Err(ListFileError::TooLarge)));
+    }
+}
