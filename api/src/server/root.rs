@@ -129,6 +129,18 @@ async fn catch_panic<T>(method: &Method, handling: impl Future<Output = Result<T
     })
 }
 
+/// Many generated SDKs append `/reservations` to their base URL, even if that ends in a slash.
+fn explain_doubled_slash(problem: Problem, path: &str) -> Problem {
+    if problem.code() != Code::NotFound || !path.contains("//") {
+        return problem;
+    }
+    Problem::new(
+        Code::NotFound,
+        "This address does not exist: its path has a doubled slash. If your base URL ends in a \
+         slash, remove that slash.",
+    )
+}
+
 impl<E> Root<E> {
     /// A proxy may have stripped the sub-path already. So a path of ours stays as it is, unless
     /// what follows the sub-path is one, too.
@@ -172,6 +184,7 @@ impl<E> Root<E> {
         path: &str,
         language: Language,
     ) -> Response {
+        let problem = explain_doubled_slash(problem, path);
         let allow = || {
             let template = self.path_template(path);
             let mut methods: Vec<String> = self

@@ -12,9 +12,23 @@ tests!(sqlite [
     a_refusal_is_readable_while_the_body_is_still_being_sent,
     a_body_that_is_too_large_or_too_slow_is_refused,
     an_endless_body_is_refused_at_the_first_byte_over_the_limit,
+    a_doubled_slash_is_named,
     a_wrong_method_gets_the_allowed_ones,
     a_patch_of_another_type_gets_the_accepted_one,
 ]);
+
+async fn a_doubled_slash_is_named(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("PUBLIC_URL", "https://shop.example/api").start().await;
+    for (path, is_named) in
+        [("//reservations", true), ("/api//reservations", true), ("/nowhere?to=http://a", false)]
+    {
+        let reply =
+            service.request("POST", path).body(case.body().to_string()).unchecked().await.json();
+        assert_eq!(reply["code"], "not-found", "{path}");
+        assert_eq!(reply["detail"].as_str().unwrap().contains("doubled slash"), is_named, "{path}");
+    }
+}
 
 async fn every_error_is_a_problem_document(case: &Case) {
     let (upstream, service) = case.start_service().await;
