@@ -91,6 +91,31 @@ async function pictureOfResponse(page, name) {
   await page.screenshot({ path: `${PICTURES}/${name}.png`, fullPage: true, clip });
 }
 
+/** Does what Chrome's translator does: it replaces each text node that it may translate. */
+function simulateTranslation(root) {
+  for (const element of root.querySelectorAll(":not(textarea, option)")) {
+    const texts = [...element.childNodes].filter((node) => node.nodeName === "#text");
+    for (const text of element.translate ? texts : []) {
+      const font = root.ownerDocument.createElement("font");
+      font.textContent = text.textContent;
+      text.replaceWith(font);
+    }
+  }
+}
+
+test("a translated page shows the status of the latest response", async (t) => {
+  const service = await startService();
+  t.after(() => service.stop());
+  const { page } = await open(`${service.url}/docs`);
+  await authorize(page);
+  await tryItOut(page);
+  assert.equal((await execute(page)).status, 201);
+  await page.locator(CREATE).evaluate(simulateTranslation);
+  await setBody(page, { quantity: 7 });
+  await page.click(`${CREATE} .btn.execute`);
+  await page.waitForSelector(`${CREATE} .live-responses-table tbody .response-col_status:has-text("422")`);
+});
+
 test("the steps suggested on the page work", async () => {
   const service = await startService({ SHUTDOWN_GRACE: "1s" }); // the sandbox still delays repeated calls
   try {

@@ -80,7 +80,8 @@ const folds = () => ({
       const label = `${isOpen ? 'Hide' : 'Show'} ${executed ? 'all responses' : 'the errors'}`;
       const onClick = () => setOpen(!isOpen);
       const button = { type: 'button', className: 'btn fold', 'aria-expanded': isOpen, onClick };
-      return React.createElement('div', { className },
+      // A translator replaces text nodes. React would update the old ones, so the first status would stay.
+      return React.createElement('div', { className, translate: 'no' },
         React.createElement(Responses, props), React.createElement('button', button, label));
     },
   },
