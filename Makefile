@@ -28,7 +28,7 @@ DJANGO := django==5.2.20 djangorestframework==3.18.3
 DJANGO_FILTER := django-filter==26.2
 
 .PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix test-indico lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories compat tools sql test-docs
-.PHONY: check-macos release-checks test-all test-slow
+.PHONY: lint-rustdoc check-macos release-checks test-all test-slow
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  make \1\t\2/' | expand -t 22
@@ -94,10 +94,13 @@ test-clients: build ## run the clients' tests: helpers, generated SDKs, docs/sta
 test-browser: build ## try Swagger UI and the TypeScript helper in Chromium (SCREENSHOTS=docs/images keeps pictures)
 	.ci/browser
 
-lint: deny ## check formatting, lints, licences and sources
+lint: deny lint-rustdoc ## check formatting, lints, licences and sources
 	cargo fmt --all --check
 	cargo clippy --workspace --all-targets -- -D warnings
 	.ci/lint-scripts
+
+lint-rustdoc: ## check the names and links in doc comments, also of private items
+	RUSTDOCFLAGS="-D warnings" cargo doc --locked --workspace --no-deps --document-private-items
 
 lint-openapi: ## check openapi.yaml with two validators and a linter (needs Python and Node.js)
 	.ci/lint-openapi

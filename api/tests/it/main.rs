@@ -1,8 +1,8 @@
 //! Black-box tests: they start the real programs, talk to them over real sockets, and script the
 //! booking system.
 //!
-//! A test uses our crates only to prepare or inspect its data. `support/ledger.rs` checks the rules
-//! that hold for every test.
+//! Only a few tests call our crates, to read a mapping or a URL. `support/ledger.rs` checks the
+//! rules that hold for every test.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
