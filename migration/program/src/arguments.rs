@@ -138,6 +138,13 @@ fn redacted_error_line(error: &clap::Error, command: &Command) -> String {
     let first: Vec<_> =
         text.lines().take_while(|line| !line.trim().is_empty()).map(str::trim).collect();
     let line = first.join(" ").trim_start_matches("error: ").to_owned();
+    // A URL whose flag was forgotten may contain a password.
+    if let Some(ContextValue::String(word)) =
+        error.get(ContextKind::InvalidArg).or(error.get(ContextKind::InvalidSubcommand))
+        && let Some((scheme, _)) = word.split_once("://")
+    {
+        return line.replace(word, &format!("{scheme}://..."));
+    }
     let (Some(ContextValue::String(name)), Some(ContextValue::String(value))) =
         (error.get(ContextKind::InvalidArg), error.get(ContextKind::InvalidValue))
     else {
