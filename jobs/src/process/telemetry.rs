@@ -186,6 +186,10 @@ where
         mut writer: Writer<'_>,
         event: &Event<'_>,
     ) -> std::fmt::Result {
+        // This is no directive of the filter, because `RUST_LOG` could override one.
+        if quotes_password_file(event) {
+            return Ok(());
+        }
         let severity = match *event.metadata().level() {
             Level::ERROR => 3,
             Level::WARN => 4,
@@ -197,6 +201,12 @@ where
         }
         self.format.format_event(context, writer, event)
     }
+}
+
+/// sqlx logs each malformed line of the password file, and such a line usually has the password.
+fn quotes_password_file(event: &Event<'_>) -> bool {
+    let metadata = event.metadata();
+    metadata.target().ends_with("::pgpass") && metadata.fields().field("line").is_some()
 }
 
 /// `None` if no variable names a collector. Spans are sent by a thread of their own, and dropped if
