@@ -14,6 +14,7 @@ use sea_orm_migration::sea_orm::sqlx::sqlite::{SqliteConnectOptions, SqliteConne
 use sea_orm_migration::sea_orm::sqlx::{self, ConnectOptions as _, Connection as _, Row as _};
 
 use crate::connect::{self, ConnectError, DatabaseLocation};
+use crate::retired::notice_text;
 use crate::sqlite_files::{any_lock_pids, identity, side_file, with_temporary_folder};
 
 /// Why there is no backup, or why the database is as it was before the restore.
@@ -42,7 +43,7 @@ pub enum BackupError {
 
 /// What lies beside a database: the write-ahead log, its index, and the journal of a database
 /// without such a log.
-const SIDE_FILES: [&str; 3] = ["-wal", "-shm", "-journal"];
+pub(crate) const SIDE_FILES: [&str; 3] = ["-wal", "-shm", "-journal"];
 const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Saves the database as it is now in the new file `to`, and checks it. Other processes read and
@@ -54,6 +55,9 @@ pub async fn backup(database_url: &str, to: &Path) -> Result<(), BackupError> {
     let database = sqlite_file(database_url)?;
     if !database.exists() {
         return Err(BackupError::NoDatabase(database));
+    }
+    if let Some(text) = notice_text(&database) {
+        return Err(BackupError::Damaged(database, text));
     }
     if to.exists() {
         return Err(BackupError::Exists(to.to_owned()));
@@ -208,7 +212,7 @@ pub(crate) fn parent_dir(file: &Path) -> &Path {
     file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
-fn sync_folder(folder: &Path) -> io::Result<()> {
+pub(crate) fn sync_folder(folder: &Path) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }
 
@@ -233,25 +237,29 @@ async fn checkpoint_and_remove_wal(file: &Path) -> Result<(), sqlx::Error> {
 async fn check_integrity(file: &Path) -> Result<(), String> {
     let checked = async {
         let mut database = open(file).await?;
-        let found: String =
-            sqlx::query("PRAGMA integrity_check(1)").fetch_one(&mut database).await?.try_get(0)?;
-        let tables = "SELECT count(*) FROM sqlite_master \
-             WHERE name IN ('seaql_migrations', 'idempotency_key', 'reservation')";
-        let tables: i64 = sqlx::query(tables).fetch_one(&mut database).await?.try_get(0)?;
-        database.close().await?;
-        Ok::<_, sqlx::Error>((found, tables))
+        let damage = find_damage(&mut database).await?;
+        database.close().await.map(|()| damage)
     };
-    match checked.await {
-        Ok((found, _)) if found != "ok" => Err(found),
-        Ok((_, tables)) if tables < 3 => Err("it is not a database of this service".into()),
-        Ok(_) => Ok(()),
-        Err(error) => Err(connect::message(&error)),
+    checked.await.map_err(|error| connect::message(&error))?.map_or(Ok(()), Err)
+}
+
+pub(crate) async fn find_damage(
+    database: &mut SqliteConnection,
+) -> Result<Option<String>, sqlx::Error> {
+    let found: String =
+        sqlx::query("PRAGMA integrity_check(1)").fetch_one(&mut *database).await?.try_get(0)?;
+    if found != "ok" {
+        return Ok(Some(found));
     }
+    let tables = "SELECT count(*) FROM sqlite_master \
+         WHERE name IN ('seaql_migrations', 'idempotency_key', 'reservation')";
+    let tables: i64 = sqlx::query(tables).fetch_one(database).await?.try_get(0)?;
+    Ok((tables < 3).then(|| "it is not a database of this service".into()))
 }
 
 /// Makes sure that nobody has the database open, and keeps everybody out until the returned file is
 /// closed. The database is then a single file, unless it is damaged.
-async fn lock(database: &Path) -> Result<File, BackupError> {
+pub(crate) async fn lock(database: &Path) -> Result<File, BackupError> {
     if checkpoint_and_remove_wal(database).await.is_err_and(|error| connect::is_locked_file(&error))
     {
         return Err(in_use_error(database));
@@ -266,7 +274,7 @@ async fn lock(database: &Path) -> Result<File, BackupError> {
 }
 
 /// SQLite's own locks are of the same kind, and every process that has the database open holds one.
-fn try_lock_exclusive(file: &File, database: &Path) -> Result<(), BackupError> {
+pub(crate) fn try_lock_exclusive(file: &File, database: &Path) -> Result<(), BackupError> {
     fcntl_lock(file, FlockOperation::NonBlockingLockExclusive).map_err(|_| in_use_error(database))
 }
 

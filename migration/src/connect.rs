@@ -11,6 +11,8 @@ use sea_orm_migration::sea_orm::sqlx::sqlite::SqliteConnectOptions;
 use sea_orm_migration::sea_orm::sqlx::{self, ConnectOptions as _, Connection as _};
 use sea_orm_migration::sea_orm::{ConnectOptions, Database, DatabaseConnection, DbErr, RuntimeErr};
 
+use crate::postgres_environment::{check_ssl_mode, password_file_advice};
+use crate::retired::notice_text;
 use crate::session::Sessions;
 pub use crate::sqlite_files::{Identity as FileIdentity, identity};
 use crate::sqlite_files::{OpenedFile, find_unusable_file, with_temporary_folder};
@@ -150,7 +152,13 @@ pub async fn open(
     options.acquire_timeout(timeout).connect_timeout(timeout).sqlx_logging(false);
     let opened = Arc::new(OpenedFile::default());
     options.map_sqlx_postgres_opts(normalize_postgres_options);
+    if let DatabaseLocation::Postgres(options) = &place {
+        check_ssl_mode(url, options)?;
+    }
     if let DatabaseLocation::Sqlite(file) = &place {
+        if let Some(reason) = notice_text(file) {
+            return Err(ConnectError::Unreachable { place: file.display().to_string(), reason });
+        }
         if !url.contains("mode=rwc") && !file.exists() {
             return Err(ConnectError::NoFile(file.clone()));
         }
@@ -202,16 +210,16 @@ pub async fn open(
         matches!(place, DatabaseLocation::Sqlite(_))
             && (is_busy(error) || is_timeout(error) || is_file_replaced(error))
     };
-    let connection = match (|| Database::connect(options.clone()))
-        .retry(backoff)
-        .when(is_locked)
-        .await
-    {
-        Ok(connection) => connection,
-        Err(error) => {
-            return Err(postgres_advice::add_advice(url, place.diagnose_unreachable(&error).await));
-        }
-    };
+    let connection =
+        match (|| Database::connect(options.clone())).retry(backoff).when(is_locked).await {
+            Ok(connection) => connection,
+            Err(error) => {
+                return Err(postgres_advice::add_advice(
+                    url,
+                    place.diagnose_unreachable(url, &error).await,
+                ));
+            }
+        };
     if let DatabaseLocation::Postgres(options) = &place {
         let check =
             server::check(options, Sessions::of(url), backoff.with_total_delay(Some(timeout)));
@@ -266,11 +274,12 @@ impl DatabaseLocation {
     }
 
     /// The pool reports only a timeout. For PostgreSQL, one more attempt finds out the reason.
-    async fn diagnose_unreachable(&self, error: &DbErr) -> ConnectError {
+    async fn diagnose_unreachable(&self, url: &str, error: &DbErr) -> ConnectError {
         match self {
             Self::Sqlite(file) => ConnectError::Unreachable {
                 place: file.display().to_string(),
-                reason: reason(error),
+                // A move may have ended while this process waited for its lock.
+                reason: notice_text(file).unwrap_or_else(|| reason(error)),
             },
             Self::Postgres(options) => {
                 let place = server::address(options);
@@ -280,7 +289,10 @@ impl DatabaseLocation {
                         let _ = connection.close().await;
                         reason(error)
                     }
-                    Ok(Err(error)) => message(&error),
+                    Ok(Err(error)) => match password_file_advice(url, &error) {
+                        Some(advice) => format!("{}; {advice}", message(&error)),
+                        None => message(&error),
+                    },
                     Err(_elapsed) => "it does not respond".into(),
                 };
                 ConnectError::Unreachable { place, reason }
@@ -295,13 +307,17 @@ fn normalize_postgres_options(mut options: PgConnectOptions) -> PgConnectOptions
     if let Some(name) = options.get_host().strip_prefix('@').map(|name| format!("\0{name}")) {
         options = options.socket(name);
     }
-    if options.get_socket().is_some() || options.get_host().starts_with('/') {
+    if is_socket(&options) {
         options = options.ssl_mode(PgSslMode::Disable);
     }
     options.extra_float_digits(None).disable_statement_logging()
 }
 
-fn is_postgres(url: &str) -> bool {
+pub(crate) fn is_socket(options: &PgConnectOptions) -> bool {
+    options.get_socket().is_some() || options.get_host().starts_with('/')
+}
+
+pub(crate) fn is_postgres(url: &str) -> bool {
     url.starts_with("postgres://") || url.starts_with("postgresql://")
 }
 

@@ -29,10 +29,15 @@ pub mod late_indexes;
 pub mod locks;
 mod migrations;
 #[doc(hidden)]
+pub mod move_to_postgres;
+#[doc(hidden)]
 pub mod other_writers;
 #[doc(hidden)]
 pub mod postgres_advice;
+mod postgres_environment;
 mod postgres_url;
+#[doc(hidden)]
+pub mod retired;
 mod server;
 pub mod session;
 mod sqlite_files;
@@ -337,6 +342,19 @@ pub async fn status(
         (|| with_check_timeout(db, read())).retry(LOCK_RETRY_BACKOFF).when(is_locked).await?;
     let own = Migrator::migrations().iter().map(|migration| migration.name().to_owned()).collect();
     Ok(applied.union(&own).map(|name| (name.clone(), applied.contains(name))).collect())
+}
+
+/// Returns a migration that a newer release has applied. If none of ours is applied, the table is
+/// another application's, and [`up`] says so.
+async fn newer_migration(
+    db: &DatabaseConnection,
+    sessions: Sessions,
+) -> Result<Option<String>, DbErr> {
+    let applied = status(db, sessions).await?.into_iter().filter(|(_, applied)| *applied);
+    let (own, mut others): (Vec<_>, Vec<_>) = applied
+        .map(|(name, _)| name)
+        .partition(|name| Migrator::migrations().iter().any(|it| it.name() == name));
+    Ok(others.pop().filter(|_| !own.is_empty()))
 }
 
 /// Whether no release has ever used this database. It is false if the database cannot be asked:

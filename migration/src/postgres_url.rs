@@ -28,7 +28,7 @@ const SQLX_PARAMETERS: [&str; 18] = [
 ];
 /// sqlx does not get these. `DATABASE_ACQUIRE_TIMEOUT` limits the time to connect.
 const LIBPQ_ONLY_PARAMETERS: [&str; 2] = ["channel_binding", "connect_timeout"];
-const SSL_MODE: [&str; 2] = ["sslmode", "ssl-mode"];
+pub(crate) const SSL_MODE: [&str; 2] = ["sslmode", "ssl-mode"];
 pub(crate) const ROOT_CERTIFICATE: [&str; 3] = ["sslrootcert", "ssl-root-cert", "ssl-ca"];
 
 const ESCAPE_ADVICE: &str =
@@ -99,12 +99,16 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     let setting = |names: &[&str], variable| {
         last_value(&parameters, names).map(str::to_owned).or_else(|| non_empty_env_var(variable))
     };
+    let mode = setting(&SSL_MODE, "PGSSLMODE").map(|mode| mode.to_ascii_lowercase());
     let roots = match setting(&ROOT_CERTIFICATE, "PGSSLROOTCERT").as_deref() {
-        Some("system") if setting(&SSL_MODE, "PGSSLMODE").as_deref() != Some("disable") => {
+        Some("system") if mode.as_deref() != Some("disable") => {
             // As in libpq: anybody can get a certificate from a public authority, so only the name
             // in it proves something.
-            if setting(&SSL_MODE, "PGSSLMODE").is_some_and(|mode| mode != "verify-full") {
-                return Err("sslrootcert=system needs sslmode=verify-full".into());
+            if mode.is_some_and(|mode| mode != "verify-full") {
+                return Err(
+                    "sslrootcert=system needs sslmode=verify-full, in the URL or in PGSSLMODE"
+                        .into(),
+                );
             }
             parameters.push(("sslmode", "verify-full"));
             let file = non_empty_env_var("SSL_CERT_FILE")
@@ -179,6 +183,11 @@ fn pairs(query: &str) -> Vec<(&str, &str)> {
 /// The value as the URL has it, still encoded.
 pub(crate) fn parameter<'a>(url: &'a str, names: &[&str]) -> Option<&'a str> {
     last_value(&pairs(url.split_once('?')?.1), names)
+}
+
+pub(crate) fn has_password(url: &str) -> bool {
+    parameter(url, &["password"]).is_some()
+        || url::Url::parse(url).is_ok_and(|url| url.password().is_some())
 }
 
 fn is_known(name: &str) -> bool {

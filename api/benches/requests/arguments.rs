@@ -66,6 +66,9 @@ pub struct Arguments {
     /// beside an erasure and a backup. With several --server, the workloads are measured first
     #[arg(long, requires = "reservations")]
     pub desk: bool,
+    /// Measure instead the move of each SQLite database to PostgreSQL
+    #[arg(long = "move", requires = "reservations")]
+    pub database_move: bool,
     /// Measure each server once more with traces, which are sent to a collector
     #[arg(long)]
     pub traces: bool,

@@ -16,6 +16,7 @@ mod arguments;
 mod common;
 mod connection;
 mod database;
+mod database_move;
 mod desk;
 mod empty_route;
 mod growth;
@@ -88,6 +89,8 @@ fn run(arguments: &Arguments) -> BenchResult<()> {
                 Ok(()) => unless_stopped(desk::run(&servers, arguments.seconds * 3)).await,
                 failed => failed,
             }
+        } else if arguments.database_move {
+            unless_stopped(database_move::run(&servers)).await
         } else if arguments.instructions {
             unless_stopped(instructions::run(&servers, arguments.check)).await
         } else {

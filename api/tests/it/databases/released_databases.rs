@@ -1,5 +1,5 @@
 //! Databases that earlier releases have written, with keys in every state, reservations and a
-//! token. They must open whole with this release.
+//! token. They must open whole with this release, also after a move from SQLite to PostgreSQL.
 //!
 //! The programs of each release wrote its files in `released`, one per database:
 //!
@@ -22,21 +22,44 @@
 //! The webhook is there from 0.3.0 on, the orders from 0.4.0 on, and the closed orders and the
 //! request with a 202 from 0.5.0 on.
 
+use super::move_to_postgres::Source;
 use crate::support::Engine;
 use crate::support::prelude::*;
 use crate::support::receiver::{Receiver, ReceiverAction};
 use sea_orm::ConnectionTrait as _;
 
-tests!(both [
-    a_database_of_release_0_1_opens_whole,
-    a_database_of_release_0_2_opens_whole,
-    a_database_of_release_0_3_opens_whole,
-    a_database_of_release_0_4_opens_whole,
-    a_database_of_release_0_5_opens_whole,
-    a_database_of_release_0_6_opens_whole,
-    a_database_of_release_0_7_opens_whole,
-    a_database_of_release_0_8_opens_whole,
-]);
+/// Gives each release a module with its tests. Its database must pass the function `check`.
+macro_rules! releases {
+    ($($module:ident: $release:literal => $check:ident,)*) => {$(
+        mod $module {
+            use super::*;
+
+            tests!(both [its_database_opens_whole] postgres [its_sqlite_database_moves_whole]);
+
+            async fn its_database_opens_whole(case: &Case) {
+                load(case, $release).await;
+                $check(case).await;
+            }
+
+            async fn its_sqlite_database_moves_whole(case: &Case) {
+                Source::of_release($release).await.expect_move(&case.database).await;
+                $check(case).await;
+            }
+        }
+    )*};
+}
+
+releases! {
+    release_0_1: "0.1.0" => opens_and_can_be_parked,
+    release_0_2: "0.2.0" => opens_whole,
+    release_0_3: "0.3.0" => opens_with_a_webhook,
+    release_0_4: "0.4.0" => opens_with_orders,
+    release_0_5: "0.5.0" => opens_with_closed_orders_and_a_202,
+    release_0_6: "0.6.0" => opens_with_closed_orders_and_a_202,
+    release_0_7: "0.7.0" => opens_with_closed_orders_and_a_202,
+    release_0_8: "0.8.0" => opens_with_closed_orders_and_a_202,
+    release_0_9: "0.9.0" => opens_with_closed_orders_and_a_202,
+}
 
 /// The token of the account `acme` in each of these databases.
 const TOKEN: &str = "Bearer sample-token-of-acme-0123456789abcdef";
@@ -51,46 +74,26 @@ const KEYS: [(&str, &str, &str); 6] = [
     ("working", "SLOW-60", "in_progress"),
 ];
 
-async fn a_database_of_release_0_1_opens_whole(case: &Case) {
-    opens_whole(case, "0.1.0").await.1.kill_9();
+async fn opens_and_can_be_parked(case: &Case) {
+    opens_whole(case).await.1.kill_9();
     let parked = case.program("reservation-ctl").arguments(["keys", "park"]).run().await;
     assert!(parked.expect_success().stdout.contains("\n2 keys are parked"), "{parked:?}");
 }
 
-async fn a_database_of_release_0_2_opens_whole(case: &Case) {
-    opens_whole(case, "0.2.0").await;
-}
-
-async fn a_database_of_release_0_3_opens_whole(case: &Case) {
-    let (upstream, service) = opens_whole(case, "0.3.0").await;
+async fn opens_with_a_webhook(case: &Case) {
+    let (upstream, service) = opens_whole(case).await;
     its_webhook_gets_old_and_new_events(case, &upstream, &service).await;
 }
 
-async fn a_database_of_release_0_4_opens_whole(case: &Case) {
-    let (upstream, service) = opens_whole(case, "0.4.0").await;
+async fn opens_with_orders(case: &Case) {
+    let (upstream, service) = opens_whole(case).await;
     its_orders_are_known(&service).await;
     assert_eq!(upstream.request_count(), 0);
     its_webhook_gets_old_and_new_events(case, &upstream, &service).await;
 }
 
-async fn a_database_of_release_0_5_opens_whole(case: &Case) {
-    opens_with_closed_orders_and_a_202(case, "0.5.0").await;
-}
-
-async fn a_database_of_release_0_6_opens_whole(case: &Case) {
-    opens_with_closed_orders_and_a_202(case, "0.6.0").await;
-}
-
-async fn a_database_of_release_0_7_opens_whole(case: &Case) {
-    opens_with_closed_orders_and_a_202(case, "0.7.0").await;
-}
-
-async fn a_database_of_release_0_8_opens_whole(case: &Case) {
-    opens_with_closed_orders_and_a_202(case, "0.8.0").await;
-}
-
-async fn opens_with_closed_orders_and_a_202(case: &Case, release: &str) {
-    let (upstream, service) = opens_whole(case, release).await;
+async fn opens_with_closed_orders_and_a_202(case: &Case) {
+    let (upstream, service) = opens_whole(case).await;
     its_orders_are_known(&service).await;
     let cancelled = ensure(&service, &order("ROOM-105", "order-cancelled")).await;
     assert_eq!((cancelled.status, &cancelled.json()["status"]), (200, &json!("cancelled")));
@@ -162,7 +165,7 @@ async fn its_webhook_gets_old_and_new_events(case: &Case, upstream: &Upstream, s
     }
 }
 
-async fn opens_whole(case: &Case, release: &str) -> (Upstream, Service) {
+pub(super) async fn load(case: &Case, release: &str) {
     let dump = format!(
         "{}/tests/it/released/{release}.{}.sql",
         env!("CARGO_MANIFEST_DIR"),
@@ -171,6 +174,9 @@ async fn opens_whole(case: &Case, release: &str) -> (Upstream, Service) {
     let database = case.database.connect_like_the_service().await;
     database.execute_unprepared(&std::fs::read_to_string(dump).unwrap()).await.unwrap();
     database.close().await.unwrap();
+}
+
+async fn opens_whole(case: &Case) -> (Upstream, Service) {
     let mut written = case.database.columns().await;
     // Each start saves its booking system and its settings, and the test has other ones.
     written.retain(|(table, _)| {

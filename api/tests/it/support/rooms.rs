@@ -109,6 +109,10 @@ impl Rooms {
         setup.set("BOOKING_URL", format!("http://127.0.0.1:{}", self.1))
     }
 
+    pub fn address(&self) -> String {
+        format!("127.0.0.1:{}", self.1)
+    }
+
     pub fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap()
     }

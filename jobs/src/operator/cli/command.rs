@@ -13,6 +13,7 @@ use super::booking::{self, BookingCommand, Checks};
 use super::booking_moved;
 use super::bookings::{self, BookingsCommand};
 use super::database::{self, DatabaseCommand};
+use super::database_move::{self, DatabaseMove};
 use super::keys::{self, KeysCommand};
 use super::octo::{self, OctoCommand};
 use super::park::{self, Park};
@@ -52,7 +53,7 @@ pub enum Command {
     Person(PersonCommand),
     /// Count bookings, changes, cancellations, refusals, conflicts and unknown outcomes
     Report(Report),
-    /// Back up and restore a SQLite database
+    /// Back up and restore a SQLite database, or move it to PostgreSQL
     #[command(subcommand)]
     Database(DatabaseCommand),
     /// Create the schema of the database, or bring it up to date
@@ -73,6 +74,9 @@ pub enum Command {
     /// `booking check` without `--clash`
     #[command(skip)]
     Booking(BookingCommand),
+    /// `database move`
+    #[command(skip)]
+    DatabaseMove(DatabaseMove),
 }
 
 #[derive(Debug, Subcommand)]
@@ -95,6 +99,7 @@ pub fn uses_setting(command: &[&str], setting: &str) -> bool {
     const WAIT_SETTINGS: &[&str] = &["ABSENT_AFTER"];
     const RESPONSE_SETTINGS: &[&str] = &["KEY_RETENTION", "PUBLIC_URL"];
     let used: &[&[&str]] = match command {
+        ["database", "move"] => &[DATABASE_SETTINGS],
         ["database", ..] => &[&["DATABASE_URL"]],
         ["booking", "moved"] => {
             &[DATABASE_SETTINGS, &["BOOKING_URL", "BOOKING_PROTOCOL", "BOOKING_MAPPING"]]
@@ -216,6 +221,9 @@ impl Command {
                 .await?,
                 None,
             ),
+            Self::DatabaseMove(command) => {
+                (database_move::run(database, command, stop).await?, None)
+            }
             Self::Migration(command) => (
                 command
                     .run(&database.database_url, database.database_acquire_timeout, stop)

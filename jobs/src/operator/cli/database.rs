@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use migration::backup::{BackupError, backup, restore};
+use migration::retired::notice_text;
 
 #[derive(Debug, clap::Subcommand)]
 pub enum DatabaseCommand {
@@ -25,7 +26,14 @@ pub async fn run(database_url: &str, command: &DatabaseCommand) -> Result<String
         DatabaseCommand::Restore { file } => {
             let replaced = restore(database_url, file).await?;
             let kept = replaced.map_or_else(String::new, |replaced| {
-                format!("the replaced one is now {}\n", replaced.display())
+                let name = replaced.display();
+                match notice_text(&replaced) {
+                    None => format!("the replaced one is now {name}\n"),
+                    Some(_) => format!(
+                        "it had moved to the PostgreSQL database that {name} names: stop every \
+                         process that uses that one, or both can book the same request\n"
+                    ),
+                }
             });
             Ok(format!(
                 "the database is restored from {}\n{kept}\

@@ -1,12 +1,14 @@
 //! The operator's commands. They work while the service runs. [`Command`] lists them, and each
 //! group has a file.
 
+mod any_command;
 mod attention;
 pub mod booking;
 mod booking_moved;
 pub mod bookings;
 mod command;
 pub mod database;
+mod database_move;
 pub mod keys;
 mod list_file;
 mod many;
@@ -25,8 +27,8 @@ use chrono::{Local, NaiveDate};
 use entity::tables::operator_action::OperatorAction;
 use entity::timestamp::Timestamp;
 
+pub(crate) use any_command::AnyCommand;
 pub use command::{Command, Settings, uses_setting};
-pub(crate) use park::AnyCommand;
 
 use super::Operator;
 use super::booking_list::{self, Export, ExportFormat};

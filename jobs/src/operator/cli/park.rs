@@ -2,13 +2,13 @@
 
 use std::fmt::Write as _;
 
+use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
-use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
 use entity::database::StoreError;
 use entity::lifecycle::Keys;
 use entity::tables::operator_action::OperatorAction;
 
-use super::{Command, operator_name};
+use super::operator_name;
 use crate::operator::PARKED;
 
 /// After a restore: leave the unsettled creations and changes to a person, except bookings that wait for approval
@@ -33,38 +33,4 @@ pub(super) async fn run(keys: &Keys, park: &Park) -> Result<String, StoreError> 
     let are = if park.dry_run { "would be" } else { "are" };
     let _ = writeln!(text, "{} keys {are} parked; go on with `bookings compare`", parked.len());
     Ok(text)
-}
-
-/// Reads any command. The public `KeysCommand` can get no further variant, so this puts `park`
-/// beside its commands.
-#[derive(Debug)]
-pub(crate) struct AnyCommand(pub(crate) Command);
-
-impl FromArgMatches for AnyCommand {
-    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        match matches.subcommand_matches("keys").and_then(|keys| keys.subcommand_matches("park")) {
-            Some(park) => Park::from_arg_matches(park).map(Command::Park),
-            None => Command::from_arg_matches(matches),
-        }
-        .map(Self)
-    }
-
-    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        Self::from_arg_matches(matches).map(|read| *self = read)
-    }
-}
-
-impl Subcommand for AnyCommand {
-    fn augment_subcommands(command: clap::Command) -> clap::Command {
-        let park = Park::augment_args(clap::Command::new("park"));
-        Command::augment_subcommands(command).mut_subcommand("keys", |keys| keys.subcommand(park))
-    }
-
-    fn augment_subcommands_for_update(command: clap::Command) -> clap::Command {
-        Self::augment_subcommands(command)
-    }
-
-    fn has_subcommand(name: &str) -> bool {
-        Command::has_subcommand(name)
-    }
 }

@@ -1,0 +1,98 @@
+//! A move that cannot be safe says why in one line, and changes nothing.
+
+use super::{Source, expect_refusal, has_keys, migrate};
+use crate::common::clock::Clock;
+use crate::support::prelude::*;
+
+tests!(postgres [
+    an_unfit_source_is_refused,
+    an_unfit_target_is_refused,
+    clocks_must_agree_while_keys_are_unsettled,
+    a_retired_source_moves_nowhere_else,
+]);
+
+const NEWER: &str = "INSERT INTO seaql_migrations VALUES ('m20990101_000001_later', 1)";
+
+async fn an_unfit_source_is_refused(case: &Case) {
+    let url = case.database.url();
+    for (change, cause) in [
+        (NEWER, "is of a newer release"),
+        ("CREATE TABLE mine (x text)", "no place for the table mine"),
+        ("ALTER TABLE webhook ADD COLUMN mine text", "no place for the column webhook.mine"),
+        (
+            "PRAGMA ignore_check_constraints = 1; UPDATE reservation SET version = 0",
+            "cannot be used",
+        ),
+    ] {
+        let source = Source::sample().await;
+        source.case.database.execute(change).await;
+        expect_refusal(source.move_to(&url), cause).await;
+    }
+
+    let source = Source::sample().await;
+    let upstream = case.upstream_with(false, false).await;
+    let service = source.case.api(&upstream).set("SCHEDULER", "off").start().await;
+    expect_refusal(source.move_to(&url), "is in use").await;
+    service.kill_9();
+
+    let source = Source::sample().await;
+    let whole = std::fs::read(source.file("")).unwrap();
+    for content in [&whole[..whole.len() / 2], b"some text", b""] {
+        std::fs::write(source.file(""), content).unwrap();
+        expect_refusal(source.move_to(&url), "cannot be used").await;
+        assert_eq!(std::fs::read(source.file("")).unwrap(), content);
+    }
+    std::fs::remove_file(source.file("")).unwrap();
+    expect_refusal(source.move_to(&url), "there is no database").await;
+    assert!(!source.file("").exists());
+    expect_refusal(source.move_to(&url).set("DATABASE_URL", &url), "must name the SQLite").await;
+    assert_eq!(case.database.columns().await, []);
+}
+
+async fn an_unfit_target_is_refused(case: &Case) {
+    let source = Source::of_release("0.1.0").await;
+    let before = std::fs::read(source.file("")).unwrap();
+    let closed = format!("postgres://owner:s3cret@127.0.0.1:{}/x", free_port());
+    let unreachable = source.move_to(&closed).set("DATABASE_ACQUIRE_TIMEOUT", "200ms");
+    expect_refusal(unreachable, "cannot open the database 127.0.0.1").await;
+    expect_refusal(source.move_to(&closed.replace('@', "#@")), "--to cannot be read").await;
+    expect_refusal(source.move_to("sqlite://other.db"), "--to must begin with postgres://").await;
+    expect_refusal(source.ctl(&format!("database move {closed}")), "unexpected").await;
+
+    migrate(case).await;
+    let role = case.database.role_url().await;
+    case.database.execute("GRANT ALL ON ALL TABLES IN SCHEMA public TO PUBLIC").await;
+    expect_refusal(source.move_to(&role), "must own the tables").await;
+    case.database.execute(NEWER).await;
+    expect_refusal(source.move_to(&case.database.url()), "is of a newer release").await;
+    let _running = case.start_service().await;
+    expect_refusal(source.move_to(&case.database.url()), "is not empty").await;
+    assert!(std::fs::read(source.file("")).unwrap() == before);
+}
+
+async fn clocks_must_agree_while_keys_are_unsettled(case: &Case) {
+    let source = Source::sample().await;
+    let clock = Clock::new(case.folder(), "clock");
+    let command = || source.move_to(&case.database.url()).clock(&clock);
+    for offset_ms in [-60_000, 60_000] {
+        clock.set(offset_ms);
+        expect_refusal(command(), "the clocks of this machine and of PostgreSQL differ").await;
+    }
+    assert_eq!(case.database.columns().await, []);
+    source.case.database.execute("DELETE FROM idempotency_key WHERE state <> 'completed'").await;
+    command().run().await.expect_success();
+}
+
+async fn a_retired_source_moves_nowhere_else(case: &Case) {
+    let (unfinished, finished) = (Source::sample().await, Source::sample().await);
+    let url = case.database.url();
+    unfinished.move_to(&url).set("CRASH_AT", "committing:before").run().await;
+    assert!(!unfinished.is_live().await && !has_keys(&case.database).await);
+    finished.expect_move(&case.database).await;
+    expect_refusal(unfinished.move_to(&url), "is not empty").await;
+
+    let other_schema = case.database.sibling_url("other").await;
+    expect_refusal(finished.move_to(&other_schema), "a second copy could book twice").await;
+    std::fs::remove_file(finished.file(".retired-1")).unwrap();
+    assert!(finished.expect_move(&case.database).await.contains("has already moved"));
+}

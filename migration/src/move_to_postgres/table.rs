@@ -1,0 +1,106 @@
+//! The tables to move. They are read from the schema, so a new table or column needs no code here.
+
+use sea_orm_migration::sea_orm::sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
+use sea_orm_migration::sea_orm::sqlx::{self, Row as _, SqlitePool};
+
+use super::{MoveError, source};
+
+const COLUMNS: &str = r"SELECT own.name, field.name, lower(field.type), field.pk > 0
+    FROM sqlite_master AS own, pragma_table_info(own.name) AS field
+    WHERE own.type = 'table' AND own.name <> 'seaql_migrations'
+        AND own.name NOT LIKE 'sqlite\_%' ESCAPE '\'
+    ORDER BY own.name, field.cid";
+
+pub(super) struct Table {
+    pub(super) name: String,
+    pub(super) columns: Vec<Column>,
+}
+
+pub(super) struct Column {
+    pub(super) name: String,
+    pub(super) kind: Kind,
+    is_key: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Integer,
+    Text,
+    Bytes,
+}
+
+/// A value that is not null. Text counts as bytes, so that nothing repairs invalid UTF-8 unnoticed.
+#[derive(PartialEq, Eq)]
+pub(super) enum Value<'a> {
+    Integer(i64),
+    Bytes(&'a [u8]),
+}
+
+impl Table {
+    /// The quoted names of all columns, for a statement.
+    pub(super) fn column_list(&self) -> String {
+        Vec::from_iter(self.columns.iter().map(Column::quoted)).join(", ")
+    }
+
+    /// The columns of the primary key, or all if there is none.
+    pub(super) fn key(&self) -> impl Iterator<Item = &Column> {
+        let has_key = self.columns.iter().any(|column| column.is_key);
+        self.columns.iter().filter(move |column| column.is_key || !has_key)
+    }
+}
+
+impl Column {
+    pub(super) fn quoted(&self) -> String {
+        format!("\"{}\"", self.name)
+    }
+
+    pub(super) fn read<'a>(
+        &self,
+        row: &'a SqliteRow,
+        at: usize,
+    ) -> Result<Option<Value<'a>>, MoveError> {
+        match self.kind {
+            Kind::Integer => row.try_get(at).map(|it: Option<_>| it.map(Value::Integer)),
+            Kind::Text | Kind::Bytes => row.try_get(at).map(|it: Option<_>| it.map(Value::Bytes)),
+        }
+        .map_err(MoveError::of_source)
+    }
+}
+
+/// Migrates a database in memory, because both sides are checked before they are migrated.
+pub(super) async fn of_this_release() -> Result<Vec<Table>, MoveError> {
+    let pool = source::open_once(SqliteConnectOptions::new().in_memory(true));
+    source::migrate(&pool).await?;
+    read(&pool).await
+}
+
+pub(super) async fn read(pool: &SqlitePool) -> Result<Vec<Table>, MoveError> {
+    let columns: Vec<(String, String, String, bool)> =
+        sqlx::query_as(COLUMNS).fetch_all(pool).await.map_err(MoveError::of_source)?;
+    let mut tables = Vec::<Table>::new();
+    for (table, name, kind, is_key) in columns {
+        let kind = match kind.as_str() {
+            "integer" => Kind::Integer,
+            "text" => Kind::Text,
+            "blob" => Kind::Bytes,
+            _ => return Err(MoveError::NotInSchema(format!("the column {table}.{name}"))),
+        };
+        let column = Column { name, kind, is_key };
+        match tables.last_mut().filter(|last| last.name == table) {
+            Some(last) => last.columns.push(column),
+            None => tables.push(Table { name: table, columns: vec![column] }),
+        }
+    }
+    Ok(tables)
+}
+
+/// Names a table or a column that the move would leave behind.
+pub(super) fn find_unknown(found: &[Table], known: &[Table]) -> Option<String> {
+    found.iter().find_map(|Table { name, columns }| {
+        let Some(known) = known.iter().find(|known| known.name == *name) else {
+            return Some(format!("the table {name}"));
+        };
+        let is_unknown = |column: &&Column| known.columns.iter().all(|it| it.name != column.name);
+        columns.iter().find(is_unknown).map(|column| format!("the column {name}.{}", column.name))
+    })
+}

@@ -1,0 +1,57 @@
+//! Finds mistakes in `PGSSLMODE` and the password file, which sqlx passes over.
+
+use std::os::unix::fs::MetadataExt as _;
+use std::path::PathBuf;
+
+use program::terminal::print_error;
+use sea_orm_migration::sea_orm::sqlx;
+use sea_orm_migration::sea_orm::sqlx::postgres::{PgConnectOptions, PgSslMode};
+
+use crate::connect::{ConnectError, is_socket};
+use crate::postgres_url::{SSL_MODE, has_password, non_empty_env_var, parameter};
+use crate::server;
+
+/// sqlx takes an unreadable `PGSSLMODE` for `prefer`, which checks no certificate. This refuses a
+/// value that asks for that check. Others only get a warning, because deployments work with them.
+pub(crate) fn check_ssl_mode(url: &str, options: &PgConnectOptions) -> Result<(), ConnectError> {
+    let value = std::env::var_os("PGSSLMODE").unwrap_or_default();
+    let value = value.to_string_lossy();
+    if value.is_empty() || value.parse::<PgSslMode>().is_ok() {
+        return Ok(());
+    }
+    let mistake = format!(
+        "PGSSLMODE={value} is none of disable, allow, prefer, require, verify-ca and verify-full"
+    );
+    let decides_mode = parameter(url, &SSL_MODE).is_none() && !is_socket(options);
+    if decides_mode && value.to_ascii_lowercase().contains("verify") {
+        return Err(ConnectError::Unreachable {
+            place: server::address(options),
+            reason: format!("{mistake}, so the certificate would not be checked"),
+        });
+    }
+    print_error(format_args!("warning: {mistake}, so it is ignored"));
+    Ok(())
+}
+
+/// Says what the password file needs, if a login that depends on it has failed. It repeats neither
+/// the file's content nor the variable's value, because either may be the password.
+pub(crate) fn password_file_advice(url: &str, error: &sqlx::Error) -> Option<String> {
+    /// The codes of PostgreSQL and of PgBouncer.
+    const WRONG_PASSWORD: [&str; 2] = ["28P01", "08P01"];
+    let code = error.as_database_error()?.code()?;
+    let uses_file = !has_password(url) && non_empty_env_var("PGPASSWORD").is_none();
+    if !uses_file || !WRONG_PASSWORD.contains(&&*code) {
+        return None;
+    }
+    let (name, file) = match non_empty_env_var("PGPASSFILE") {
+        Some(file) => ("the file in PGPASSFILE", PathBuf::from(file)),
+        None => {
+            ("~/.pgpass", Some(std::env::home_dir()?.join(".pgpass")).filter(|it| it.exists())?)
+        }
+    };
+    let found = match std::fs::File::open(file).and_then(|file| file.metadata()) {
+        Ok(file) => format!("its mode is {:04o}", file.mode() & 0o777),
+        Err(error) => format!("it cannot be read: {error}"),
+    };
+    Some(format!("{name} needs a line HOST:PORT:DATABASE:USER:PASSWORD and mode 0600 ({found})"))
+}
