@@ -34,7 +34,6 @@ tests!(both [
 
 const CHECK: &str = "booking check --book A";
 const FORCE: &str = "booking moved --force --reason checked";
-const SENDS_REFERENCE: (&str, &str) = ("json.room", "json.reference = \"= reference\"\njson.room");
 
 async fn after_a_crash_cron_leaves_the_booking_to_an_operator(case: &Case) {
     let system = OwnSystem::start(case, CancelById).await;
@@ -230,7 +229,7 @@ async fn a_response_with_another_reference_or_pending_is_unknown(case: &Case) {
         ("reference = \"= row.guest\"", 503),
         ("state = \"= 'pending'\"", 503),
     ] {
-        let edits = [SENDS_REFERENCE, ("[booking]", &format!("[booking]\n{line}"))];
+        let edits = [("[booking]", &*format!("[booking]\n{line}"))];
         let service = system.program("api", &edits).start().await;
         assert_eq!(service.post(&case.key(), &request()).await.status, status, "{line}");
     }
@@ -254,7 +253,11 @@ async fn a_file_that_needs_a_lookup_is_refused(case: &Case) {
         (Search, "\nstate =", "\n#", "lacks `state`"),
     ] {
         let system = OwnSystem::start(case, file).await;
-        expect_failure(&system.run(CHECK, &[(old, new)]).await, says);
+        let mut edits = vec![(old, new)];
+        if !matches!(file, Search) {
+            edits.push(("json.reference", "#"));
+        }
+        expect_failure(&system.run(CHECK, &edits).await, says);
     }
 }
 
@@ -305,7 +308,7 @@ async fn a_scheduler_that_started_first_notices_another_url(case: &Case) {
 async fn adding_or_removing_find_is_checked(case: &Case) {
     let system = OwnSystem::start(case, CancelById).await;
     let with_find = || Search.program(case, "api", system.port, &[]);
-    let service = system.program("api", &[SENDS_REFERENCE]).start().await;
+    let service = system.program("api", &[]).start().await;
     service.post(&case.key(), &request()).await.expect_created();
     service.kill_9();
     with_find().start().await.kill_9();
@@ -326,7 +329,7 @@ async fn adding_or_removing_find_is_checked(case: &Case) {
 
 async fn a_new_search_must_find_the_oldest_reservation_that_has_not_ended(case: &Case) {
     let system = OwnSystem::start(case, CancelById).await;
-    let service = system.program("api", &[SENDS_REFERENCE]).start().await;
+    let service = system.program("api", &[]).start().await;
     let oldest = service.post(&case.key(), &request()).await.expect_reserved().id();
     service.post(&case.key(), &request()).await.expect_reserved();
     service.kill_9();
