@@ -156,11 +156,11 @@ impl System {
 
     /// Starts a system whose calls take this long, however many there are. Returns it and its URL.
     pub fn start(takes: Duration) -> (Arc<Self>, String) {
-        let system = Self::new(
-            SystemCapabilities::Both,
-            Limits { takes, ..Limits::default() },
-            Instant::now(),
-        );
+        Self::start_as(SystemCapabilities::Both, takes)
+    }
+
+    pub fn start_as(kind: SystemCapabilities, takes: Duration) -> (Arc<Self>, String) {
+        let system = Self::new(kind, Limits { takes, ..Limits::default() }, Instant::now());
         let (serving, listener) = (Arc::clone(&system), listen().expect("a port"));
         let url = format!("http://{}", listener.local_addr().expect("an address"));
         tokio::spawn(async move { serving.serve(listener).await });

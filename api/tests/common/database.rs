@@ -157,12 +157,16 @@ impl Database {
         self.rows(sql).await.first().expect("a row").try_get("", "n").expect("a number")
     }
 
-    pub async fn try_as_admin(&self, sql: &str) -> Result<(), DbErr> {
-        // An open session would block a DROP DATABASE, and miss the settings of an ALTER DATABASE.
+    pub async fn close_idle_connection(&self) {
         let idle = self.idle.lock().unwrap().take();
         if let Some(connection) = idle {
             let _ = connection.close().await;
         }
+    }
+
+    pub async fn try_as_admin(&self, sql: &str) -> Result<(), DbErr> {
+        // An open session would block a DROP DATABASE, and miss the settings of an ALTER DATABASE.
+        self.close_idle_connection().await;
         let connection = open(&format!("{}/postgres", self.server)).await?;
         let done = connection.execute_unprepared(sql).await;
         let _ = connection.close().await;
@@ -177,7 +181,8 @@ impl Database {
 pub async fn open(url: &str) -> Result<DatabaseConnection, DbErr> {
     let mut options = ConnectOptions::new(url);
     options.max_connections(1).sqlx_logging(false);
-    Sea::connect(options).await
+    // This future is large, and a test with many queries would overflow its stack.
+    Box::pin(Sea::connect(options)).await
 }
 
 /// `postgres://user:password@host:port`.

@@ -2,6 +2,7 @@
 //! databases, and what is between them.
 #![expect(dead_code, reason = "each of these programs uses another part")]
 
+pub mod aged;
 pub mod backlog;
 pub mod booking_system;
 pub mod clock;

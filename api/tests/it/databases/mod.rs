@@ -1,5 +1,6 @@
 //! Databases that fail, move, or come from an earlier release.
 
+mod aged;
 mod backup;
 mod failover;
 mod forgotten_connections;
