@@ -1,6 +1,7 @@
 //! The connection pools. Every SQL statement of the service is sent from here.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use migration::locks::LockWait;
@@ -16,6 +17,7 @@ use crate::crash_point::{self, Moment};
 pub(crate) mod batch;
 mod error;
 pub(crate) mod group_commit;
+pub(crate) mod id_list;
 mod idle;
 mod open;
 mod outdated;
@@ -64,7 +66,15 @@ pub struct DatabaseSettings {
 /// On SQLite a single connection writes, so our own writers queue up instead of failing with
 /// "database is locked". `busy_timeout` waits for other processes.
 #[derive(Debug, Clone)]
-pub struct Database(Arc<DatabaseInner>);
+pub struct Database(Arc<DatabaseInner>, Planning);
+
+/// How PostgreSQL chooses an index.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Planning {
+    ByStatistics,
+    /// See [`Database::in_index_order`].
+    ByOrder,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Access {
@@ -83,6 +93,8 @@ struct DatabaseInner {
     acquire_timeout: Duration,
     /// The permits for reads that may pass over a whole table.
     scans: scan::ScanPermits,
+    /// See [`Database::take_write_failure`].
+    has_write_failed: AtomicBool,
 }
 
 /// Sends the statements that the pool does not.
@@ -113,7 +125,7 @@ impl Database {
                 settings.acquire_timeout,
             ))
         };
-        Ok(Self(Arc::new(DatabaseInner {
+        let inner = DatabaseInner {
             url: settings.url.clone(),
             pool,
             backend,
@@ -121,7 +133,9 @@ impl Database {
             sessions: Sessions::of(&settings.url),
             acquire_timeout: settings.acquire_timeout,
             scans: scan::ScanPermits::of(settings.pool),
-        })))
+            has_write_failed: AtomicBool::new(false),
+        };
+        Ok(Self(Arc::new(inner), Planning::ByStatistics))
     }
 
     /// Brings the schema up to date. Several processes may do this at the same time.
@@ -236,6 +250,27 @@ impl Database {
                 writer.close().await;
             }
         }
+    }
+
+    /// Returns whether a write of this process has failed since the last call.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn take_write_failure(&self) -> bool {
+        self.0.has_write_failed.swap(false, Ordering::Relaxed)
+    }
+
+    fn note_write_failure(&self) {
+        self.0.has_write_failed.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns a handle whose single statements read each `ORDER BY` from the index that has this
+    /// order. Use it to take the first rows of a backlog. After a quiet time PostgreSQL expects
+    /// almost none, so it may read all of them by any index, and sort them.
+    ///
+    /// It costs two more round trips, because the settings last for one transaction. For a whole
+    /// session they would make other statements read a table to avoid a small sort.
+    pub(crate) fn in_index_order(&self) -> Self {
+        Self(Arc::clone(&self.0), Planning::ByOrder)
     }
 
     /// How long a caller waits for the database.
@@ -441,7 +476,7 @@ impl Database {
         let began = Instant::now();
         let done = async { write_sqlite_batches(&mut writer.lock().await?, batches).await }.await;
         self.0.statistics.statement_seconds.observe(began.elapsed().as_secs_f64());
-        Ok(done?)
+        Ok(done.inspect_err(|_| self.note_write_failure())?)
     }
 
     async fn run_on_postgres(
@@ -450,10 +485,14 @@ impl Database {
         statement: &Statement,
     ) -> Result<StatementOutput, DbErr> {
         let mut session = server.session().await?;
-        if self.0.sessions == Sessions::Own {
+        let mut setup = open::transaction_setup_sql(self.0.sessions);
+        if self.1 == Planning::ByOrder {
+            setup.push_str(open::INDEX_ORDER_SQL);
+        }
+        if setup.is_empty() {
             return session.run(statement).await;
         }
-        session.begin(&open::transaction_setup_sql(self.0.sessions)).await?;
+        session.begin(&setup).await?;
         let answer = session.run(statement).await?;
         session.end("COMMIT").await?;
         Ok(answer)
@@ -478,6 +517,9 @@ impl Database {
         let began = Instant::now();
         let done = send().await;
         self.0.statistics.statement_seconds.observe(began.elapsed().as_secs_f64());
+        if done.is_err() && access == Access::Write {
+            self.note_write_failure();
+        }
         match done.as_ref().map_err(SessionState::from_error) {
             Err(SessionState::ReadOnly) => Ok(send().await?),
             Err(SessionState::Lost) if access == Access::Read => Ok(send().await?),

@@ -34,6 +34,10 @@ const SESSION_SETTINGS: [(&str, &str); 8] = [
     ("max_parallel_workers_per_gather", "0"),
 ];
 
+/// Settings that leave the planner only the index that has the order of an `ORDER BY`.
+pub(super) const INDEX_ORDER_SQL: &str =
+    "SET LOCAL enable_sort = off; SET LOCAL enable_incremental_sort = off;";
+
 /// The server looks after connections that carry nothing. So it ends the sessions of a machine that
 /// vanished, and nothing in between forgets a connection because it is quiet.
 const KEEPALIVE: [(&str, &str); 4] = [

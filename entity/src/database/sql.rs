@@ -1,6 +1,6 @@
 //! The text of a statement, built once per process for each of the two databases.
 
-use sea_orm::{DatabaseBackend, Statement, Value};
+use sea_orm::{DatabaseBackend, Iden, Iterable, Statement, Value};
 use uuid::Uuid;
 
 /// One statement. Its name appears in logs and names its crash points.
@@ -40,6 +40,26 @@ pub(crate) const ROW_ID: &str = "{now} * 1000000";
 pub(crate) fn tie_breaker() -> impl Iterator<Item = i64> {
     let first = Uuid::new_v4().as_u128() % 1_000_000;
     (first..).map(|tie| i64::try_from(tie % 1_000_000).unwrap_or_default())
+}
+
+/// Makes `condition` a guard: the database tests it on each row, but uses no index for it.
+///
+/// Statistics from a quiet time tell PostgreSQL that a partial index is empty. It then prefers that
+/// index even to the primary key, and reads a whole backlog to find one row.
+pub(crate) fn guard(condition: &str) -> String {
+    format!("({condition}) IS TRUE")
+}
+
+/// Returns the condition that the query `ids` gives the row's id, for PostgreSQL and for SQLite.
+/// With `IN`, PostgreSQL may begin with all rows of the table.
+pub(crate) fn id_in_sql(ids: &str) -> [String; 2] {
+    [format!("id = ANY (ARRAY({ids}))"), format!("id IN ({ids})")]
+}
+
+/// Lists the columns of an entity. A prepared statement with `*` would break when a later release
+/// adds a column under this process.
+pub(crate) fn column_list<Column: Iden + Iterable>() -> String {
+    Column::iter().map(|column| column.unquoted().to_owned()).collect::<Vec<_>>().join(", ")
 }
 
 impl Sql {

@@ -54,7 +54,8 @@ impl Transaction<'_> {
                 }
             }
         };
-        Ok(with_crash_points(&["commit"], end).await?)
+        let done = with_crash_points(&["commit"], end).await;
+        Ok(done.inspect_err(|_| self.database.note_write_failure())?)
     }
 
     pub(crate) async fn rollback(self) -> Result<(), StoreError> {
@@ -79,7 +80,8 @@ impl Transaction<'_> {
                 TransactionConnection::Sqlite(guard) => guard.lock().await.run(statement).await,
             }
         };
-        Ok(with_crash_points(&[name], answer).await?)
+        let done = with_crash_points(&[name], answer).await;
+        Ok(done.inspect_err(|_| self.database.note_write_failure())?)
     }
 }
 
@@ -101,7 +103,8 @@ impl WriteBatches for Transaction<'_> {
             }
             TransactionConnection::Sqlite(guard) => {
                 self.database.statistics().statements.inc_by(batches.len() as u64);
-                rows = write_sqlite_batches(&mut *guard.lock().await, batches).await?;
+                let done = write_sqlite_batches(&mut *guard.lock().await, batches).await;
+                rows = done.inspect_err(|_| self.database.note_write_failure())?;
             }
         }
         Ok(rows)

@@ -2,10 +2,11 @@
 
 use std::sync::LazyLock;
 
-use sea_orm::{DbErr, FromQueryResult, Iden, Iterable, QueryResult};
+use sea_orm::{DbErr, FromQueryResult, QueryResult};
 
 use super::{KeyDigest, KeyState, Operation};
 use crate::database::StoreError;
+use crate::database::sql::column_list;
 use crate::tables::idempotency_key::row::{Column, Model};
 
 /// A key as it was stored when the database's clock showed `now_ms`. Times are milliseconds since
@@ -105,10 +106,8 @@ impl KeyRow {
 }
 
 /// The columns that [`Record::read`] needs, as a list for hand-written SQL.
-pub(crate) static COLUMNS: LazyLock<String> = LazyLock::new(|| {
-    let names: Vec<_> = Column::iter().map(|column| column.unquoted().to_string()).collect();
-    format!("{}, {{now}} AS now_ms", names.join(", "))
-});
+pub(crate) static COLUMNS: LazyLock<String> =
+    LazyLock::new(|| format!("{}, {{now}} AS now_ms", column_list::<Column>()));
 
 impl Record {
     pub(crate) fn read(row: &QueryResult) -> Result<Self, StoreError> {

@@ -9,6 +9,8 @@ use std::fmt;
 use sea_orm::{DeriveActiveEnum, EnumIter};
 use strum::{EnumString, IntoStaticStr, VariantArray};
 
+use crate::database::sql::guard;
+
 /// State of a stored key. A key that is not stored (never seen, unclaimed or expired) is `None` in
 /// [`next`].
 #[derive(
@@ -110,12 +112,13 @@ impl Event {
         KeyState::VARIANTS.iter().copied().filter(move |state| next(Some(*state), self).is_ok())
     }
 
-    /// The SQL condition `state IN (...)` that guards this event's statement.
+    /// The SQL condition on the state that guards this event's statement. No index serves it, so
+    /// the statement must find its rows by another condition.
     #[must_use]
     pub fn state_filter(self) -> String {
         let names: Vec<_> =
             self.from_states().map(|state| format!("'{}'", state.as_str())).collect();
-        format!("state IN ({})", names.join(", "))
+        guard(&format!("state IN ({})", names.join(", ")))
     }
 }
 

@@ -250,8 +250,8 @@ statement!(
 );
 
 /// Builds the statement that leases an existing key, if its attempt is unchanged and its state and
-/// deadline allow `event`. `$5` is the order number. It is null for other keys, and then matches no
-/// reservation.
+/// deadline allow `event`. The key of an order also requires that the order has no reservation.
+/// Other keys pass a null order number, which matches no reservation.
 fn claim_existing_sql(event: Event, deadline: &str) -> String {
     // Claiming a released key starts a new request, so clear the earlier 202 and the parking.
     let cleared_marks = match event {

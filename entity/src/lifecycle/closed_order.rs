@@ -48,8 +48,11 @@ pub(super) fn is_not_closed_sql(digest: &str) -> String {
     format!("(SELECT 1 FROM closed_order WHERE closed_order.digest = {digest}) IS NULL")
 }
 
-/// Returns, for PostgreSQL and for SQLite, the condition that `order` is null or stays open until
-/// the commit. The migration of `closed_order` explains the function `order_is_open`.
+/// Returns the condition that stops the claim of a closed order, for PostgreSQL and for SQLite. A
+/// key without an order number always passes.
+///
+/// Nobody can close the order between this check and the claim's commit. On PostgreSQL,
+/// `order_is_open` takes a lock that the closing needs too. SQLite has only one writer.
 pub(super) fn stays_open_sql(order: &str, digest: &str) -> [String; 2] {
     [format!("order_is_open({digest})"), is_not_closed_sql(digest)]
         .map(|is_open| format!("CASE WHEN {order} IS NULL THEN true ELSE {is_open} END"))
@@ -160,7 +163,8 @@ impl Keys {
         limit: u64,
     ) -> Result<Vec<OrderCheck>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-        let rows = self.db.write(&TAKE, vec![hold_ms.into(), limit.into()]).await?;
+        let rows =
+            self.db.in_index_order().write(&TAKE, vec![hold_ms.into(), limit.into()]).await?;
         rows.iter().map(OrderCheck::read).collect()
     }
 

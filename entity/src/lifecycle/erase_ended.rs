@@ -34,7 +34,7 @@ pub struct ErasureByAgeCounts {
 }
 
 /// SQL for the time at which a reservation ends. Without an end, it ends a day after its start.
-/// Without any time, it ends at its creation if `$4` is true.
+/// Without any time, it ends at its creation, but only with `undated_by_creation`.
 const END_TIME_SQL: &str =
     "coalesce(ends_at_us, starts_at_us + 86400000000, CASE WHEN $4 THEN created_at_ms * 1000 END)";
 
@@ -50,9 +50,9 @@ fn ended_reservations_sql(has_ended: &str) -> String {
     )
 }
 
-/// Builds the query for the keys of erased reservations. It skips the responses 204 and 410, which
-/// have no personal data. A dry run erases no reservation, so it sets `$5` to match all that have
-/// ended.
+/// Builds the query for the keys of reservations that have ended and are erased. It skips the
+/// responses 204 and 410, which have no personal data. A dry run has erased no reservation, so it
+/// selects the keys of all reservations that have ended.
 fn keys_to_erase_sql() -> String {
     format!(
         "SELECT reference, digest, state, request, change_to, reservation_id, account, \

@@ -3,15 +3,14 @@
 
 use super::Keys;
 use crate::database::StoreError;
-use crate::database::sql::{Sql, statement};
+use crate::database::sql::{Sql, guard, statement};
 use crate::key::{Event, KeyDigest, StoredResponse};
 
 // The rows are deleted by their physical address: looking each one up by its digest takes three
 // times as long. On PostgreSQL the lock keeps a row at its address.
 //
 // On PostgreSQL the commit of a batch does not wait for the disk, which leaves the disk to live
-// requests. If the server crashes, some rows come back, and the next run deletes them again. The
-// setting is part of the statement, which saves a transaction with more round trips.
+// requests. If the server crashes, some rows come back, and the next run deletes them again.
 statement!(EXPIRE as Sql, {
     let expired = format!("{} AND expires_at_ms <= {{now}}", Event::Expire.state_filter());
     let oldest = |address: &str| {
@@ -20,22 +19,27 @@ statement!(EXPIRE as Sql, {
              ORDER BY expires_at_ms LIMIT $1 {{skip_locked}}"
         )
     };
+    let still_expired = guard(&expired);
     let without_disk_wait = "(SELECT set_config('synchronous_commit', 'off', true)) = 'off'";
     Sql::per_backend(
         Event::Expire.as_str(),
         &format!(
-            "DELETE FROM idempotency_key WHERE ctid = ANY (ARRAY({})) AND {expired} \
+            "DELETE FROM idempotency_key WHERE ctid = ANY (ARRAY({})) AND {still_expired} \
              AND {without_disk_wait}",
             oldest("ctid")
         ),
-        &format!("DELETE FROM idempotency_key WHERE rowid IN ({}) AND {expired}", oldest("rowid")),
+        &format!(
+            "DELETE FROM idempotency_key WHERE rowid IN ({}) AND {still_expired}",
+            oldest("rowid")
+        ),
     )
 });
 
 statement!(
     EXPIRE_ONE = "expire one",
-    "DELETE FROM idempotency_key WHERE digest = $1 AND {} AND expires_at_ms <= {{now}}",
-    Event::Expire.state_filter()
+    "DELETE FROM idempotency_key WHERE digest = $1 AND {} AND {}",
+    Event::Expire.state_filter(),
+    guard("expires_at_ms <= {now}")
 );
 
 statement!(
@@ -61,8 +65,8 @@ impl Keys {
     /// # Errors
     /// [`StoreError`]: some expired keys may be deleted. The next run deletes the rest.
     pub async fn expire(&self, limit: u64) -> Result<u64, StoreError> {
-        let deleted =
-            self.db.execute(&EXPIRE, vec![i64::try_from(limit).unwrap_or(i64::MAX).into()]).await?;
+        let limit = i64::try_from(limit).unwrap_or(i64::MAX);
+        let deleted = self.db.in_index_order().execute(&EXPIRE, vec![limit.into()]).await?;
         self.db.statistics().deleted_keys.inc_by(deleted);
         Ok(deleted)
     }

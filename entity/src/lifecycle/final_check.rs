@@ -6,17 +6,20 @@
 use super::fragments::SAME_ATTEMPT;
 use super::{Keys, Transition};
 use crate::database::StoreError;
-use crate::database::sql::{Sql, statement};
+use crate::database::sql::{Sql, guard, statement};
 use crate::key::{COLUMNS, Event, Record};
+
+const IS_DUE: &str = "next_look_at_ms <= {now}";
 
 // MATERIALIZED stops PostgreSQL from running the subquery once per row, which could exceed the
 // LIMIT.
 statement!(
     TAKE = "take final checks",
     "WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key WHERE {state} \
-     AND next_look_at_ms <= {{now}} ORDER BY next_look_at_ms LIMIT $2 {{skip_locked}}) \
+     AND {IS_DUE} ORDER BY next_look_at_ms LIMIT $2 {{skip_locked}}) \
      UPDATE idempotency_key SET next_look_at_ms = {{now}} + $1 WHERE digest IN (SELECT digest \
-     FROM due) AND {state} AND next_look_at_ms <= {{now}} RETURNING {columns}",
+     FROM due) AND {state} AND {still_due} RETURNING {columns}",
+    still_due = guard(IS_DUE),
     state = Event::FindLate.state_filter(),
     columns = *COLUMNS
 );
@@ -47,7 +50,8 @@ impl Keys {
         limit: u64,
     ) -> Result<Vec<Record>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-        Ok(Record::read_all(&self.db.write(&TAKE, vec![hold_ms.into(), limit.into()]).await?))
+        let values = vec![hold_ms.into(), limit.into()];
+        Ok(Record::read_all(&self.db.in_index_order().write(&TAKE, values).await?))
     }
 
     /// Makes the release final and starts the retention, after the final check found no booking.

@@ -9,7 +9,7 @@ use sea_orm::sea_query::{Expr, OnConflict, Query};
 use super::fragments::{SAME_ATTEMPT, UNKNOWN_AND_IDLE, UNSENT};
 use super::shared_write::{BatchedWrite, CompletionRow};
 use super::{Keys, Lease, Transition};
-use crate::database::sql::{Sql, statement};
+use crate::database::sql::{Sql, guard, statement};
 use crate::database::{StoreError, Transaction};
 use crate::key::{Event, Record, State, StoredResponse};
 use crate::tables::change_history::NOTE_CHANGE;
@@ -123,7 +123,7 @@ statement!(
     "{}",
     complete_key_sql(
         Event::Finalize,
-        &format!("digest = $1 AND reference{{by_bytes}} = $2 AND {UNSENT}")
+        &format!("digest = $1 AND reference{{by_bytes}} = $2 AND {}", guard(UNSENT))
     )
     .replacen("SET", "SET lease_token = NULL,", 1)
 );

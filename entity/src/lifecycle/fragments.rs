@@ -1,9 +1,11 @@
 //! Parts of SQL that several transitions share.
 
 /// Matches an `outcome_unknown` key as the operator saw it, unless the release job is working on
-/// it: that worker may be about to send something.
+/// it: that worker may be about to send something. The state is a
+/// [`guard`](crate::database::sql::guard).
 pub(super) const UNKNOWN_AND_IDLE: &str = "reference{by_bytes} = $1 AND attempt = $2 \
-     AND state = 'outcome_unknown' AND (lease_until_ms IS NULL OR lease_until_ms <= {now})";
+     AND (state = 'outcome_unknown') IS TRUE \
+     AND (lease_until_ms IS NULL OR lease_until_ms <= {now})";
 
 /// Matches a key that is marked as not sent (`unsent.rs`).
 pub(super) const UNSENT: &str = "state = 'in_progress' AND unsent_attempt = attempt";
@@ -23,7 +25,7 @@ pub(super) fn next_attempt_sql() -> String {
     )
 }
 
-/// Matches a key that still has reference `$1` and attempt `$2`, for statements that hold no lease.
+/// Matches a key whose reference and attempt are as they were read, for statements without a lease.
 /// The attempt alone is not enough, because it restarts at 1 after the key has expired.
 pub(super) const SAME_ATTEMPT: &str = "reference{by_bytes} = $1 AND attempt = $2";
 

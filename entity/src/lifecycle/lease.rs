@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::fragments::{UNSENT, later_time_sql, next_attempt_sql, waiting_key_column};
 use super::shared_write::{BatchedWrite, RenewalRow};
 use super::{Keys, Lease, LeaseOrigin, LeasedKey, Transition};
-use crate::database::StoreError;
-use crate::database::sql::{Sql, statement};
+use crate::database::sql::{Sql, guard, statement};
+use crate::database::{Database, StoreError};
 use crate::key::{COLUMNS, Event, Record};
 
 statement!(
@@ -17,8 +17,7 @@ statement!(
     Event::EndLease.state_filter()
 );
 
-// Repeats the state with `=`, because SQLite does not match `state IN (...)` with the partial index
-// of leases. It would read every key while it holds the write lock.
+// Repeats the state with `=`, so that the statement can use the partial index of leases.
 statement!(
     TAKE_OVER = Event::TakeOver.as_str(),
     "{}",
@@ -29,11 +28,32 @@ statement!(
     )
 );
 
+/// Selects the texts of the JSON list that [`Keys::lease_keys`] passes, on PostgreSQL and on SQLite.
+const LIST: [&str; 2] =
+    ["SELECT json_array_elements_text($4::text::json)", "SELECT value FROM json_each($4)"];
+
+// This statement and the next sort all stale keys, because no index has them in the order of their
+// arrival.
 statement!(TAKE_OVER_UNSENT as Sql, {
-    let lists =
-        ["SELECT json_array_elements_text($4::text::json)", "SELECT value FROM json_each($4)"];
-    let [postgres, sqlite] = lists.map(|paused| {
+    let [postgres, sqlite] = LIST.map(|paused| {
         let due = format!("{STALE} AND {UNSENT} AND (unsent_item IN ({paused})) IS NOT TRUE");
+        lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms")
+    });
+    Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite)
+});
+
+statement!(
+    OLDEST_UNSENT = "list unsent keys",
+    "SELECT reference FROM idempotency_key WHERE {UNSENT} AND {STALE} \
+     ORDER BY created_at_ms LIMIT $1"
+);
+
+statement!(TAKE_OVER_LISTED as Sql, {
+    let is_stale_and_unsent = guard(&[STALE, UNSENT].join(" AND "));
+    let [postgres, sqlite] = LIST;
+    let lists = [format!("= ANY (ARRAY({postgres}))"), format!("IN ({sqlite})")];
+    let [postgres, sqlite] = lists.map(|in_list| {
+        let due = format!("reference{{by_bytes}} {in_list} AND {is_stale_and_unsent}");
         lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms")
     });
     Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite)
@@ -60,6 +80,7 @@ fn recheck_sql(is_slow: &str) -> String {
 /// Leases the keys that are due, longest due first.
 fn lease_due_keys_sql(event: Event, due: &str, order: &str) -> String {
     let state = event.state_filter();
+    let still_due = guard(due);
     let new_attempt = next_attempt_sql();
     // MATERIALIZED: PostgreSQL may run a plain subquery once per row and so exceed the LIMIT. State
     // and deadline are compared again.
@@ -67,7 +88,7 @@ fn lease_due_keys_sql(event: Event, due: &str, order: &str) -> String {
         "WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key WHERE {state} AND {due} \
          ORDER BY {order} LIMIT $3 {{skip_locked}}) UPDATE idempotency_key \
          SET {new_attempt}, lease_token = $1, lease_until_ms = {{now}} + $2 \
-         WHERE digest IN (SELECT digest FROM due) AND {state} AND {due} RETURNING {}",
+         WHERE digest IN (SELECT digest FROM due) AND {state} AND {still_due} RETURNING {}",
         *COLUMNS
     )
 }
@@ -124,7 +145,16 @@ impl Keys {
         lease_ms: i64,
         limit: u64,
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        self.lease_keys(&TAKE_OVER, LeaseOrigin::TakeOver, token, lease_ms, limit, None).await
+        Self::lease_keys(
+            &self.db.in_index_order(),
+            &TAKE_OVER,
+            LeaseOrigin::TakeOver,
+            token,
+            lease_ms,
+            limit,
+            None,
+        )
+        .await
     }
 
     /// Like [`Keys::take_over_stale`], for the keys that are marked as not sent, oldest first. It
@@ -139,11 +169,50 @@ impl Keys {
         blocked_items: &[String],
     ) -> Result<Vec<LeasedKey>, StoreError> {
         let paused = Some(serde_json::Value::from(blocked_items).to_string());
-        let mut taken = self
-            .lease_keys(&TAKE_OVER_UNSENT, LeaseOrigin::TakeOver, token, lease_ms, limit, paused)
-            .await?;
+        let mut taken = Self::lease_keys(
+            &self.db,
+            &TAKE_OVER_UNSENT,
+            LeaseOrigin::TakeOver,
+            token,
+            lease_ms,
+            limit,
+            paused,
+        )
+        .await?;
         taken.sort_by_key(|leased| leased.record.created_at_ms);
         Ok(taken)
+    }
+
+    /// Returns the references of the next `limit` keys that [`Keys::take_over_unsent`] would take.
+    #[doc(hidden)]
+    pub async fn oldest_unsent(&self, limit: u32) -> Result<Vec<String>, StoreError> {
+        let rows = self.db.read(&OLDEST_UNSENT, vec![i64::from(limit).into()]).await?;
+        rows.iter().map(|row| Ok(row.try_get_by_index(0)?)).collect()
+    }
+
+    /// Like [`Keys::take_over_unsent`], but reads only the keys with these references. It skips a
+    /// key that another worker has taken since [`Keys::oldest_unsent`] listed it.
+    #[doc(hidden)]
+    pub async fn take_over_listed(
+        &self,
+        token: &str,
+        lease_ms: i64,
+        references: &[String],
+    ) -> Result<Vec<LeasedKey>, StoreError> {
+        let list = Some(serde_json::Value::from(references).to_string());
+        let limit = references.len() as u64;
+        let mut keys = Self::lease_keys(
+            &self.db,
+            &TAKE_OVER_LISTED,
+            LeaseOrigin::TakeOver,
+            token,
+            lease_ms,
+            limit,
+            list,
+        )
+        .await?;
+        keys.sort_by_key(|key| key.record.created_at_ms);
+        Ok(keys)
     }
 
     /// Leases at most `limit` unknown keys whose next recheck is due. Their state and their
@@ -158,7 +227,16 @@ impl Keys {
         lease_ms: i64,
         limit: u64,
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        self.lease_keys(&RECHECK, LeaseOrigin::Recheck, token, lease_ms, limit, None).await
+        Self::lease_keys(
+            &self.db.in_index_order(),
+            &RECHECK,
+            LeaseOrigin::Recheck,
+            token,
+            lease_ms,
+            limit,
+            None,
+        )
+        .await
     }
 
     /// Leases one due key that has long waited for approval. [`Keys::take_for_recheck`] skips such
@@ -169,25 +247,32 @@ impl Keys {
         token: &str,
         lease_ms: i64,
     ) -> Result<Option<LeasedKey>, StoreError> {
-        Ok(self
-            .lease_keys(&RECHECK_WAITING, LeaseOrigin::Recheck, token, lease_ms, 1, None)
-            .await?
-            .pop())
+        Ok(Self::lease_keys(
+            &self.db.in_index_order(),
+            &RECHECK_WAITING,
+            LeaseOrigin::Recheck,
+            token,
+            lease_ms,
+            1,
+            None,
+        )
+        .await?
+        .pop())
     }
 
     async fn lease_keys(
-        &self,
+        db: &Database,
         sql: &Sql,
         origin: LeaseOrigin,
         token: &str,
         lease_ms: i64,
         limit: u64,
-        blocked_items: Option<String>,
+        json_list: Option<String>,
     ) -> Result<Vec<LeasedKey>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let mut values = vec![token.into(), lease_ms.into(), limit.into()];
-        values.extend(blocked_items.map(sea_orm::Value::from));
-        let rows = self.db.write(sql, values).await?;
+        values.extend(json_list.map(sea_orm::Value::from));
+        let rows = db.write(sql, values).await?;
         let leased = |record: Record| LeasedKey {
             lease: Lease { digest: record.digest, token: token.to_owned() },
             origin,

@@ -27,8 +27,8 @@ pub(super) fn has_no_reservation_sql(account: &str, order: &str) -> String {
 #[must_use]
 pub const fn is_replaceable(record: &Record) -> bool {
     match &record.state {
-        // An erased response counts as a refusal even if it was a 201. That is safe, because the
-        // reservation then stops the next claim.
+        // An erasure turns a stored 201 into a 410, so a key that has booked can look refused.
+        // Deleting it is safe: the order still has its reservation, so the next claim fails.
         State::Completed { response, .. } => !response.is_success(),
         State::Released { next_check_at_ms, .. } => next_check_at_ms.is_none(),
         State::InProgress { .. } | State::OutcomeUnknown { .. } => false,

@@ -81,7 +81,8 @@ impl Keys {
         Ok(!self.db.read(&FIND_UNPARKED, Vec::new()).await?.is_empty())
     }
 
-    /// Sets or clears the obstacle that lists the key for an operator. Recovery goes on either way.
+    /// Stores why recovery cannot settle this key, which puts it on the operators' list. `None`
+    /// clears that reason. The release job keeps trying in both cases.
     pub async fn store_obstacle(
         &self,
         seen: &Record,

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sea_orm::sea_query::{Expr, ExprTrait as _, SelectStatement};
+use sea_orm::sea_query::{BinOper, Expr, ExprTrait as _, SelectStatement};
 use sea_orm::{
     ActiveEnum, ColumnTrait as _, Condition, EntityTrait as _, FromQueryResult, QueryFilter as _,
     QueryOrder as _, QuerySelect as _, QueryTrait as _,
@@ -213,6 +213,15 @@ impl Keys {
 
     /// Lists keys, oldest first. An unreadable row is skipped and logged.
     pub async fn list(&self, filter: &KeyFilter) -> Result<Vec<Record>, StoreError> {
+        let reference = self.db.bytewise(Column::Reference);
+        let reference = match filter.state {
+            // These states have small indexes. The `||` keeps the database from reading all keys in
+            // the order of their references instead.
+            Some(KeyState::InProgress | KeyState::OutcomeUnknown) => {
+                reference.binary(BinOper::Custom("||"), Expr::Constant("".into()))
+            }
+            Some(KeyState::Completed | KeyState::Released) | None => reference,
+        };
         let conditions = Condition::all()
             .add_option(filter.state.map(|state| Column::State.into_expr().eq(sql_literal(&state))))
             .add_option(filter.account.as_ref().map(|account| Column::Account.eq(account)))
@@ -221,18 +230,10 @@ impl Keys {
                     .older_than_ms
                     .map(|age| Expr::col(Column::CreatedAtMs).lte(self.db.ago(age))),
             )
-            .add_option(
-                filter
-                    .after
-                    .as_ref()
-                    .map(|reference| self.db.bytewise(Column::Reference).gt(reference)),
-            );
+            .add_option(filter.after.as_ref().map(|after| reference.clone().gt(after)));
         // References are UUIDs of version 7, so their index has the keys in the order of their
         // creation.
-        let query = Entity::find()
-            .filter(conditions)
-            .order_by_asc(self.db.bytewise(Column::Reference))
-            .limit(filter.limit);
+        let query = Entity::find().filter(conditions).order_by_asc(reference).limit(filter.limit);
         let db = self.db.clone();
         let query = self.with_now_column(query);
         let read = async move { Ok(Record::read_all(&db.select("list keys", &query).await?)) };

@@ -59,16 +59,31 @@ impl Keys {
     /// # Errors
     /// [`StoreError`]: a claim or its outcome could not be stored, either.
     pub async fn check_writable(&self) -> Result<(), StoreError> {
+        let request = incompressible_bytes();
+        let note = request[..NOTE_CHARACTERS].iter().map(|byte| char::from(b'0' + byte % 64));
+        let note = Some(note.collect());
+        self.write_and_remove(request, note).await
+    }
+
+    /// Like [`Keys::check_writable`], with small rows. It adds much less to the write-ahead log, but
+    /// may succeed on a full disk.
+    #[doc(hidden)]
+    pub async fn check_small_write(&self) -> Result<(), StoreError> {
+        self.write_and_remove(b"{}".to_vec(), None).await
+    }
+
+    async fn write_and_remove(
+        &self,
+        request: Vec<u8>,
+        note: Option<String>,
+    ) -> Result<(), StoreError> {
         if self.are_claims_stuck() {
             return Err(StoreError::timed_out());
         }
         let id = Uuid::new_v4().to_string();
         let digest: Value = KeyDigest::of("write-check", Operation::Create, &id).into();
-        let filling = incompressible_bytes();
-        let note: String =
-            filling[..NOTE_CHARACTERS].iter().map(|byte| char::from(b'0' + byte % 64)).collect();
         let tx = self.db.begin().await?;
-        tx.execute(&INSERT, vec![digest.clone(), filling.into(), id.clone().into()]).await?;
+        tx.execute(&INSERT, vec![digest.clone(), request.into(), id.clone().into()]).await?;
         tx.execute(&INSERT_RESERVATION, vec![id.clone().into(), note.into()]).await?;
         tx.execute(&SAVE, vec![]).await?;
         tx.execute(&COMPLETE, vec![digest.clone()]).await?;

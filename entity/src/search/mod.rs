@@ -101,17 +101,42 @@ pub async fn exact(db: &Database, text: &str, limit: usize) -> Result<Vec<String
 /// # Errors
 /// [`StoreError`]: nothing is known.
 pub async fn search(db: &Database, text: &str, limit: usize) -> Result<Vec<String>, StoreError> {
-    type Compare = fn(&SearchQuery, &[QueryResult]) -> Result<RankedMatches, DbErr>;
+    let keys = TableScan::keys(db, &KEYS, Vec::new());
+    let reservations =
+        TableScan::reservations(db, &RESERVATIONS, vec![SEPARATOR.to_string().into()]);
+    // The keys first: one that is finalized meanwhile then has its reservation.
+    best_matches(vec![(keys, match_keys), (reservations, match_reservations)], text, limit).await
+}
+
+/// Returns the matches of [`exact`], and those of [`search`] that exist only in their key, at most
+/// `limit` of each. It scans the keys, but not the reservations.
+///
+/// # Errors
+/// [`StoreError`]: nothing is known.
+#[doc(hidden)]
+pub async fn exact_or_unbooked(
+    db: &Database,
+    text: &str,
+    limit: usize,
+) -> Result<Vec<String>, StoreError> {
+    // The keys come first, as in `search`.
+    let keys = TableScan::keys(db, &KEYS, Vec::new());
+    let mut unbooked = best_matches(vec![(keys, match_keys)], text, limit).await?;
+    let booked = exact(db, text, limit).await?;
+    unbooked.retain(|id| !booked.contains(id));
+    Ok([booked, unbooked].concat())
+}
+
+type Compare = fn(&SearchQuery, &[QueryResult]) -> Result<RankedMatches, DbErr>;
+
+async fn best_matches(
+    scans: Vec<(TableScan, Compare)>,
+    text: &str,
+    limit: usize,
+) -> Result<Vec<String>, StoreError> {
     let wanted = Arc::new(SearchQuery::new(text));
     let mut best = RankedMatches::new();
-    // The keys first: one that is finalized meanwhile then has its reservation.
-    for (mut scan, compare) in [
-        (TableScan::keys(db, &KEYS, Vec::new()), match_keys as Compare),
-        (
-            TableScan::reservations(db, &RESERVATIONS, vec![SEPARATOR.to_string().into()]),
-            match_reservations,
-        ),
-    ] {
+    for (mut scan, compare) in scans {
         let mut batch = scan.next().await?;
         while let Some(rows) = batch {
             let wanted = Arc::clone(&wanted);

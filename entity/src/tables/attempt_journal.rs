@@ -5,10 +5,12 @@
 //! the work, so the last moments before a crash may be missing.
 
 use sea_orm::entity::prelude::*;
+use sea_orm::sea_query::ExprTrait as _;
 use sea_orm::{Condition, QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
+use super::call_log_cleanup::OrphanSweep;
 use crate::database::batch::{BatchSql, ColumnType};
-use crate::database::sql::{ROW_ID, Sql, statement, tie_breaker};
+use crate::database::sql::{ROW_ID, statement, tie_breaker};
 use crate::database::{Database, StoreError};
 use crate::key::KeyDigest;
 
@@ -128,7 +130,8 @@ pub async fn of_reference(
 ) -> Result<Vec<Model>, StoreError> {
     let query = Entity::find()
         .filter(Column::Reference.eq(reference))
-        .order_by_desc(Column::Id)
+        // The sum keeps PostgreSQL from reading the whole call log in the order of its ids.
+        .order_by_desc(Expr::col(Column::Id).add(0_i64))
         .limit(limit)
         .into_query();
     let mut entries: Vec<Model> = db.select_as("list journal", &query).await?;
@@ -177,16 +180,6 @@ pub async fn latest(
     Ok(found.pop())
 }
 
-statement!(DELETE as Sql, {
-    Sql::new(
-        "delete journal",
-        "WITH due AS MATERIALIZED (SELECT id FROM attempt_journal AS old \
-         WHERE at_ms <= {now} - $1 AND NOT EXISTS (SELECT 1 FROM idempotency_key \
-         WHERE idempotency_key.reference{by_bytes} = old.reference) ORDER BY at_ms \
-         LIMIT $2 {skip_locked}) DELETE FROM attempt_journal WHERE id IN (SELECT id FROM due)",
-    )
-});
-
 /// Deletes at most `limit` entries that are older than `retention_ms` and whose key is gone, and
 /// returns their number. Several processes share the work; none waits for rows that another one
 /// deletes.
@@ -195,6 +188,5 @@ pub async fn delete_orphaned(
     retention_ms: i64,
     limit: u64,
 ) -> Result<u64, StoreError> {
-    db.execute(&DELETE, vec![retention_ms.into(), i64::try_from(limit).unwrap_or(i64::MAX).into()])
-        .await
+    OrphanSweep::new(db, retention_ms).delete_next(limit).await
 }

@@ -4,6 +4,7 @@
 use sea_orm::entity::prelude::*;
 use sea_orm::{QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
+use crate::database::id_list::delete_by_ids_sql;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError, Transaction};
 use crate::key::Record;
@@ -52,16 +53,18 @@ statement!(NOTE_RELEASED as Sql, {
 
 statement!(NOTE_ADOPTED = "note reference", "{INSERT}, $1, $2, {{now}}");
 
-statement!(DELETE as Sql, {
-    Sql::new(
-        "delete references",
-        "DELETE FROM booking_reference WHERE id IN (SELECT id FROM booking_reference AS old \
-         WHERE created_at_ms <= {now} - $1 AND NOT EXISTS (SELECT 1 FROM reservation \
-         WHERE reservation.id{by_bytes} = old.reservation_id) AND NOT EXISTS (SELECT 1 \
-         FROM idempotency_key WHERE idempotency_key.reference{by_bytes} = old.reservation_id) \
-         LIMIT $2)",
-    )
-});
+const IS_ORPHANED: &str = "(SELECT 1 FROM reservation \
+     WHERE reservation.id{by_bytes} = booking_reference.reservation_id) IS NULL \
+     AND (SELECT 1 FROM idempotency_key \
+     WHERE idempotency_key.reference{by_bytes} = booking_reference.reservation_id) IS NULL";
+
+statement!(
+    ORPHANS = "find orphaned references",
+    "SELECT id FROM booking_reference WHERE created_at_ms <= {{now}} - $1 AND {IS_ORPHANED} LIMIT $2"
+);
+
+// A new row can get the id of a deleted one, so the condition is tested again.
+statement!(DELETE as Sql, delete_by_ids_sql("delete references", "booking_reference", IS_ORPHANED));
 
 /// Records the reference that the owner of the lease will use next. Returns false if the lease is
 /// over.
@@ -145,6 +148,8 @@ pub async fn delete_orphaned(
     retention_ms: i64,
     limit: u64,
 ) -> Result<u64, StoreError> {
-    db.execute(&DELETE, vec![retention_ms.into(), i64::try_from(limit).unwrap_or(i64::MAX).into()])
-        .await
+    let limit = i64::try_from(limit).unwrap_or(i64::MAX);
+    let rows = db.read(&ORPHANS, vec![retention_ms.into(), limit.into()]).await?;
+    let ids: Result<Vec<i64>, DbErr> = rows.iter().map(|row| row.try_get("", "id")).collect();
+    db.delete_by_ids(&DELETE, &ids?).await
 }

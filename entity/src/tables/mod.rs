@@ -8,6 +8,8 @@ pub mod booking_system;
 #[doc(hidden)]
 pub mod broken_promise;
 #[doc(hidden)]
+pub mod call_log_cleanup;
+#[doc(hidden)]
 pub mod call_log_words;
 #[doc(hidden)]
 pub mod change_history;

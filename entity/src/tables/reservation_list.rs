@@ -7,9 +7,9 @@
 use sea_orm::{IdenStatic as _, QueryResult};
 use uuid::Uuid;
 
-use super::reservation::{LATEST_REFERENCE, Reservation, Status, columns};
+use super::reservation::{LATEST_REFERENCE, Reservation, Status, columns, row};
 use crate::database::scan::BATCH_ROWS;
-use crate::database::sql::Sql;
+use crate::database::sql::{Sql, column_list};
 use crate::database::{Database, ScanQueue, StoreError};
 use crate::timestamp::Timestamp;
 
@@ -214,7 +214,8 @@ impl ListBatch {
         let batch =
             self.source_clauses_sql(self.account_condition(), selection.indexed_conditions(false));
         let rows = format!(
-            "FROM (SELECT * {batch} LIMIT {size}) AS reservation WHERE {} ORDER BY {}",
+            "FROM (SELECT {} {batch} LIMIT {size}) AS reservation WHERE {} ORDER BY {}",
+            column_list::<row::Column>(),
             filters.join(" AND "),
             selection.order_by_sql()
         );

@@ -8,7 +8,7 @@
 use sea_orm::entity::prelude::*;
 use sea_orm::{FromQueryResult as _, QueryTrait as _};
 
-use crate::database::sql::{Sql, statement};
+use crate::database::sql::{Sql, column_list, statement};
 use crate::database::{Database, StoreError};
 use crate::key::Record;
 
@@ -33,7 +33,8 @@ statement!(
     REQUEST = "wish withdrawal",
     "INSERT INTO withdrawal (reservation_id, account, wished_at_ms, next_check_at_ms) \
      VALUES ($1, $2, {{now}}, {{now}} + $3) ON CONFLICT (reservation_id) \
-     DO UPDATE SET wished_at_ms = excluded.wished_at_ms RETURNING *"
+     DO UPDATE SET wished_at_ms = excluded.wished_at_ms RETURNING {}",
+    column_list::<Column>()
 );
 
 // MATERIALIZED: as in `lifecycle/lease.rs`.
@@ -43,7 +44,8 @@ statement!(
      WHERE next_check_at_ms <= {{now}} ORDER BY next_check_at_ms LIMIT $2 {{skip_locked}}) \
      UPDATE withdrawal SET next_check_at_ms = {{now}} + $1 + CASE \
      WHEN wished_at_ms < {{now}} - 600000 THEN 60000 ELSE ({{now}} - wished_at_ms) / 10 END \
-     WHERE reservation_id IN (SELECT reservation_id FROM due) RETURNING *"
+     WHERE reservation_id IN (SELECT reservation_id FROM due) RETURNING {}",
+    column_list::<Column>()
 );
 
 statement!(

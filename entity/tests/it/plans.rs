@@ -237,6 +237,32 @@ async fn an_order_reads_no_other_reservation_of_its_account() {
     assert!(read < 1000, "{read} rows");
 }
 
+/// The statistics are from a time when all keys had expired.
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn the_release_job_reads_only_its_batch_of_a_table_that_was_empty() {
+    const READ: &str = "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes \
+         WHERE relname = 'idempotency_key'";
+    let url = TestDatabase::postgres_database().await;
+    let fresh = TestDatabase::connect(url.clone(), None).await;
+    fresh.raw.execute_unprepared("VACUUM ANALYZE idempotency_key").await.unwrap();
+    let many = "ALTER TABLE idempotency_key SET (autovacuum_enabled = off); \
+         INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, \
+         request, reservation_id, reference, attempt, lease_token, created_at_ms, state, \
+         lease_until_ms, next_look_at_ms) SELECT sha256(i::text::bytea), 'local', \
+         'createReservation', 1, sha256(''), repeat(' ', 500)::bytea, i, i, 1, 't', i, \
+         (ARRAY['in_progress', 'outcome_unknown', 'released'])[i % 3 + 1], \
+         CASE WHEN i % 3 = 0 THEN i END, CASE WHEN i % 3 > 0 THEN i END \
+         FROM generate_series(1, 3000) AS i";
+    fresh.raw.execute_unprepared(many).await.unwrap();
+    assert_eq!(fresh.keys.take_over_stale("t", LONG_MS, 8).await.unwrap().len(), 8);
+    assert_eq!(fresh.keys.take_for_recheck("t", LONG_MS, 8).await.unwrap().len(), 8);
+    assert_eq!(fresh.keys.take_final_checks(LONG_MS, 8).await.unwrap().len(), 8);
+    drop(fresh);
+    let read = counted(&url, READ).await;
+    assert!(read < 200, "{read} entries of indexes");
+}
+
 /// The statistics are from a time when nothing was due.
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
@@ -402,5 +428,24 @@ async fn no_statement_is_compiled_or_run_in_parallel() {
         fresh.raw.execute_unprepared(record).await.unwrap();
         lease(&fresh.keys, &new_key("k")).await;
         assert_eq!(value::<String>(&fresh.raw, "SELECT settings FROM seen").await, "off 0");
+    }
+}
+
+/// Behind a pooler, a setting that stayed would also reach other clients.
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn the_order_of_an_index_is_forced_for_one_statement_only() {
+    for fresh in
+        [TestDatabase::postgres().await, TestDatabase::postgres_with_shared_sessions().await]
+    {
+        let record = "CREATE TABLE seen (setting text); CREATE FUNCTION record() RETURNS trigger \
+             LANGUAGE plpgsql AS $$ BEGIN INSERT INTO seen VALUES (current_setting('enable_sort')); \
+             RETURN NULL; END $$; CREATE TRIGGER record AFTER UPDATE OR DELETE ON webhook_event \
+             EXECUTE FUNCTION record()";
+        fresh.raw.execute_unprepared(record).await.unwrap();
+        webhook::take(&fresh.db, 1, 1, LONG_MS).await.unwrap();
+        webhook::delete_old(&fresh.db, 0, 1).await.unwrap();
+        let seen = value::<String>(&fresh.raw, "SELECT string_agg(setting, ' ') FROM seen").await;
+        assert_eq!(seen, "off on");
     }
 }

@@ -14,6 +14,7 @@ on_both_databases!(
     a_key_that_may_have_been_sent_gets_no_mark,
     a_202_outlives_its_worker_but_not_a_release,
     the_keys_of_a_blocked_item_are_passed_over,
+    a_listed_key_is_taken_only_while_it_is_stale_and_unsent,
     a_refusal_and_sending_exclude_each_other,
     a_closed_order_is_neither_claimed_nor_sent,
     only_the_latest_closing_ends_the_checks,
@@ -60,6 +61,23 @@ async fn a_takeover_by_an_earlier_version_voids_the_mark(fresh: TestDatabase) {
     assert_eq!(keys.take_over_unsent("t", LONG_MS, 9, &[]).await.unwrap(), []);
     let next = keys.take_over_stale("t", LONG_MS, 9).await.unwrap().remove(0);
     assert!(next.record.maybe_sent_until_ms.is_some());
+}
+
+async fn a_listed_key_is_taken_only_while_it_is_stale_and_unsent(fresh: TestDatabase) {
+    let keys = &fresh.keys;
+    let mut leases = Vec::new();
+    for name in ["renewed", "sent", "left", "not listed"] {
+        let leased = lease(keys, &stale(name)).await.lease;
+        keys.write_unsent_mark(&leased, 1, NOT_SENT).await.unwrap();
+        leases.push(leased);
+        // Each key gets another time of arrival.
+        tokio::time::sleep(std::time::Duration::from_millis(2)).await;
+    }
+    let listed = keys.oldest_unsent(3).await.unwrap();
+    keys.renew(&leases[0], LONG_MS).await.unwrap();
+    keys.write_unsent_mark(&leases[1], 2, UnsentMark::Sending).await.unwrap();
+    let taken = keys.take_over_listed("t", LONG_MS, &listed).await.unwrap();
+    assert_eq!(Vec::from_iter(taken.iter().map(|key| key.lease.digest)), [leases[2].digest]);
 }
 
 async fn only_the_latest_write_of_the_worker_counts(fresh: TestDatabase) {

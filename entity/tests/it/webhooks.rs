@@ -4,6 +4,7 @@ use entity::lifecycle::{NewKey, Precondition, ReservationEffect, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Details;
 use entity::tables::webhook::{self, DeliveryOutcome, Event, EventFilter, ResendSelection};
+use entity::tables::withdrawal;
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
 use crate::support::{
@@ -13,6 +14,7 @@ use crate::support::{
 
 crate::on_both_databases![
     every_settled_key_has_its_event,
+    a_later_release_may_add_columns_under_a_running_process,
     an_unclaimed_creation_is_not_booked_and_a_change_says_nothing,
     an_account_without_a_webhook_has_no_events,
     events_of_one_reservation_are_sent_one_after_the_other,
@@ -43,6 +45,21 @@ async fn types(fresh: &TestDatabase) -> Vec<String> {
         .into_iter()
         .map(|event| event.event_type.trim_start_matches("reservation.").to_owned())
         .collect()
+}
+
+async fn a_later_release_may_add_columns_under_a_running_process(fresh: TestDatabase) {
+    for round in ["first_added", "second_added"] {
+        let id = hook(&fresh, "local").await;
+        let key = lease(&fresh.keys, &new_key(round)).await;
+        fresh.keys.finalize(&key.lease, &response("x"), &booked(&key), LONG_MS).await.unwrap();
+        assert_eq!(webhook::take(&fresh.db, id, 9, LONG_MS).await.unwrap().len(), 1);
+        withdrawal::request(&fresh.db, &key.record, 0).await.unwrap();
+        assert_eq!(withdrawal::take_due(&fresh.db, LONG_MS, 9).await.unwrap().len(), 1);
+        for table in ["webhook", "webhook_event", "withdrawal", "idempotency_key", "reservation"] {
+            let add = format!("ALTER TABLE {table} ADD COLUMN {round} text");
+            fresh.raw.execute_unprepared(&add).await.unwrap();
+        }
+    }
 }
 
 async fn every_settled_key_has_its_event(fresh: TestDatabase) {

@@ -6,6 +6,7 @@ use entity::database::StoreError;
 use entity::key::{KeyDigest, Operation, Record};
 use entity::tables::api_token;
 use entity::tables::attempt_journal;
+use entity::tables::call_log_cleanup;
 use entity::tables::call_log_words::{EntryKind, NoEffectCause};
 use entity::tables::operator_action;
 use entity::tables::reservation::{self, Reservation};
@@ -55,7 +56,7 @@ pub struct History {
 }
 
 /// A [`History`] has at most this many entries of the call log, the newest ones.
-const CALL_LOG_LIMIT: u64 = 200;
+const CALL_LOG_LIMIT: u64 = call_log_cleanup::NEWEST_KEPT;
 
 impl History {
     /// Says that the last attempt did nothing, and why. The key of such an attempt is deleted, so

@@ -154,6 +154,22 @@ impl AccountReservation {
     }
 }
 
+impl SearchMatches {
+    /// Returns the ids that have this order number, or else this number after a `#`, newest first.
+    pub(super) fn ids_of_order(&self, number: &str) -> Vec<&str> {
+        let with = |number: &str| -> Vec<_> {
+            let of_order = self.items.iter().filter(|one| one.has_order(number));
+            of_order.map(|one| &*one.reservation.id).collect()
+        };
+        let mut ids = with(number);
+        if ids.is_empty() {
+            ids = with(&format!("#{number}"));
+        }
+        ids.sort_unstable_by(|one, other| other.cmp(one));
+        ids
+    }
+}
+
 /// Checks the text of a search, and returns what it must be as the end of a sentence.
 pub fn search_text(text: &str) -> Result<String, String> {
     // A name from a spreadsheet may come with a tab or a line break.
@@ -171,7 +187,26 @@ impl Operator {
     #[doc(hidden)]
     pub async fn search(&self, text: &str) -> Result<SearchMatches, OperatorError> {
         let ids = entity::search::search(self.keys.db(), text, MAX_MATCHES + 1).await?;
-        let mut found = self.load_matches(&ids).await?;
+        self.load_matches_and_orders(text, &ids).await
+    }
+
+    /// Like [`Operator::search`], but does not scan the reservations if an index finds this order.
+    pub(super) async fn search_order(&self, number: &str) -> Result<SearchMatches, OperatorError> {
+        if self.search_exactly(number).await?.ids_of_order(number).is_empty() {
+            return self.search(number).await;
+        }
+        let ids =
+            entity::search::exact_or_unbooked(self.keys.db(), number, MAX_MATCHES + 1).await?;
+        self.load_matches_and_orders(number, &ids).await
+    }
+
+    /// Also finds the closed and the unsent orders whose number is `text`.
+    async fn load_matches_and_orders(
+        &self,
+        text: &str,
+        ids: &[String],
+    ) -> Result<SearchMatches, OperatorError> {
+        let mut found = self.load_matches(ids).await?;
         found.closed_in = entity::search::accounts_with_closed_order(self.keys.db(), text).await?;
         // A match that is left out could be the reservation of that order.
         if !found.more {
@@ -250,6 +285,9 @@ impl Operator {
     ) -> Result<Option<ReservationDetail>, OperatorError> {
         let db = self.keys.db();
         let id = normalize_id(id);
+        if id.is_empty() {
+            return Ok(None);
+        }
         let keys = self.keys.of_reservation(&id).await?;
         let reservation = reservation::find_any(db, &id).await?;
         let creation = keys.iter().find(|key| key.operation == Operation::Create);

@@ -14,6 +14,9 @@ use tokio::sync::Mutex;
 /// is asked for.
 const SUCCESS_TTL: Duration = Duration::from_secs(5);
 const FAILURE_TTL: Duration = Duration::from_secs(1);
+/// Only a large test write notices a full disk, but it fills the write-ahead log of an idle service.
+/// So the tests in between are small, unless a write has failed.
+const LARGE_WRITE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Clones share the results.
 #[derive(Debug, Clone)]
@@ -22,10 +25,15 @@ pub struct Health(Arc<HealthInner>);
 #[derive(Debug)]
 struct HealthInner {
     keys: Keys,
-    /// The last test write.
-    tested: Mutex<Option<(Instant, Result<(), StoreError>)>>,
-    /// An outcome could not be stored since the last successful test.
+    tested: Mutex<TestWrites>,
+    /// An outcome or a test could not be stored since the last successful large test.
     suspect: AtomicBool,
+}
+
+#[derive(Debug, Default)]
+struct TestWrites {
+    last: Option<(Instant, Result<(), StoreError>)>,
+    last_large_at: Option<Instant>,
 }
 
 /// The body of `/health/ready`.
@@ -72,14 +80,14 @@ impl Health {
         Ok(Ready { jobs: jobs.collect(), status: "ready" })
     }
 
-    /// Writes as much as a booking does. There is one test at a time, and other callers wait for
+    /// Writes the rows of a booking. There is one test at a time, and other callers wait for
     /// its result.
     ///
     /// # Errors
     /// Like [`Health::ready`].
     pub async fn check_writable(&self) -> Result<(), StoreError> {
         let mut tested = self.0.tested.lock().await;
-        if let Some((at, result)) = &*tested {
+        if let Some((at, result)) = &tested.last {
             let counts_for = if result.is_ok() { SUCCESS_TTL } else { FAILURE_TTL };
             if at.elapsed() < counts_for
                 && !(result.is_ok() && (self.is_suspect() || self.0.keys.are_claims_stuck()))
@@ -88,12 +96,23 @@ impl Health {
             }
         }
         // An outcome that cannot be stored during the test makes the storage suspect again.
-        self.0.suspect.store(false, Ordering::Relaxed);
-        let result = self.0.keys.check_writable().await;
+        let was_suspect = self.0.suspect.swap(false, Ordering::Relaxed);
+        let has_write_failed = self.0.keys.db().take_write_failure();
+        let is_large_due =
+            tested.last_large_at.is_none_or(|at| at.elapsed() >= LARGE_WRITE_INTERVAL);
+        let result = if was_suspect || has_write_failed || is_large_due {
+            // If the caller leaves during this write, the next test must be large too.
+            tested.last_large_at = None;
+            let result = self.0.keys.check_writable().await;
+            tested.last_large_at = Some(Instant::now());
+            result
+        } else {
+            self.0.keys.check_small_write().await
+        };
         self.0.suspect.fetch_or(result.is_err(), Ordering::Relaxed);
         // It counts from now on. Otherwise a slow failure would be over already for those who
         // waited for it.
-        *tested = Some((Instant::now(), result.clone()));
+        tested.last = Some((Instant::now(), result.clone()));
         result
     }
 
@@ -140,6 +159,41 @@ mod tests {
         health.check_writable().await.unwrap();
         assert!(db.statements() > statements && !health.is_suspect());
     }
+
+    #[tokio::test]
+    async fn a_test_write_is_large_once_a_minute_and_after_a_failure() {
+        const NEARLY_FULL: &str = "CREATE TRIGGER no_room BEFORE INSERT ON idempotency_key \
+             WHEN length(NEW.request) > 1000 BEGIN SELECT RAISE(ABORT, 'full'); END";
+        let folder = tempfile::TempDir::new().unwrap();
+        let url = format!("sqlite://{}?mode=rwc", folder.path().join("health.db").display());
+        let settings = DatabaseSettings { url, pool: 2, acquire_timeout: Duration::from_secs(60) };
+        let keys = Keys::new(Database::connect(&settings).await.unwrap());
+        keys.db().migrate().await.unwrap();
+        let other = sea_orm::Database::connect(&settings.url).await.unwrap();
+        let health = Health::new(keys.clone());
+        let next_test = async || {
+            health.0.tested.lock().await.last = None;
+            health.check_writable().await
+        };
+        for cause in ["a lost outcome", "another failed write", "a minute"] {
+            next_test().await.unwrap();
+            other.execute_unprepared(NEARLY_FULL).await.unwrap();
+            next_test().await.unwrap();
+            match cause {
+                "a lost outcome" => health.outcome_not_stored(),
+                "another failed write" => assert!(keys.check_writable().await.is_err()),
+                _ => {
+                    let long_ago = Instant::now().checked_sub(LARGE_WRITE_INTERVAL);
+                    health.0.tested.lock().await.last_large_at = long_ago;
+                }
+            }
+            for _ in 0..2 {
+                assert!(next_test().await.is_err() && health.is_suspect(), "after {cause}");
+            }
+            other.execute_unprepared("DROP TRIGGER no_room").await.unwrap();
+        }
+    }
+
     /// Otherwise each of them would try again by itself, one after the other, for as long as the
     /// database does not answer.
     #[tokio::test]

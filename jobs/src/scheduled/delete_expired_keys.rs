@@ -1,13 +1,13 @@
 //! The cleanup job: deletes expired keys in small batches with pauses, until none is left or the
-//! time is up. It also looks for active bookings of closed orders.
+//! time is up. It also shortens long call logs, and looks for active bookings of closed orders.
 
 use std::time::Duration;
 
 use entity::database::StoreError;
 use entity::lifecycle::Keys;
-use entity::tables::attempt_journal;
 use entity::tables::booking_reference;
 use entity::tables::broken_promise;
+use entity::tables::call_log_cleanup::{self, OrphanSweep};
 use entity::tables::standing_booking;
 use entity::tables::webhook;
 use tokio::time::Instant;
@@ -64,13 +64,8 @@ impl DeleteExpiredKeys {
         self.keys.delete_obsolete_waiting_rows().await?;
         let deleted =
             self.in_batches(self.batch, || self.keys.expire(self.batch), began, stop).await?;
-        self.in_batches(
-            rows,
-            || attempt_journal::delete_orphaned(db, retention_ms, rows),
-            began,
-            stop,
-        )
-        .await?;
+        let orphans = OrphanSweep::new(db, retention_ms);
+        self.in_batches(rows, || orphans.delete_next(rows), began, stop).await?;
         self.in_batches(
             rows,
             || booking_reference::delete_orphaned(db, retention_ms, rows),
@@ -83,7 +78,43 @@ impl DeleteExpiredKeys {
         self.in_batches(rows, || standing_booking::delete_cancelled(db, rows), began, stop).await?;
         let review = || standing_booking::review_closed_orders(db, self.batch);
         self.in_batches(self.batch, review, began, stop).await?;
+        // This comes last, because the logs that an earlier release has left may take several runs.
+        self.shorten_call_logs(rows, began, stop).await?;
         Ok(deleted)
+    }
+
+    async fn shorten_call_logs(
+        &self,
+        rows: u64,
+        began: BootInstant,
+        stop: &CancellationToken,
+    ) -> Result<(), StoreError> {
+        let db = self.keys.db();
+        let rows = usize::try_from(rows.max(1)).unwrap_or(usize::MAX);
+        let has_time = || self.has_time(began, stop);
+        if !has_time() {
+            return Ok(());
+        }
+        for reference in call_log_cleanup::long_logs(db, millis(self.retention)).await? {
+            for ids in call_log_cleanup::surplus_entries(db, &reference).await?.chunks(rows) {
+                let batch_began = Instant::now();
+                call_log_cleanup::delete_surplus(db, ids).await?;
+                // Thousands of keys may have a few entries each, and a run must reach them all.
+                let shortest = if ids.len() == rows { self.pause } else { Duration::ZERO };
+                pause_after_batch(batch_began, shortest, stop).await;
+                if !has_time() {
+                    break;
+                }
+            }
+            if !has_time() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn has_time(&self, began: BootInstant, stop: &CancellationToken) -> bool {
+        !stop.is_cancelled() && began.elapsed() < self.time_limit
     }
 
     /// Deletes batches until one has fewer than `full` rows, or the time is up. Waiting for an
@@ -96,18 +127,21 @@ impl DeleteExpiredKeys {
         stop: &CancellationToken,
     ) -> Result<u64, StoreError> {
         let mut all = 0;
-        while !stop.is_cancelled() && began.elapsed() < self.time_limit {
+        while self.has_time(began, stop) {
             let batch_began = Instant::now();
             let deleted = delete().await?;
             all += deleted;
             if deleted < full {
                 break;
             }
-            // Leave two thirds of the time to others. SQLite has one writer, and processes that
-            // wait for it only poll.
-            stop.run_until_cancelled(tokio::time::sleep(self.pause.max(batch_began.elapsed() * 2)))
-                .await;
+            pause_after_batch(batch_began, self.pause, stop).await;
         }
         Ok(all)
     }
+}
+
+/// Leaves two thirds of the time to others. SQLite has one writer, and processes that wait for it
+/// only poll.
+async fn pause_after_batch(began: Instant, shortest: Duration, stop: &CancellationToken) {
+    stop.run_until_cancelled(tokio::time::sleep(shortest.max(began.elapsed() * 2))).await;
 }

@@ -6,6 +6,7 @@
 //! also leases or postpones it. If a run dies, the leases expire and the next run goes on. The job
 //! has no lock of its own that could go stale.
 
+use std::collections::BTreeSet;
 use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,6 +31,9 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// While more keys are due, a run waits this long for several calls to end before it takes more.
 /// Taking a batch costs the database no more than taking one key.
 const BATCH_DELAY: Duration = Duration::from_millis(50);
+
+/// How many keys that were not sent one search lists for the next batches.
+const UNSENT_PER_SEARCH: u32 = 500;
 
 /// A closed order whose cancellation did not get through is checked again after this time, or after
 /// `LEASE` if that is shorter.
@@ -73,6 +77,47 @@ struct WorkLimits {
     waiting_until: BootInstant,
 }
 
+/// What the searches for due keys have found. The search for one kind of key passes over the due keys
+/// of other kinds. So the batches of a backlog share these results for a [`POLL_INTERVAL`], instead
+/// of each reading the whole backlog.
+struct SearchResults {
+    since: BootInstant,
+    has_filled_batch: bool,
+    /// The kinds of which no further key was due.
+    exhausted: BTreeSet<KeyKind>,
+    /// The references of the next keys that were not sent, oldest first.
+    unsent: Vec<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum KeyKind {
+    WaitingForApproval,
+    Stale,
+    Unknown,
+    Released,
+}
+
+impl SearchResults {
+    fn new() -> Self {
+        Self {
+            since: BootInstant::now(),
+            has_filled_batch: false,
+            exhausted: BTreeSet::new(),
+            unsent: Vec::new(),
+        }
+    }
+
+    fn may_have(&self, kind: KeyKind) -> bool {
+        !self.exhausted.contains(&kind)
+    }
+
+    fn note(&mut self, kind: KeyKind, taken: u64, wanted: u64) {
+        if taken < wanted {
+            self.exhausted.insert(kind);
+        }
+    }
+}
+
 enum FinishedTask {
     Settled(AttemptResult),
     /// The recheck of a key that waits for approval has ended, so the next one may start.
@@ -91,6 +136,7 @@ impl ReleaseStaleLeases {
         let mut report = ReleaseReport::default();
         let mut running = JoinSet::new();
         let mut failed = None;
+        let mut found = SearchResults::new();
         let limits = WorkLimits {
             keys: Arc::new(RecoveryPermits::new(
                 self.settler.limiter().clone(),
@@ -114,7 +160,10 @@ impl ReleaseStaleLeases {
                 && (free >= self.calls.div_ceil(2) || taken_at.elapsed_ms() >= millis(pause))
             {
                 let in_flight = running.len();
-                failed = self.start_due_work(free, &limits, &mut running, &mut report).await.err();
+                failed = self
+                    .start_due_work(free, &limits, &mut found, &mut running, &mut report)
+                    .await
+                    .err();
                 taken_at = BootInstant::now();
                 pause = if running.len() - in_flight == free { BATCH_DELAY } else { POLL_INTERVAL };
             }
@@ -182,39 +231,65 @@ impl ReleaseStaleLeases {
         self.time_limit + call * 3 + settings.lease * 2
     }
 
-    /// Takes at most `free` keys and orders that are due, and starts their work. Keys that were not
-    /// sent come last, so that a long queue of them delays no unknown outcome.
+    /// Takes at most `free` keys and orders that are due, and starts their work.
     async fn start_due_work(
         &self,
         free: usize,
         limits: &WorkLimits,
+        found: &mut SearchResults,
+        running: &mut JoinSet<FinishedTask>,
+        report: &mut ReleaseReport,
+    ) -> Result<(), StoreError> {
+        let full = running.len() + free;
+        if found.has_filled_batch && found.since.elapsed() < POLL_INTERVAL {
+            self.start_batch(full, limits, found, running, report).await?;
+        }
+        // Only a new search can show that nothing else is due.
+        if running.len() < full {
+            *found = SearchResults::new();
+            self.start_batch(full, limits, found, running, report).await?;
+            found.has_filled_batch = running.len() == full;
+        }
+        Ok(())
+    }
+
+    /// Starts due work until `full` tasks run. Keys that were not sent come last, so that a long
+    /// queue of them delays no unknown outcome.
+    async fn start_batch(
+        &self,
+        full: usize,
+        limits: &WorkLimits,
+        found: &mut SearchResults,
         running: &mut JoinSet<FinishedTask>,
         report: &mut ReleaseReport,
     ) -> Result<(), StoreError> {
         let keys = self.settler.keys();
         let lease_ms = millis(self.settler.settings().lease);
-        let full = running.len() + free;
         let room = |running: &JoinSet<FinishedTask>| {
             Some(full.saturating_sub(running.len()) as u64).filter(|left| *left > 0)
         };
         // With `RECOVERY_CALLS=1`, check approvals last, so that they cannot starve recovery.
         if self.calls > 1 {
-            self.start_approval_recheck(limits, running).await?;
+            self.start_approval_recheck(limits, found, running).await?;
         }
-        if let Some(left) = room(running) {
+        if let Some(left) = room(running).filter(|_| found.may_have(KeyKind::Stale)) {
             let token = new_lease_token();
-            report.taken_over += self
-                .start_attempts(keys.take_over_stale(&token, lease_ms, left), limits, running)
-                .await?;
+            let take = keys.take_over_stale(&token, lease_ms, left);
+            let taken = self.start_attempts(take, limits, running).await?;
+            found.note(KeyKind::Stale, taken, left);
+            report.taken_over += taken;
         }
-        if let Some(left) = room(running) {
+        if let Some(left) = room(running).filter(|_| found.may_have(KeyKind::Unknown)) {
             let token = new_lease_token();
-            report.rechecked += self
-                .start_attempts(keys.take_for_recheck(&token, lease_ms, left), limits, running)
-                .await?;
+            let take = keys.take_for_recheck(&token, lease_ms, left);
+            let taken = self.start_attempts(take, limits, running).await?;
+            found.note(KeyKind::Unknown, taken, left);
+            report.rechecked += taken;
         }
-        if let Some(left) = room(running) {
-            for record in keys.take_final_checks(lease_ms, left).await? {
+        if let Some(left) = room(running).filter(|_| found.may_have(KeyKind::Released)) {
+            let records = keys.take_final_checks(lease_ms, left).await?;
+            found.note(KeyKind::Released, records.len() as u64, left);
+            for record in records {
                 report.final_checks += 1;
                 let settler = self.settler.clone();
                 let permits = Arc::clone(&limits.keys);
@@ -249,15 +324,44 @@ impl ReleaseStaleLeases {
             }
         }
         if let Some(left) = room(running) {
-            let token = new_lease_token();
-            let paused = limits.keys.items_to_skip();
-            let take = keys.take_over_unsent(&token, lease_ms, left, &paused);
-            report.taken_over += self.start_attempts(take, limits, running).await?;
+            report.taken_over += self.start_unsent(left, limits, found, running).await?;
         }
-        if running.is_empty() && self.calls == 1 {
-            self.start_approval_recheck(limits, running).await?;
+        if running.is_empty() && self.calls == 1 && !found.has_filled_batch {
+            self.start_approval_recheck(limits, found, running).await?;
         }
         Ok(())
+    }
+
+    /// Starts at most `wanted` keys that were not sent, and returns their number.
+    async fn start_unsent(
+        &self,
+        wanted: u64,
+        limits: &WorkLimits,
+        found: &mut SearchResults,
+        running: &mut JoinSet<FinishedTask>,
+    ) -> Result<u64, StoreError> {
+        let keys = self.settler.keys();
+        let lease_ms = millis(self.settler.settings().lease);
+        let paused = limits.keys.items_to_skip();
+        // A list helps only in a backlog, and knows nothing of open circuit breakers.
+        if !found.has_filled_batch || !paused.is_empty() {
+            let token = new_lease_token();
+            let take = keys.take_over_unsent(&token, lease_ms, wanted, &paused);
+            return self.start_attempts(take, limits, running).await;
+        }
+        if found.unsent.is_empty() {
+            found.unsent = keys.oldest_unsent(UNSENT_PER_SEARCH).await?;
+        }
+        // Other processes may have taken some of the listed keys.
+        let mut taken = 0;
+        while taken < wanted && !found.unsent.is_empty() {
+            let missing = usize::try_from(wanted - taken).unwrap_or(usize::MAX);
+            let next: Vec<_> = found.unsent.drain(..missing.min(found.unsent.len())).collect();
+            let token = new_lease_token();
+            let take = keys.take_over_listed(&token, lease_ms, &next);
+            taken += self.start_attempts(take, limits, running).await?;
+        }
+        Ok(taken)
     }
 
     /// Starts the check of a closed order or a withdrawal.
@@ -282,9 +386,10 @@ impl ReleaseStaleLeases {
     async fn start_approval_recheck(
         &self,
         limits: &WorkLimits,
+        found: &mut SearchResults,
         running: &mut JoinSet<FinishedTask>,
     ) -> Result<(), StoreError> {
-        if limits.waiting_until.left().is_zero() {
+        if !found.may_have(KeyKind::WaitingForApproval) || limits.waiting_until.left().is_zero() {
             return Ok(());
         }
         let Ok(permit) = Arc::clone(&limits.waiting).try_acquire_owned() else {
@@ -292,8 +397,9 @@ impl ReleaseStaleLeases {
         };
         let lease_ms = millis(self.settler.settings().lease);
         let sent_at = BootInstant::now();
-        if let Some(leased) = self.settler.keys().take_waiting(&new_lease_token(), lease_ms).await?
-        {
+        let leased = self.settler.keys().take_waiting(&new_lease_token(), lease_ms).await?;
+        found.note(KeyKind::WaitingForApproval, leased.is_some().into(), 1);
+        if let Some(leased) = leased {
             let attempt = self.attempt(leased, sent_at, limits);
             running.spawn(async move {
                 let _permit = permit;

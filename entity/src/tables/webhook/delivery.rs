@@ -1,15 +1,16 @@
 //! Which event is sent when: a sender takes events that are due and records the answers, and an
 //! operator can make events due again.
+//!
+//! Four partial indexes hold the waiting events. So each statement that searches them names its index
+//! with an `ORDER BY`, and runs [`Database::in_index_order`].
 
 use sea_orm::entity::prelude::*;
-use sea_orm::sea_query::{Asterisk, ExprTrait as _, LockBehavior, LockType, Query};
-use sea_orm::{QueryOrder as _, QuerySelect as _, QueryTrait as _};
+use sea_orm::sea_query::ExprTrait as _;
+use sea_orm::{FromQueryResult as _, QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
-use super::event::{
-    Column, Entity, Event, Model, chosen_ids_cte, clamp_limit, is_chosen, is_pending, lock_in_order,
-};
+use super::event::{Column, Entity, Event, Model, is_chosen, is_pending, lock_in_order};
 use crate::database::batch::{BatchSql, ColumnType, WriteBatches as _};
-use crate::database::sql::{Sql, statement};
+use crate::database::sql::{Sql, column_list, guard, id_in_sql, statement};
 use crate::database::{Database, StoreError};
 use crate::tables::webhook::{self, Webhook};
 
@@ -28,22 +29,43 @@ pub enum ResendSelection {
     Since { webhook_id: i64, ms_ago: i64 },
 }
 
-fn is_due(db: &Database) -> Expr {
-    Column::NextAttemptAtMs.into_expr().lte(db.now())
-}
-
 /// Returns the webhooks that may be called and have events to send. Their events are not counted:
 /// `waiting` is 1.
 pub async fn due(db: &Database) -> Result<Vec<Webhook>, StoreError> {
     let paused_until = webhook::Column::PausedUntilMs;
+    let next_attempt = webhook::events_subquery()
+        .column(Column::NextAttemptAtMs)
+        .filter(is_pending())
+        .order_by_asc(Column::NextAttemptAtMs)
+        .limit(1);
     let query = webhook::select(db, 1_i64)
         .filter(webhook::Column::DisabledAtMs.is_null())
         .filter(paused_until.is_null().or(Expr::col(paused_until).lte(db.now())))
-        .filter(Expr::exists(
-            webhook::events_subquery().column(Column::Id).filter(is_due(db)).into_query(),
-        ));
-    db.select_as("find due webhooks", &query.into_query()).await
+        .filter(Expr::from(next_attempt.into_query()).lte(db.now()));
+    db.in_index_order().select_as("find due webhooks", &query.into_query()).await
 }
+
+statement!(TAKE as Sql, {
+    let is_due = "next_attempt_at_ms <= {now}";
+    let [leads_reservation, leads_order] = ["reservation_id", "client_reference"].map(|group| {
+        let first = first_of_group_sql("id", "webhook_id = $1", group, &format!("due.{group}"));
+        format!("coalesce({first}, due.id) = due.id")
+    });
+    let next = format!(
+        "SELECT id FROM webhook_event AS due WHERE webhook_id = $1 AND {is_due} \
+         AND {leads_reservation} AND {leads_order} ORDER BY next_attempt_at_ms \
+         LIMIT $3 {{skip_locked}}"
+    );
+    let [postgres, sqlite] = id_in_sql(&next).map(|is_next| {
+        format!(
+            "UPDATE webhook_event SET attempts = attempts + 1, next_attempt_at_ms = {{now}} + $2 \
+             WHERE {is_next} AND {} RETURNING {}, '' AS account, {{now}} AS now_ms",
+            guard(is_due),
+            column_list::<Column>()
+        )
+    });
+    Sql::per_backend("take events", &postgres, &sqlite)
+});
 
 /// Takes at most `limit` events of a webhook that are due. An event waits until all earlier ones of
 /// its reservation and of its order are delivered or given up. If nobody records an answer within
@@ -57,64 +79,35 @@ pub async fn take(
     limit: usize,
     hold_ms: i64,
 ) -> Result<Vec<Event>, StoreError> {
-    let earlier = |column: Column| ("earlier", column);
-    // Each column has an index of its own, which one subquery with OR would not use.
-    let earlier_waits = |same: Column| {
-        Query::select()
-            .column(earlier(Column::Id))
-            .from_as(Entity, "earlier")
-            .and_where(Expr::col(earlier(Column::WebhookId)).eq(webhook_id))
-            .and_where(Expr::col(earlier(same)).is_not_null())
-            .and_where(db.bytewise(earlier(same)).eq(db.bytewise((Entity, same))))
-            .and_where(Expr::col(earlier(Column::Id)).lt(Column::Id.into_expr()))
-            .and_where(Expr::col(earlier(Column::NextAttemptAtMs)).is_not_null())
-            .take()
-    };
-    let next = Entity::find()
-        .filter(Column::WebhookId.eq(webhook_id))
-        .filter(is_due(db))
-        .filter(Expr::not_exists(earlier_waits(Column::ReservationId)))
-        .filter(Expr::not_exists(earlier_waits(Column::ClientReference)))
-        .order_by_asc(Column::NextAttemptAtMs)
-        .limit(clamp_limit(limit as u64))
-        .lock_with_behavior(LockType::Update, LockBehavior::SkipLocked);
-    let mut take = Entity::update_many()
-        .col_expr(Column::Attempts, Expr::col(Column::Attempts).add(1_i64))
-        .col_expr(Column::NextAttemptAtMs, db.now().add(hold_ms))
-        .filter(is_chosen())
-        .filter(is_due(db))
-        .into_query();
-    let named = |value: Expr, name: &'static str| {
-        value.binary(sea_orm::sea_query::BinOper::As, Expr::col(name))
-    };
-    take.returning(Query::returning().exprs([
-        Expr::col(Asterisk),
-        named(Expr::val(""), "account"),
-        named(db.now(), "now_ms"),
-    ]));
-    db.execute_returning("take events", &take.with(chosen_ids_cte(next))).await
+    let limit = i64::try_from(limit).unwrap_or(i64::MAX);
+    let values = vec![webhook_id.into(), hold_ms.into(), limit.into()];
+    let rows = db.in_index_order().write(&TAKE, values).await?;
+    rows.iter().map(|row| Ok(Event::from_query_result(row, "")?)).collect()
 }
 
-/// A `column` of the first waiting event of the `order`, or else of the `reservation`, for which
-/// `also` holds.
+/// Returns a subquery for a `column` of the first waiting event that meets `condition` and has
+/// `value` in the column `group`.
 ///
-/// A session of PostgreSQL keeps a plan that it made while the table was empty. With `=` in place
-/// of the range, that plan may read all waiting events in the order of their ids.
-fn first_pending_event_sql(column: &str, also: &str, order: &str, reservation: &str) -> String {
-    let first = [("client_reference", order), ("reservation_id", reservation)].map(|(name, same)| {
-        format!(
-            "(SELECT {column} FROM webhook_event WHERE {also} AND next_attempt_at_ms IS NOT NULL \
-             AND {name} IS NOT NULL AND {name}{{by_bytes}} BETWEEN {same} AND {same} \
-             ORDER BY {name}{{by_bytes}}, id LIMIT 1)"
-        )
-    });
-    format!("coalesce({})", first.join(", "))
+/// With `=` instead of the range, PostgreSQL would drop `group` from the order, and could read all
+/// waiting events by their ids.
+fn first_of_group_sql(column: &str, condition: &str, group: &str, value: &str) -> String {
+    format!(
+        "(SELECT {column} FROM webhook_event WHERE {condition} AND next_attempt_at_ms IS NOT NULL \
+         AND {group} IS NOT NULL AND {group}{{by_bytes}} BETWEEN {value} AND {value} \
+         ORDER BY {group}{{by_bytes}}, id LIMIT 1)"
+    )
 }
 
-/// The condition that the id is one of `ids`, for PostgreSQL and for SQLite. With `IN`, such a plan
-/// may begin with all events.
-fn id_in_sql(ids: &str) -> [String; 2] {
-    [format!("id = ANY (ARRAY({ids}))"), format!("id IN ({ids})")]
+/// Like [`first_of_group_sql`], for the events of an order, or else for those of a reservation.
+fn first_pending_event_sql(
+    column: &str,
+    condition: &str,
+    order: &str,
+    reservation: &str,
+) -> String {
+    let first = [("client_reference", order), ("reservation_id", reservation)]
+        .map(|(group, value)| first_of_group_sql(column, condition, group, value));
+    format!("coalesce({})", first.join(", "))
 }
 
 statement!(POSTPONE as Sql, {
@@ -151,7 +144,8 @@ pub async fn postpone_blocked_events(
     limit: u32,
     hold_ms: i64,
 ) -> Result<u64, StoreError> {
-    db.execute(&POSTPONE, vec![webhook_id.into(), hold_ms.into(), i64::from(limit).into()]).await
+    let values = vec![webhook_id.into(), hold_ms.into(), i64::from(limit).into()];
+    db.in_index_order().execute(&POSTPONE, values).await
 }
 
 /// Records the answers to attempts, all in one commit. An event that was taken, sent again or given
@@ -188,7 +182,7 @@ pub async fn answered(
     let done: Vec<_> = done.collect();
     let mut batches = vec![ANSWERED.batch(db.backend(), answers.into_iter().map(values).collect())];
     batches.extend((!done.is_empty()).then(|| RESUME.batch(db.backend(), done)));
-    db.write_batches(batches).await.map(|_| ())
+    db.in_index_order().write_batches(batches).await.map(|_| ())
 }
 
 // After an event is sent again, its attempts are counted anew. So their number does not tell them
@@ -210,7 +204,8 @@ statement!(ANSWERED as BatchSql<6>, {
     BatchSql::new("note answers", columns, update, update)
 });
 
-// An event that is sent again may be done before the time to which the next one was postponed.
+// Makes the event behind a finished one due now. It was postponed until the next attempt of that
+// event, which an operator may have sent earlier.
 statement!(RESUME as BatchSql<4>, {
     let columns = [
         ("done_id", ColumnType::Number),

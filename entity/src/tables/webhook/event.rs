@@ -97,12 +97,12 @@ pub(super) fn is_pending() -> Expr {
 }
 
 /// The databases take a signed `LIMIT`.
-pub(super) fn clamp_limit(limit: u64) -> u64 {
+fn clamp_limit(limit: u64) -> u64 {
     Ord::min(limit, i64::MAX.unsigned_abs())
 }
 
 /// Chooses the events for a statement that changes those for which [`is_chosen`] holds.
-pub(super) fn chosen_ids_cte(events: Select<Entity>) -> WithClause {
+fn chosen_ids_cte(events: Select<Entity>) -> WithClause {
     let mut chosen = CommonTableExpression::new();
     // PostgreSQL may run a plain subquery once per row, and so exceed its `LIMIT`.
     chosen
@@ -203,6 +203,7 @@ pub async fn oldest_waiting_ms(db: &Database) -> Result<Option<i64>, StoreError>
         .order_by_asc(Column::Id)
         .limit(1);
     Ok(db
+        .in_index_order()
         .select("oldest waiting event", &query.into_query())
         .await?
         .first()

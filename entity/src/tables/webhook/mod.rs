@@ -7,7 +7,8 @@ pub mod event;
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::{ExprTrait as _, Query, SelectStatement};
 use sea_orm::{
-    FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _, Select, UpdateMany,
+    FromQueryResult, Iterable as _, QueryOrder as _, QuerySelect as _, QueryTrait as _, Select,
+    UpdateMany,
 };
 
 #[doc(hidden)]
@@ -132,7 +133,7 @@ pub async fn create(
             i64::from(allows_private).into(),
             db.now(),
         ])
-        .returning_all();
+        .returning(Query::returning().columns(Column::iter()));
     Ok(db
         .execute_returning::<Model>("create webhook", &insert)
         .await?

@@ -153,15 +153,9 @@ async fn find_by_order_number(
 ) -> Result<ReservationDetail, Box<dyn Error>> {
     const NOT_FOUND_MESSAGE: &str = "there is no reservation with this id or order number";
     let number = search_text(number).map_err(|_| NOT_FOUND_MESSAGE)?;
-    let SearchMatches { items, unsent, .. } = operator.search(&number).await?;
-    let with = |number: &str| -> Vec<_> {
-        items.iter().filter(|one| one.has_order(number)).map(|one| &*one.reservation.id).collect()
-    };
-    let mut found = with(&number);
-    if found.is_empty() {
-        found = with(&format!("#{number}"));
-    }
-    match &found[..] {
+    let matches = operator.search_order(&number).await?;
+    let unsent = &matches.unsent;
+    match &matches.ids_of_order(&number)[..] {
         [] => Err(unsent
             .as_ref()
             .map_or_else(|| NOT_FOUND_MESSAGE.into(), describe_unsent_order)
