@@ -16,6 +16,19 @@ pub struct Arguments {
     /// Expired keys; 0 skips this part
     #[arg(long, default_value = "150000")]
     pub expired: usize,
+    /// Events of a burst after a quiet week, on PostgreSQL; 0 skips this part
+    #[arg(long, default_value = "2000")]
+    pub burst: usize,
+    /// How often each burst is measured
+    #[arg(long, default_value = "3")]
+    pub rounds: std::num::NonZeroUsize,
+    /// Bookings whose size on the disk is measured; 0 skips this part
+    #[arg(long, default_value = "3000")]
+    pub sizes: usize,
+    /// Seconds in which the write-ahead log of an idle server is measured; 0 skips this part
+    // The default ends just before the fourth large test write.
+    #[arg(long, default_value = "178")]
+    pub idle: usize,
     /// Live requests per second
     #[arg(long, default_value = "50", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub rate: u64,

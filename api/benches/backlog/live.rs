@@ -9,6 +9,8 @@ use tokio::sync::Mutex;
 use crate::common::reply::Reply;
 use crate::common::wire::{HttpConnection, UnframedBody};
 
+pub const BODY: &str = r#"{"item_code":"ROOM-101","quantity":1,"reserved_by":"taro"}"#;
+
 static KEYS: AtomicU64 = AtomicU64::new(0);
 
 /// The latencies and failures of the requests in one period.
@@ -103,12 +105,28 @@ async fn send(port: u16, rate: u64, stopped: Arc<AtomicBool>) -> LatencyStats {
 
 /// Creates a reservation under this key and returns the status.
 pub async fn exchange(wire: &mut HttpConnection, key: &str) -> u16 {
-    const BODY: &str = r#"{"item_code":"ROOM-101","quantity":1,"reserved_by":"taro"}"#;
+    post(wire, key, "", BODY).await
+}
+
+/// Like [`exchange`], with further lines of the head and any body.
+pub async fn post(wire: &mut HttpConnection, key: &str, headers: &str, body: &str) -> u16 {
     let request = format!(
         "POST /reservations HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n\
-         Idempotency-Key: \"{key}\"\r\nContent-Length: {}\r\n\r\n{BODY}",
-        BODY.len()
+         {headers}Idempotency-Key: \"{key}\"\r\nContent-Length: {}\r\n\r\n{body}",
+        body.len()
     );
     wire.write(request.as_bytes()).await.expect("the request is sent");
     Reply::new(wire.read(UnframedBody::Empty).await.expect("a response")).status
+}
+
+/// Sends `count` requests over 16 connections. `send` gets the number of each.
+pub async fn send_all(port: u16, count: usize, send: impl AsyncFn(&mut HttpConnection, usize)) {
+    const CALLERS: usize = 16;
+    let caller = async |first| {
+        let mut wire = HttpConnection::connect(port).await.expect("a connection to the server");
+        for number in (first..count).step_by(CALLERS) {
+            send(&mut wire, number).await;
+        }
+    };
+    futures_util::future::join_all((0..CALLERS).map(caller)).await;
 }

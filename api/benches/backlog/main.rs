@@ -1,6 +1,7 @@
 //! Measures how fast a large backlog is cleared, and what it costs live requests. One backlog is
 //! stale leases after an outage of the booking system, the other is expired keys. Each run also
 //! measures live requests without the backlog, so the ratio is comparable between machines.
+//! Further parts measure a burst after a quiet week, and the use of the disk.
 //!
 //! `make backlog` runs it. `docs/reference/benchmarks.md` explains the tables.
 #![allow(
@@ -11,8 +12,10 @@
 )]
 
 mod arguments;
+mod burst;
 #[path = "../../tests/common/mod.rs"]
 mod common;
+mod disk;
 mod expired;
 mod leases;
 mod live;
@@ -30,9 +33,12 @@ use tempfile::TempDir;
 const CALL_TIME: Duration = Duration::from_millis(20);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum BacklogKind {
+enum Part {
     Leases,
     Expired,
+    Burst,
+    Sizes,
+    Idle,
 }
 
 fn main() {
@@ -52,8 +58,11 @@ async fn run(arguments: &Arguments) {
         println!("{name}={value}");
     }
     for (part, head, rows) in [
-        (BacklogKind::Leases, leases::HEAD, arguments.leases),
-        (BacklogKind::Expired, expired::HEAD, arguments.expired),
+        (Part::Leases, leases::HEAD, arguments.leases),
+        (Part::Expired, expired::HEAD, arguments.expired),
+        (Part::Burst, burst::HEAD, arguments.burst),
+        (Part::Sizes, disk::SIZES_HEAD, arguments.sizes),
+        (Part::Idle, disk::IDLE_HEAD, arguments.idle),
     ] {
         if rows == 0 {
             continue;
@@ -63,8 +72,11 @@ async fn run(arguments: &Arguments) {
             let folder = TempDir::with_prefix("reservation-bench-").expect("a folder");
             let store = Store::create(engine, folder.path()).await;
             match part {
-                BacklogKind::Leases => leases::measure(arguments, &store, folder.path()).await,
-                BacklogKind::Expired => expired::measure(arguments, &store, folder.path()).await,
+                Part::Leases => leases::measure(arguments, &store, folder.path()).await,
+                Part::Expired => expired::measure(arguments, &store, folder.path()).await,
+                Part::Burst => burst::measure(arguments, &store, folder.path()).await,
+                Part::Sizes => disk::measure_sizes(arguments, &store, folder.path()).await,
+                Part::Idle => disk::measure_idle(arguments, &store, folder.path()).await,
             }
             store.remove().await;
         }

@@ -36,7 +36,7 @@ impl<'a> ProcessSetup<'a> {
 
     /// Starts the server and waits until it accepts connections.
     pub async fn api(&self, settings: &[(&str, &str)]) -> Process {
-        let process = self.start("api", settings);
+        let process = self.start("api", &[], settings);
         while tokio::net::TcpStream::connect(("127.0.0.1", process.port)).await.is_err() {
             assert!(
                 !process.process.has_exited(),
@@ -50,17 +50,26 @@ impl<'a> ProcessSetup<'a> {
 
     /// Starts a separate scheduler.
     pub fn jobs(&self, settings: &[(&str, &str)]) -> Process {
-        self.start("jobs", settings)
+        self.start("jobs", &[], settings)
     }
 
-    fn start(&self, name: &'static str, more: &[(&str, &str)]) -> Process {
+    /// Runs one job once, and waits for its end.
+    pub async fn run_job(&self, job: &str) {
+        let Process { process, .. } = self.start("jobs", &["--once", "--job", job], &[]);
+        while !process.has_exited() {
+            tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+        }
+    }
+
+    fn start(&self, name: &'static str, arguments: &[&str], more: &[(&str, &str)]) -> Process {
         let (port, mut settings) = (free_port(), self.settings.clone());
         settings.extend(more.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
         if name == "api" {
             settings.insert("LISTEN".into(), format!("127.0.0.1:{port}"));
         }
-        let program =
+        let mut program =
             Program::new(process::binary(name), settings, self.folder, &format!("{name}-{port}"));
+        program.arguments = arguments.iter().map(|&argument| argument.to_owned()).collect();
         Process { port, process: process::Process::start(program) }
     }
 }

@@ -21,6 +21,11 @@ impl Store {
         Self(Database::create(engine, folder).await)
     }
 
+    /// Copies a PostgreSQL database with its statistics. Its counts of reads begin at zero.
+    pub async fn copy(&self) -> Self {
+        Self(self.0.copy().await)
+    }
+
     /// The number of unsettled keys that were created until `until_ms`.
     pub async fn unsettled(&self, until_ms: i64) -> i64 {
         let states = "state IN ('in_progress', 'outcome_unknown')";
