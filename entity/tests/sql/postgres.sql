@@ -78,7 +78,7 @@ UPDATE idempotency_key
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = NULL, next_look_at_ms = NULL
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
-  AND state IN ('in_progress')
+  AND (state IN ('in_progress')) IS TRUE
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (SELECT 1 FROM reservation
   WHERE reservation.account COLLATE "C" = idempotency_key.account
@@ -95,7 +95,7 @@ UPDATE idempotency_key
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = NULL, unsent_failed_at_ms = NULL, parked_at_ms = NULL
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
-  AND state IN ('released')
+  AND (state IN ('released')) IS TRUE
   AND (expires_at_ms IS NULL OR expires_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
   AND CASE WHEN $5 IS NULL THEN true ELSE order_is_open(idempotency_key.digest) END
   AND (SELECT 1 FROM reservation
@@ -250,24 +250,24 @@ UPDATE idempotency_key
 -- entity::lifecycle::expire::EXPIRE
 DELETE FROM idempotency_key
   WHERE ctid = ANY (ARRAY(SELECT ctid FROM idempotency_key
-  WHERE state IN ('completed', 'released')
+  WHERE (state IN ('completed', 'released')) IS TRUE
   AND expires_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY expires_at_ms LIMIT $1 FOR UPDATE SKIP LOCKED))
-  AND state IN ('completed', 'released')
-  AND expires_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND ((state IN ('completed', 'released')) IS TRUE
+  AND expires_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
   AND (SELECT set_config('synchronous_commit', 'off', true)) = 'off';
 
 -- entity::lifecycle::expire::EXPIRE_ONE
 DELETE FROM idempotency_key
   WHERE digest = $1
-  AND state IN ('completed', 'released')
-  AND expires_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint;
+  AND (state IN ('completed', 'released')) IS TRUE
+  AND (expires_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE;
 
 -- entity::lifecycle::final_check::CONFIRM_ABSENCE
 UPDATE idempotency_key
   SET next_look_at_ms = NULL, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
-  AND state IN ('released')
+  AND (state IN ('released')) IS TRUE
   AND expires_at_ms IS NULL;
 
 -- entity::lifecycle::final_check::POSTPONE
@@ -275,17 +275,17 @@ UPDATE idempotency_key
   SET next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3, looks = looks + 1
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
-  AND state IN ('released')
+  AND (state IN ('released')) IS TRUE
   AND expires_at_ms IS NULL;
 
 -- entity::lifecycle::final_check::TAKE
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE state IN ('released')
+  WHERE (state IN ('released')) IS TRUE
   AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_look_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $1
   WHERE digest IN (SELECT digest FROM due)
-  AND state IN ('released')
-  AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (state IN ('released')) IS TRUE
+  AND (next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::finalize::CANCEL
@@ -306,32 +306,32 @@ UPDATE idempotency_key
   SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
-  AND state IN ('released');
+  AND (state IN ('released')) IS TRUE;
 
 -- entity::lifecycle::finalize::COMPLETE_LEASED
 UPDATE idempotency_key
   SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
   WHERE digest = $1
   AND lease_token = $2
-  AND state IN ('in_progress', 'outcome_unknown');
+  AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE;
 
 -- entity::lifecycle::finalize::COMPLETE_RESOLVED
 UPDATE idempotency_key
   SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
-  AND state = 'outcome_unknown'
+  AND (state = 'outcome_unknown') IS TRUE
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
-  AND state IN ('in_progress', 'outcome_unknown');
+  AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE;
 
 -- entity::lifecycle::finalize::COMPLETE_UNSENT
 UPDATE idempotency_key
   SET lease_token = NULL, state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
   WHERE digest = $1
   AND reference COLLATE "C" = $2
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt
-  AND state IN ('in_progress', 'outcome_unknown');
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt) IS TRUE
+  AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE;
 
 -- entity::lifecycle::finalize::DELAY
 UPDATE reservation
@@ -343,11 +343,17 @@ UPDATE idempotency_key
   SET lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, lease_ended_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END
   WHERE digest = $1
   AND lease_token = $2
-  AND state IN ('in_progress');
+  AND (state IN ('in_progress')) IS TRUE;
+
+-- entity::lifecycle::lease::OLDEST_UNSENT
+SELECT reference FROM idempotency_key
+  WHERE state = 'in_progress'
+  AND unsent_attempt = attempt
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::lease::RECHECK
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE state IN ('outcome_unknown')
+  WHERE (state IN ('outcome_unknown')) IS TRUE
   AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
   AND parked_at_ms IS NULL
@@ -360,18 +366,18 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
   WHERE digest IN (SELECT digest FROM due)
-  AND state IN ('outcome_unknown')
-  AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (state IN ('outcome_unknown')) IS TRUE
+  AND (next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
   AND parked_at_ms IS NULL
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE
+  AND waiting_key.reference = idempotency_key.reference) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE) IS TRUE
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::lease::RECHECK_WAITING
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE state IN ('outcome_unknown')
+  WHERE (state IN ('outcome_unknown')) IS TRUE
   AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
   AND parked_at_ms IS NULL
@@ -384,18 +390,18 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
   WHERE digest IN (SELECT digest FROM due)
-  AND state IN ('outcome_unknown')
-  AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (state IN ('outcome_unknown')) IS TRUE
+  AND (next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
   AND parked_at_ms IS NULL
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
+  AND waiting_key.reference = idempotency_key.reference) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE) IS TRUE
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE state IN ('in_progress')
+  WHERE (state IN ('in_progress')) IS TRUE
   AND state = 'in_progress'
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (state = 'in_progress'
@@ -406,16 +412,36 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
   WHERE digest IN (SELECT digest FROM due)
-  AND state IN ('in_progress')
-  AND state = 'in_progress'
+  AND (state IN ('in_progress')) IS TRUE
+  AND (state = 'in_progress'
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (state = 'in_progress'
-  AND unsent_attempt = attempt) IS NOT TRUE
+  AND unsent_attempt = attempt) IS NOT TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+
+-- entity::lifecycle::lease::TAKE_OVER_LISTED
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND reference COLLATE "C" = ANY (ARRAY(SELECT json_array_elements_text($4::text::json)))
+  AND (lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND state = 'in_progress'
+  AND unsent_attempt = attempt) IS TRUE ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (reference COLLATE "C" = ANY (ARRAY(SELECT json_array_elements_text($4::text::json)))
+  AND (lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND state = 'in_progress'
+  AND unsent_attempt = attempt) IS TRUE) IS TRUE
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER_UNSENT
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE state IN ('in_progress')
+  WHERE (state IN ('in_progress')) IS TRUE
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND state = 'in_progress'
   AND unsent_attempt = attempt
@@ -426,32 +452,32 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
   WHERE digest IN (SELECT digest FROM due)
-  AND state IN ('in_progress')
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (state IN ('in_progress')) IS TRUE
+  AND (lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND state = 'in_progress'
   AND unsent_attempt = attempt
-  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE
+  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE) IS TRUE
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::order::GIVE_WAY
 DELETE FROM idempotency_key
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
-  AND state IN ('completed', 'released');
+  AND (state IN ('completed', 'released')) IS TRUE;
 
 -- entity::lifecycle::outcomes::MARK_UNKNOWN
 UPDATE idempotency_key
   SET state = 'outcome_unknown', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = looks + 1, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END
   WHERE digest = $1
   AND lease_token = $2
-  AND state IN ('in_progress', 'outcome_unknown');
+  AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE;
 
 -- entity::lifecycle::outcomes::RELEASE
 UPDATE idempotency_key
   SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = 0, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $5
   WHERE digest = $1
   AND lease_token = $2
-  AND state IN ('in_progress', 'outcome_unknown')
+  AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   AND ($6 OR accepted_at_ms IS NULL)
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
@@ -460,20 +486,20 @@ UPDATE idempotency_key
   SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, next_look_at_ms = NULL
   WHERE digest = $1
   AND lease_token = $2
-  AND state IN ('in_progress')
+  AND (state IN ('in_progress')) IS TRUE
   AND operation = 'createReservation';
 
 -- entity::lifecycle::outcomes::UNCLAIM
 DELETE FROM idempotency_key
   WHERE digest = $1
   AND lease_token = $2
-  AND state IN ('in_progress');
+  AND (state IN ('in_progress')) IS TRUE;
 
 -- entity::lifecycle::outcomes::UNCLAIM_AND_TELL
 DELETE FROM idempotency_key
   WHERE digest = $1
   AND lease_token = $2
-  AND (state IN ('in_progress') OR $4)
+  AND ((state IN ('in_progress')) IS TRUE OR $4)
   AND ($3 OR accepted_at_ms IS NULL)
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
@@ -481,7 +507,7 @@ DELETE FROM idempotency_key
 DELETE FROM idempotency_key
   WHERE digest = $1
   AND lease_token = $2
-  AND state IN ('in_progress')
+  AND (state IN ('in_progress')) IS TRUE
   AND NOT (operation = 'createReservation'
   AND EXISTS (SELECT 1 FROM webhook
   WHERE webhook.account = idempotency_key.account))
@@ -622,7 +648,7 @@ UPDATE idempotency_key
   SET next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
-  AND state = 'outcome_unknown'
+  AND (state = 'outcome_unknown') IS TRUE
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint);
 
 -- entity::lifecycle::resolve::RELEASE
@@ -630,9 +656,9 @@ UPDATE idempotency_key
   SET state = 'released', lease_until_ms = NULL, looks = 0, parked_at_ms = NULL, unchecked_refusal = NULL, maybe_sent_until_ms = NULL, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
-  AND state = 'outcome_unknown'
+  AND (state = 'outcome_unknown') IS TRUE
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
-  AND state IN ('in_progress', 'outcome_unknown')
+  AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::shared_write::completion::COMPLETE_BATCH
@@ -640,7 +666,7 @@ WITH batch(leased_digest, leased_token, status, content_type, location, etag, bo
   SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = status, answer_content_type = content_type, answer_location = location, answer_etag = etag, answer_body = body, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retention_ms FROM batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
-  AND state IN ('in_progress', 'outcome_unknown')
+  AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   RETURNING leased_digest, leased_token, reservation_id, account, created_at_ms), booked AS (INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras)
   SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras FROM completed JOIN batch USING (leased_digest, leased_token)
   WHERE true
@@ -652,7 +678,7 @@ WITH batch(leased_digest, leased_token, status, content_type, location, etag, bo
   SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = status, answer_content_type = content_type, answer_location = location, answer_etag = etag, answer_body = body, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retention_ms FROM set_config('lock_timeout', '1s', true), batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
-  AND state IN ('in_progress', 'outcome_unknown')
+  AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   RETURNING leased_digest, leased_token, reservation_id, account, created_at_ms), booked AS (INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras)
   SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras FROM completed JOIN batch USING (leased_digest, leased_token)
   WHERE true
@@ -717,7 +743,7 @@ WITH batch(leased_digest, leased_token, lease_ms) AS (SELECT item.* FROM set_con
   AND lease_token = leased_token
   AND lease_until_ms IS NOT NULL
   AND lease_ended_at_ms IS NULL
-  AND state IN ('in_progress', 'outcome_unknown')
+  AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   RETURNING digest, lease_token;
 -- for one row
 WITH batch(leased_digest, leased_token, lease_ms) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint) UPDATE idempotency_key
@@ -726,7 +752,7 @@ WITH batch(leased_digest, leased_token, lease_ms) AS NOT MATERIALIZED (SELECT $1
   AND lease_token = leased_token
   AND lease_until_ms IS NOT NULL
   AND lease_ended_at_ms IS NULL
-  AND state IN ('in_progress', 'outcome_unknown')
+  AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   RETURNING digest, lease_token;
 
 -- entity::lifecycle::unsent::NOTE_ITEM
@@ -740,7 +766,7 @@ WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leav
   SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
-  AND state IN ('in_progress')
+  AND (state IN ('in_progress')) IS TRUE
   AND coalesce(unsent_version, 0) <= new_version
   AND CASE WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE (SELECT 1 FROM closed_order
   WHERE closed_order.digest = leased_digest) IS NULL END
@@ -750,7 +776,7 @@ WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leav
   SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM set_config('lock_timeout', '1s', true), batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
-  AND state IN ('in_progress')
+  AND (state IN ('in_progress')) IS TRUE
   AND coalesce(unsent_version, 0) <= new_version
   AND CASE WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE (SELECT 1 FROM closed_order
   WHERE closed_order.digest = leased_digest) IS NULL END
@@ -874,13 +900,6 @@ SELECT string_agg(id || $3 || coalesce(client_reference, '') || $3 || replace(bo
   WHERE id COLLATE "C" >= $1
   AND id COLLATE "C" < $2;
 
--- entity::tables::attempt_journal::DELETE
-WITH due AS MATERIALIZED (SELECT id FROM attempt_journal AS old
-  WHERE at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $1
-  AND NOT EXISTS (SELECT 1 FROM idempotency_key
-  WHERE idempotency_key.reference COLLATE "C" = old.reference) ORDER BY at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) DELETE FROM attempt_journal
-  WHERE id IN (SELECT id FROM due);
-
 -- entity::tables::attempt_journal::WRITE
 WITH batch(tie, reference, attempt, what, result, status, duration_ms, ended_ms_ago, worker, request, unclaimed_digest) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::bigint[], $7::bigint[], $8::bigint[], $9::text[], $10::text[], $11::bytea[]) AS item) INSERT INTO attempt_journal (id, reference, attempt, what, result, status, duration_ms, at_ms, worker, request_id, unclaimed) OVERRIDING SYSTEM VALUE
   SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint * 1000000 + tie, reference, attempt, what, result, status, duration_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint - ended_ms_ago, worker, request, unclaimed_digest FROM batch;
@@ -890,12 +909,12 @@ WITH batch(tie, reference, attempt, what, result, status, duration_ms, ended_ms_
 
 -- entity::tables::booking_reference::DELETE
 DELETE FROM booking_reference
-  WHERE id IN (SELECT id FROM booking_reference AS old
-  WHERE created_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $1
-  AND NOT EXISTS (SELECT 1 FROM reservation
-  WHERE reservation.id COLLATE "C" = old.reservation_id)
-  AND NOT EXISTS (SELECT 1 FROM idempotency_key
-  WHERE idempotency_key.reference COLLATE "C" = old.reservation_id) LIMIT $2);
+  WHERE id = ANY (ARRAY(SELECT id FROM booking_reference
+  WHERE id = ANY (ARRAY(SELECT json_array_elements_text($1::text::json)::bigint)) FOR UPDATE SKIP LOCKED))
+  AND ((SELECT 1 FROM reservation
+  WHERE reservation.id COLLATE "C" = booking_reference.reservation_id) IS NULL
+  AND (SELECT 1 FROM idempotency_key
+  WHERE idempotency_key.reference COLLATE "C" = booking_reference.reservation_id) IS NULL) IS TRUE;
 
 -- entity::tables::booking_reference::NOTE
 INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) OVERRIDING SYSTEM VALUE
@@ -915,6 +934,14 @@ INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) OVE
   WHERE reference COLLATE "C" = $2
   AND attempt = $3
   AND state = 'released' FOR UPDATE;
+
+-- entity::tables::booking_reference::ORPHANS
+SELECT id FROM booking_reference
+  WHERE created_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $1
+  AND (SELECT 1 FROM reservation
+  WHERE reservation.id COLLATE "C" = booking_reference.reservation_id) IS NULL
+  AND (SELECT 1 FROM idempotency_key
+  WHERE idempotency_key.reference COLLATE "C" = booking_reference.reservation_id) IS NULL LIMIT $2;
 
 -- entity::tables::booking_system::MOVE
 INSERT INTO booking_system (id, origin, mapping) VALUES (1, $1, $2)
@@ -979,6 +1006,50 @@ DELETE FROM broken_promise
 INSERT INTO broken_promise (digest, account, operation, reference, attempt, reservation_id, item_code, client_reference, order_digest, claimed_at_ms, broken_at_ms) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
   ON CONFLICT (digest) DO UPDATE
   SET reference = $4, attempt = $5, reservation_id = $6, item_code = $7, client_reference = $8, order_digest = $9, claimed_at_ms = $10, broken_at_ms = excluded.broken_at_ms;
+
+-- entity::tables::call_log_cleanup::DELETE_ORPHANS
+DELETE FROM attempt_journal
+  WHERE id = ANY (ARRAY(SELECT id FROM attempt_journal
+  WHERE id = ANY (ARRAY(SELECT json_array_elements_text($1::text::json)::bigint)) FOR UPDATE SKIP LOCKED))
+  AND ((SELECT 1 FROM idempotency_key
+  WHERE idempotency_key.reference COLLATE "C" = attempt_journal.reference) IS NULL) IS TRUE;
+
+-- entity::tables::call_log_cleanup::DELETE_SURPLUS
+DELETE FROM attempt_journal
+  WHERE id = ANY (ARRAY(SELECT id FROM attempt_journal
+  WHERE id = ANY (ARRAY(SELECT json_array_elements_text($1::text::json)::bigint)) FOR UPDATE SKIP LOCKED))
+  AND (true) IS TRUE;
+
+-- entity::tables::call_log_cleanup::LONG_LOGS
+WITH candidate AS MATERIALIZED (SELECT DISTINCT reference FROM (SELECT reference FROM idempotency_key
+  WHERE state = 'in_progress' UNION ALL
+  SELECT reference FROM idempotency_key
+  WHERE state = 'outcome_unknown' UNION ALL
+  SELECT reference FROM idempotency_key
+  WHERE next_look_at_ms IS NOT NULL UNION ALL
+  SELECT reference || '' FROM attempt_journal
+  WHERE at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $1) AS found)
+  SELECT reference FROM candidate
+  WHERE CASE WHEN (SELECT 1 FROM idempotency_key
+  WHERE idempotency_key.reference COLLATE "C" = candidate.reference) IS NULL THEN false ELSE (SELECT 1 FROM attempt_journal
+  WHERE attempt_journal.reference = candidate.reference LIMIT 1 OFFSET 250) IS NOT NULL END;
+
+-- entity::tables::call_log_cleanup::ORPHANS
+SELECT id, at_ms FROM attempt_journal
+  WHERE at_ms >= $1
+  AND at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $2
+  AND (SELECT 1 FROM idempotency_key
+  WHERE idempotency_key.reference COLLATE "C" = attempt_journal.reference) IS NULL ORDER BY at_ms LIMIT $3;
+
+-- entity::tables::call_log_cleanup::SURPLUS
+WITH log AS MATERIALIZED (SELECT id, request_id, result = 'waits for approval' AS is_pending FROM attempt_journal
+  WHERE reference = $1)
+  SELECT coalesce(string_agg(CAST(id AS text), ' '), '') FROM (SELECT id FROM log
+  WHERE id > (SELECT id FROM log ORDER BY id LIMIT 1 OFFSET 50 - 1)
+  AND id < (SELECT id FROM log ORDER BY id DESC LIMIT 1 OFFSET 200 - 1)
+  AND request_id IS NULL
+  AND id <> (SELECT coalesce(min(id), 0) FROM log
+  WHERE is_pending) LIMIT 500000) AS surplus;
 
 -- entity::tables::change_history::FORGET_CHANGE
 UPDATE reservation
@@ -1202,6 +1273,27 @@ WITH batch(done_id, its_webhook, its_reservation, its_order) AS NOT MATERIALIZED
   AND attempts = 0
   AND coalesce(next_attempt_at_ms, 0) > (extract(epoch FROM statement_timestamp()) * 1000)::bigint;
 
+-- entity::tables::webhook::delivery::TAKE
+UPDATE webhook_event
+  SET attempts = attempts + 1, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  WHERE id = ANY (ARRAY(SELECT id FROM webhook_event AS due
+  WHERE webhook_id = $1
+  AND next_attempt_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND coalesce((SELECT id FROM webhook_event
+  WHERE webhook_id = $1
+  AND next_attempt_at_ms IS NOT NULL
+  AND reservation_id IS NOT NULL
+  AND reservation_id COLLATE "C" BETWEEN due.reservation_id
+  AND due.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1), due.id) = due.id
+  AND coalesce((SELECT id FROM webhook_event
+  WHERE webhook_id = $1
+  AND next_attempt_at_ms IS NOT NULL
+  AND client_reference IS NOT NULL
+  AND client_reference COLLATE "C" BETWEEN due.client_reference
+  AND due.client_reference ORDER BY client_reference COLLATE "C", id LIMIT 1), due.id) = due.id ORDER BY next_attempt_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED))
+  AND (next_attempt_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
+  RETURNING id, webhook_id, event_type, operation, reservation_id, key_id, client_reference, created_at_ms, attempts, next_attempt_at_ms, delivered_at_ms, last_answer, '' AS account, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+
 -- entity::tables::withdrawal::END
 DELETE FROM withdrawal
   WHERE reservation_id = $1
@@ -1211,11 +1303,11 @@ DELETE FROM withdrawal
 INSERT INTO withdrawal (reservation_id, account, wished_at_ms, next_check_at_ms) VALUES ($1, $2, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3)
   ON CONFLICT (reservation_id) DO UPDATE
   SET wished_at_ms = excluded.wished_at_ms
-  RETURNING *;
+  RETURNING reservation_id, account, wished_at_ms, next_check_at_ms;
 
 -- entity::tables::withdrawal::TAKE
 WITH due AS MATERIALIZED (SELECT reservation_id FROM withdrawal
   WHERE next_check_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_check_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) UPDATE withdrawal
   SET next_check_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $1 + CASE WHEN wished_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 600000 THEN 60000 ELSE ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - wished_at_ms) / 10 END
   WHERE reservation_id IN (SELECT reservation_id FROM due)
-  RETURNING *;
+  RETURNING reservation_id, account, wished_at_ms, next_check_at_ms;
