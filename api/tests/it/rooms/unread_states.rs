@@ -42,15 +42,24 @@ async fn lookups_of_an_approved_booking(office: &Office<'_>) -> usize {
 }
 
 async fn an_approved_booking_with_an_id_alone_costs_one_lookup(case: &Case) {
-    assert_eq!(lookups_of_an_approved_booking(&office_with(case, &[ONLY_ID]).await).await, 1);
+    assert_eq!(
+        lookups_of_an_approved_booking(&office_with(case, &[ONLY_ID, NAMES_PENDING]).await).await,
+        1
+    );
 }
 
 async fn an_id_confirms_with_a_condition_or_without_approvals(case: &Case) {
     let condition = ("is = \"booked\"", "is = \"booked\", when = \"= body.state == 'booked'\"");
-    for edit in [condition, ("= row.state", "booked")] {
+    for (edits, warns) in [
+        (&[ONLY_ID, NAMES_PENDING, condition][..], false),
+        (&[ONLY_ID, ("= row.state", "booked")], false),
+        (&[ONLY_ID], true),
+    ] {
         let case = &Case::new(case.engine).await;
-        let office = office_with(case, &[ONLY_ID, edit]).await;
-        assert_eq!(lookups_of_an_approved_booking(&office).await, 0, "{edit:?}");
+        let office = office_with(case, edits).await;
+        assert_eq!(lookups_of_an_approved_booking(&office).await, 0, "{edits:?}");
+        let said = office.service.log() + &office.service.output();
+        assert_eq!(said.contains("a pending one gets 201"), warns, "{said}");
     }
 }
 

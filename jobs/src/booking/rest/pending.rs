@@ -29,28 +29,31 @@ impl Mapping {
         booking: Booking,
         context: &Context<'_>,
     ) -> WriteReply<Created> {
-        if self.has_find() && self.booking.may_be_pending {
-            if context.awaits_decision {
-                return WriteReply::Pending { status, booking, is_shown: false };
-            }
-            // A caller of `BookingSystem` cannot wait. It keeps its result unless the file says
-            // that the system has approvals.
-            if self.booking.names_pending {
-                return WriteReply::Unknown(Fault::Undecided);
-            }
+        if !self.looks_up_new_ids() {
+            WriteReply::Done { status, result: Created::Booked(booking) }
+        } else if context.awaits_decision {
+            WriteReply::Pending { status, booking, is_shown: false }
+        } else {
+            WriteReply::Unknown(Fault::Undecided)
         }
-        WriteReply::Done { status, result: Created::Booked(booking) }
     }
 
-    /// Names a rule that confirms a booking whose state nothing can read.
+    /// A `state` that only passes the system's word on does not count. Without approvals, a lagging
+    /// search or a rounded time would then delay a booking that is confirmed.
+    const fn looks_up_new_ids(&self) -> bool {
+        self.has_find() && self.booking.names_pending
+    }
+
+    /// Names a rule that confirms a booking whose state nothing reads.
     pub(super) fn unread_state_warning(&self) -> Option<MappingError> {
-        if self.has_find() || !self.booking.may_be_pending {
+        if self.looks_up_new_ids() || !self.booking.may_be_pending {
             return None;
         }
         self.create.rules.iter().find_map(|rule| match &rule.meaning {
             RuleMeaning::BookedAs { id, has_condition: false } => Some(id.place.error(
-                "confirms a booking without reading its `state`, so a pending one gets 201; remove \
-                 `id`, or add a `when` that only an approved booking meets",
+                "confirms a booking without reading its `state`, so a pending one gets 201; add a \
+                 `when` that only an approved booking meets, or name `pending` in `state` of a file \
+                 with [find]",
             )),
             _ => None,
         })
