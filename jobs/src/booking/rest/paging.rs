@@ -50,27 +50,33 @@ impl Complete {
         Ok(Self { condition, source, warning: Once::new() })
     }
 
-    fn judge(&self, page: &Page<'_>) -> Verdict {
+    fn judge(&self, page: &Page<'_>, mapping: &Mapping) -> Verdict {
         let with_sign = |sign| CONVENTIONS.iter().filter(move |it| page.sign(it) == Some(sign));
         let is_named = |convention: &Convention| convention.is_named_in(&self.source);
         let further_page = with_sign(PageSign::FurtherPage).next();
         // Beside our rows alone, a total may count all bookings of the system, not those found.
         let has_other_rows = page.own_row_count < page.row_count;
-        if has_other_rows && !self.source.eq_ignore_ascii_case("true") {
-            if self.condition.is_literal_true()
-                && let Some(sign) = page.sign_against_literal()
-            {
-                return Verdict::LiteralOverruled(sign);
-            }
-            if let Some(convention) = further_page
-                && page.has_total_above_rows()
-            {
-                return Verdict::Overruled(convention);
-            }
+        if has_other_rows
+            && self.condition.is_literal_true()
+            && let Some(sign) = page.sign_against_literal()
+        {
+            return Verdict::LiteralOverruled(sign);
+        }
+        // A system that filters each page after it has cut it can send an empty first page.
+        let may_hide_rows =
+            has_other_rows || (page.row_count == 0 && !mapping.searches_by_reference());
+        if let Some(convention) = further_page
+            && page.has_total_above_rows()
+            && may_hide_rows
+            && !self.source.eq_ignore_ascii_case("true")
+        {
+            return Verdict::Overruled(convention);
         }
         match further_page {
             Some(_) if with_sign(PageSign::FurtherPage).any(is_named) => Verdict::Believed,
             Some(convention) => Verdict::Doubted(convention),
+            // The bookings of one reference never fill a page.
+            None if mapping.searches_by_reference() => Verdict::Believed,
             None if with_sign(PageSign::LastPage).any(is_named) => Verdict::Believed,
             None => {
                 with_sign(PageSign::LastPage).next().map_or(Verdict::Believed, Verdict::Unproven)
@@ -117,11 +123,9 @@ impl Mapping {
         let headers = &response.scope.json_of("headers");
         let body = response.body.as_ref().unwrap_or(&Value::Null);
         let page = Page { headers, body, row_count, own_row_count };
-        let verdict = complete.judge(&page);
+        let verdict = complete.judge(&page, self);
         match verdict {
             Verdict::Believed => {}
-            // The bookings of one reference never fill a page.
-            Verdict::Unproven(_) if self.searches_by_reference() => {}
             Verdict::Unproven(convention) => {
                 transcript::record_unproven(complete.describe_unread_field(convention));
             }

@@ -69,8 +69,9 @@ async fn a_null_field_counts_except_in_a_search_by_reference(case: &Case) {
 async fn a_next_link_with_a_total_overrules_a_count_of_rows(case: &Case) {
     let system = OwnSystem::start(case, Search).await;
     system.set_paging(json!({"links": {"next": "/2"}, "meta": {"total": 3}}), "");
-    // Without a row of others, the total may count the whole system.
-    system.check_list_by_room(COUNTS_ROWS).await.expect_success();
+    // In an empty search by reference, the total may count the whole system.
+    system.run("booking check", &[(COMPLETE, COUNTS_ROWS)]).await.expect_success();
+    expect_failure(&system.check_list_by_room(COUNTS_ROWS).await, "shows a further page");
     system.set_other_bookings(2);
     let service = system.program("api", &[BY_ROOM, (COMPLETE, COUNTS_ROWS)]).start().await;
     let id = service.post(&case.key(), &request()).await.expect_reserved().id();
