@@ -1,4 +1,4 @@
-//! What `booking check` advises if a rule has matched, but `[booking]` cannot read the response.
+//! What `booking check` advises if the file cannot read a response.
 
 use serde_json::Value;
 
@@ -23,8 +23,12 @@ pub(super) fn for_booked_rule(meaning: &RuleMeaning, response: &Response) {
     if may_wrap_booking && matches!(meaning, RuleMeaning::Booking { row: None }) {
         transcript::print_note(GIVE_ROW);
     }
+    let location = &response.scope.json_of("headers")["location"];
     let id = match &response.body {
         None if response.is_page => "text | trim",
+        None if location.as_str().is_some_and(|url| url.ends_with('/')) => {
+            "(headers.location | split('/'))[-2]"
+        }
         None => "headers.location | split('/') | last",
         Some(body) if is_nested(body) => "body.id",
         Some(_) => "body",
@@ -33,4 +37,15 @@ pub(super) fn for_booked_rule(meaning: &RuleMeaning, response: &Response) {
         "if the response has only an id, give the rule an `id`, such as id = \"= {id}\"; if it is \
          an error, put a rule `refused` with a `when` first"
     ));
+}
+
+pub(super) fn for_response_without_rule(response: &Response) {
+    let status = response.status;
+    transcript::print_note(format_args!("no rule matches status {status} with this body"));
+    if response.is_page && status < 300 {
+        transcript::print_note(
+            "a body that is not JSON needs a rule with a `when`; if it is only an id, add id = \"= \
+             text | trim\"",
+        );
+    }
 }

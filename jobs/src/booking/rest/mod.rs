@@ -373,7 +373,7 @@ impl RestBookingSystem {
             transcript::print_note("default rule for 401: misconfigured");
             return Err(CallFailure::NoEffect(Fault::NotAccepted { status }));
         }
-        transcript::print_note(format_args!("no rule matches status {status} with this body"));
+        advice::for_response_without_rule(&response);
         Err(CallFailure::Unknown(reply.status_fault()))
     }
 

@@ -18,6 +18,7 @@ use crate::support::prelude::*;
 use crate::support::real_systems::Edits;
 use crate::support::service::{Exit, Setup};
 
+const TUTORIAL: &str = include_str!("../../../../../docs/connect/rest.md");
 pub(super) const COMPLETE: &str = "body.results | length <= 1 and not (body.next | default(none))";
 pub(super) const LITERAL: (&str, &str) =
     ("\"= body.results | length <= 1 and not (body.next | default(none))\"", "true");
@@ -41,7 +42,7 @@ impl TutorialFile {
         port: u16,
         edits: Edits<'_>,
     ) -> Setup {
-        let blocks = include_str!("../../../../../docs/connect/rest.md").split("```");
+        let blocks = TUTORIAL.split("```");
         let files = blocks.filter_map(|block| block.strip_prefix("toml\n"));
         let mut text =
             files.filter(|it| it.starts_with("format")).nth(self as usize).unwrap().to_owned();

@@ -6,6 +6,7 @@ use crate::support::prelude::*;
 
 tests!(sqlite [
     a_refusal_needs_no_readable_text,
+    the_rule_for_errors_with_200_lets_a_null_error_pass,
     the_check_sends_only_a_start_to_a_system_without_an_end,
     the_check_advises_id_or_row_as_the_response_needs,
     the_check_names_the_cancellations_that_it_cannot_verify,
@@ -14,7 +15,7 @@ tests!(sqlite [
 
 async fn a_refusal_needs_no_readable_text(case: &Case) {
     let system = OwnSystem::start(case, CancelById).await;
-    let service = system.program("api", &[(" | default(text)", "")]).start().await;
+    let service = system.program("api", &[]).start().await;
     for (body, is_shown) in [
         (json!({"detail": "painters"}), true),
         (json!({"error": "painters"}), false),
@@ -29,6 +30,20 @@ async fn a_refusal_needs_no_readable_text(case: &Case) {
     let id = service.post(&case.key(), &request()).await.expect_reserved().id();
     system.state().troubles.push_back(Trouble::Status(400));
     service.delete(&id).await.expect_problem(422, "booking-rejected");
+}
+
+async fn the_rule_for_errors_with_200_lets_a_null_error_pass(case: &Case) {
+    let row =
+        super::TUTORIAL.lines().find(|line| line.starts_with("| sends errors with 200")).unwrap();
+    let rule = row.split('`').nth(1).unwrap().replace("\\|", "|");
+    let system = OwnSystem::start(case, CancelById).await;
+    let rules = format!("{rule}, {{ status = 200");
+    let service = system.program("api", &[("{ status = 201", &rules)]).start().await;
+    for (error, status) in [(json!("full"), 422), (Value::Null, 201)] {
+        let body = json!({"id": 1, "people": 1, "error": error});
+        system.state().troubles.push_back(Trouble::Responds(200, body));
+        assert_eq!(service.post(&case.key(), &request()).await.status, status);
+    }
 }
 
 const CHECK: &str = "booking check --book A";
