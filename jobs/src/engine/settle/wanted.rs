@@ -1,7 +1,7 @@
 //! Reads whether the booking of a creation is still wanted. The release job sends for callers who
 //! have left, and may meet a key whose order was cancelled since, or adopted after a restore.
 
-use entity::lifecycle::OrderId;
+use entity::lifecycle::{LeaseOrigin, OrderId};
 use entity::tables::reservation::{self, Details};
 use entity::tables::withdrawal;
 
@@ -42,7 +42,9 @@ async fn load_send_conditions(
     // order. After a failure, read again: a cancellation during that call could not withdraw the
     // key.
     let is_current = attempt.trigger == Trigger::Request && !attempt.accepted.has_failed();
-    if is_current {
+    // A takeover succeeds for a closed order too, so read if nothing could cancel its booking.
+    let is_takeover = matches!(attempt.origin, LeaseOrigin::TakeOver | LeaseOrigin::Recheck);
+    if is_current && (conditions.can_cancel || !is_takeover) {
         return Ok(conditions);
     }
     let Some(number) = details.client_reference.clone() else {

@@ -17,6 +17,7 @@ tests!(both [
     a_lost_response_is_repeated_and_a_cancellation_is_refused,
     a_refused_repetition_settles_nothing,
     without_cancel_the_release_job_books_no_cancelled_order,
+    without_cancel_a_retry_books_no_cancelled_order,
     without_cancel_a_waiting_request_books_no_cancelled_order,
     with_cancel_a_cancelled_order_is_repeated_and_cancelled,
     without_cancel_a_cancellation_is_refused_after_a_crash,
@@ -122,6 +123,16 @@ async fn without_cancel_the_release_job_books_no_cancelled_order(case: &Case) {
     assert!(listed.stdout.contains("order-1"), "{listed:?}");
     system.run("keys release order-1 --reason absent", &[]).await.expect_success();
     ensure_and_cancel(&service).1.until_final().await.expect_no_content();
+    assert_eq!(system.count(), 0);
+}
+
+async fn without_cancel_a_retry_books_no_cancelled_order(case: &Case) {
+    let system = OwnSystem::start(case, Deduplication).await;
+    let service = cancel_order_after_502(&system, &[]).await;
+    for _ in 0..2 {
+        assert!(!ensure_and_cancel(&service).0.await.is_final());
+        assert_eq!(system.cron(&[]).await, ["outcome_unknown"]);
+    }
     assert_eq!(system.count(), 0);
 }
 
