@@ -64,7 +64,7 @@ export const CAUSES = {
     "the booking waits for approval, and its cancellation does not get through; the service keeps trying",
     "承認待ちの予約をキャンセルできていません。再試行は続けています",
   ],
-  parked: ["the key was parked after a restore, so only a person settles it", "リストア後に保留にしたキーです。担当者が結果を登録してください"],
+  parked: ["the key was parked after a restore or a move, so only a person settles it", "リストアや移行の際に保留にしたキーです。担当者が結果を登録してください"],
   send_again: [
     "its caller must send it again, unless it has done so under another key",
     "別のキーで再送済みでなければ、呼び出し元に再送を依頼してください",

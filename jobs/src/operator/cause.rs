@@ -21,7 +21,10 @@ impl Cause {
     }
 
     pub(super) fn parked() -> Self {
-        Self::new("parked", "the key was parked after a restore, so only a person settles it")
+        Self::new(
+            "parked",
+            "the key was parked after a restore or a move, so only a person settles it",
+        )
     }
 
     pub(super) fn with_value(

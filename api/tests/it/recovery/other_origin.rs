@@ -186,6 +186,8 @@ async fn after_a_move_only_the_newer_bookings_count(case: &Case) {
     let new = case.upstream().await;
     start(case.api(&old)).await.settle(&case.key(), &case.body()).await.expect_reserved();
     let id = crash_after_one_booking(case, &new).await;
+    let returning = patient(case.api(&old)).run().await;
+    assert!(returning.expect_refusal().stderr.contains(DENIED), "{returning:?}");
     // A restart is no move.
     start(case.api(&new)).await;
     expect_only_our_system_works(case, &id, || case.jobs(&old)).await;

@@ -147,7 +147,14 @@ fn after_gaining_lookups(facts: &Facts, earlier: EarlierUse) -> Result<Verdict, 
 /// A server may move to another system, but must not repeat there what the old one may have booked.
 /// It starts during an outage, because it can still replay responses.
 fn at_new_origin(facts: &Facts, origins: Origins) -> Result<Verdict, MissingFact> {
-    Ok(match facts.lookup(Sample::LatestUntilFailure)? {
+    let mut result = facts.lookup(Sample::LatestUntilFailure)?;
+    // A server that returns to the system before the last move still finds the older bookings.
+    if result == FoundOnlyOlder
+        && let denied @ Denied { .. } = facts.lookup(Sample::LatestSinceMove)?
+    {
+        result = denied;
+    }
+    Ok(match result {
         Denied { .. } if facts.contents()?.has_unparked_keys => {
             Refuse(Mismatch::UnparkedKeys(origins))
         }

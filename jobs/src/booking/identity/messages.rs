@@ -9,8 +9,9 @@ const LEAVE_SANDBOX: &str =
     "Stop the server of the sandbox and delete the folder data/, or use another DATABASE_URL";
 const FORCE: &str =
     "run `reservation-ctl booking moved --force --reason ...` with the new settings";
-const SETTLE_OR_PARK: &str = "Settle them with the earlier BOOKING_URL first, or leave them to a \
-     person with `reservation-ctl keys park --reason ...`";
+const SETTLE_OR_PARK: &str = "`reservation-ctl keys park --dry-run` lists them, also released keys \
+     that await their final check. Let the release job settle them with the earlier BOOKING_URL, or \
+     leave them to a person with `reservation-ctl keys park --reason ...`";
 
 /// Why the settings of a process do not fit its database.
 #[derive(Debug, PartialEq, Eq, Error)]

@@ -134,7 +134,15 @@ fn a_server_compares_the_origins() {
         (after_sandbox(failed(OUTAGE)), Refuse(SandboxUnverified(OUTAGE))),
         (moved(Found), Warn(OtherOrigin(origins()))),
         (moved(Empty), Warn(OtherOrigin(origins()))),
-        (moved(FoundOnlyOlder), Warn(MayMissBookings(origins()))),
+        (moved(FoundOnlyOlder).and(LatestSinceMove, Empty), Warn(MayMissBookings(origins()))),
+        (
+            moved(FoundOnlyOlder).and(LatestSinceMove, FoundOnlyOlder),
+            Warn(MayMissBookings(origins())),
+        ),
+        (
+            moved(FoundOnlyOlder).and(LatestSinceMove, denied()).with(UNSETTLED),
+            Refuse(UnparkedKeys(origins())),
+        ),
         (moved(NotAsked), Warn(MayMissBookings(origins()))),
         (moved(failed(OUTAGE)), Warn(MayMissBookings(origins()))),
         (moved(denied()).with(PARKED), Warn(MayMissBookings(origins()))),
