@@ -61,8 +61,10 @@ impl BookingOwners {
     }
 }
 
-/// Gives equal texts for the ids that [`crate::booking::is_same_id`] calls the same.
+/// Gives equal texts for the ids that [`crate::booking::is_same_id`] calls the same. It also
+/// drops spaces around an id, because a system may read `37 ` as 37.
 fn comparable(booking_id: &str) -> String {
+    let booking_id = booking_id.trim();
     if uuid::Uuid::try_parse(booking_id).is_ok() {
         booking_id.to_ascii_lowercase()
     } else {

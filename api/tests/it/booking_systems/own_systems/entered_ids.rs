@@ -43,7 +43,7 @@ async fn the_id_of_a_confirmed_reservation_is_refused(case: &Case) {
     expect_failure(&without_settings.run().await, "BOOKING_URL is not set");
 
     let body =
-        json!({"booking_id": "1", "reason": "seen", "attempt": attempt(&service, &ids[1]).await});
+        json!({"booking_id": "1 ", "reason": "seen", "attempt": attempt(&service, &ids[1]).await});
     let in_console = service.request("POST", &format!("/operator/keys/{}/resolve", ids[1]));
     let refused = in_console.json(&body).unchecked().await;
     assert!(refused.status == 400 && refused.text().contains(&ids[0]), "{refused:?}");
