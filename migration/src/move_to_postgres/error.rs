@@ -57,6 +57,17 @@ pub enum MoveError {
          start the service"
     )]
     Unfinished(Box<Self>),
+    #[error(
+        "{0}; the SQLite database is retired, and its data is not there. Stop every process that \
+         uses the target, save any reservations that it has, create it anew, and repeat this command"
+    )]
+    TargetUsedMeanwhile(Box<Self>),
+    #[error(
+        "the target is empty, and the retired file {} is missing; restore a backup \
+         (docs/operate/backups.md)",
+        .0.display()
+    )]
+    RetiredFileMissing(PathBuf),
 }
 
 impl MoveError {

@@ -25,7 +25,7 @@ use source::Source;
 use table::Table;
 use target::{Content, Target};
 
-use crate::backup::resolve_symlinks;
+use crate::backup::{BackupError, resolve_symlinks};
 use crate::connect::DatabaseLocation;
 use crate::retired::Notice;
 
@@ -88,16 +88,21 @@ impl Move<'_> {
     /// The source may stay locked until the process ends.
     ///
     /// # Errors
-    /// [`MoveError::Unfinished`] if the source is retired. Otherwise it is as usable as before.
+    /// The error says so if the source is retired. Otherwise it is as usable as before.
     pub async fn run(&self) -> Result<Moved, MoveError> {
         let DatabaseLocation::Sqlite(file) = DatabaseLocation::of(self.source_url)? else {
             return Err(MoveError::SourceIsPostgres);
         };
         let path = resolve_symlinks(&file);
         self.move_file(&path).await.map_err(|error| match error {
+            _ if Notice::read(&path).is_none() => error,
             MoveError::OtherTarget(_) => error,
-            _ if Notice::read(&path).is_some() => MoveError::Unfinished(Box::new(error)),
-            _ => error,
+            // Repeating the command does not help in these two cases.
+            MoveError::NotEmpty { .. } => MoveError::TargetUsedMeanwhile(Box::new(error)),
+            MoveError::SourceFile(BackupError::NoDatabase(file)) => {
+                MoveError::RetiredFileMissing(file)
+            }
+            _ => MoveError::Unfinished(Box::new(error)),
         })
     }
 

@@ -62,8 +62,9 @@ fn summary(Moved { target, counts, retired_file, plan }: &Moved) -> String {
         ),
     });
     lines.push(
-        "next, set DATABASE_URL to it for every process and cron line, replace the backup's cron \
-         line, and start the service (docs/operate/scaling.md#move-from-sqlite)"
+        "next, set DATABASE_URL for every process and cron line, with all parameters of --to, and \
+         check it with `keys list`\nthen replace the backup's cron line, and start the service \
+         (docs/operate/scaling.md#move-from-sqlite)"
             .into(),
     );
     if retired_file.exists() {

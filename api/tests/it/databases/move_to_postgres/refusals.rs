@@ -88,8 +88,11 @@ async fn a_retired_source_moves_nowhere_else(case: &Case) {
     let url = case.database.url();
     unfinished.move_to(&url).set("CRASH_AT", "committing:before").run().await;
     assert!(!unfinished.is_live().await && !has_keys(&case.database).await);
+    std::fs::rename(unfinished.file(".retired-1"), unfinished.file(".aside")).unwrap();
+    expect_refusal(unfinished.move_to(&url), "is missing; restore a backup").await;
+    std::fs::rename(unfinished.file(".aside"), unfinished.file(".retired-1")).unwrap();
     finished.expect_move(&case.database).await;
-    expect_refusal(unfinished.move_to(&url), "is not empty").await;
+    expect_refusal(unfinished.move_to(&url), "create it anew").await;
 
     let other_schema = case.database.sibling_url("other").await;
     expect_refusal(finished.move_to(&other_schema), "a second copy could book twice").await;
