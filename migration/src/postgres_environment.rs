@@ -43,6 +43,11 @@ pub(crate) fn password_file_advice(url: &str, error: &sqlx::Error) -> Option<Str
     if !uses_file || !WRONG_PASSWORD.contains(&&*code) {
         return None;
     }
+    if std::env::var_os("PGPASSWORD").is_some() {
+        return Some(
+            "PGPASSWORD is empty, which keeps the password file from being read; unset it".into(),
+        );
+    }
     let (name, file) = match non_empty_env_var("PGPASSFILE") {
         Some(file) => ("the file in PGPASSFILE", PathBuf::from(file)),
         None => {

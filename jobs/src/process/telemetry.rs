@@ -204,9 +204,11 @@ where
 }
 
 /// sqlx logs each malformed line of the password file, and such a line usually has the password.
+/// Its debug events name a file that does not exist, and `PGPASSFILE` may be the password by mistake.
 fn quotes_password_file(event: &Event<'_>) -> bool {
     let metadata = event.metadata();
-    metadata.target().ends_with("::pgpass") && metadata.fields().field("line").is_some()
+    metadata.target().ends_with("::pgpass")
+        && (metadata.fields().field("line").is_some() || *metadata.level() >= Level::DEBUG)
 }
 
 /// `None` if no variable names a collector. Spans are sent by a thread of their own, and dropped if

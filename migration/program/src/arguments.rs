@@ -138,12 +138,13 @@ fn redacted_error_line(error: &clap::Error, command: &Command) -> String {
     let first: Vec<_> =
         text.lines().take_while(|line| !line.trim().is_empty()).map(str::trim).collect();
     let line = first.join(" ").trim_start_matches("error: ").to_owned();
-    // A URL whose flag was forgotten may contain a password.
+    // A URL or a connection string whose flag was forgotten may contain a password.
     if let Some(ContextValue::String(word)) =
         error.get(ContextKind::InvalidArg).or(error.get(ContextKind::InvalidSubcommand))
-        && let Some((scheme, _)) = word.split_once("://")
+        && let Some(end) =
+            ["://", "password="].iter().filter_map(|it| Some(word.find(it)? + it.len())).min()
     {
-        return line.replace(word, &format!("{scheme}://..."));
+        return line.replace(word, &format!("{}...", &word[..end]));
     }
     let (Some(ContextValue::String(name)), Some(ContextValue::String(value))) =
         (error.get(ContextKind::InvalidArg), error.get(ContextKind::InvalidValue))

@@ -34,6 +34,14 @@ async fn a_wrong_password_file_is_explained_and_never_logged(case: &Case) {
         let advice = format!("DATABASE:USER:PASSWORD and mode 0600 (its mode is 0{mode:o})");
         assert!(ended.status == Some(1) && ended.stderr.contains(&advice), "{ended:?}");
     }
+    let url = format!("postgres://app@{}/postgres", server.address());
+    for (name, value, says) in
+        [("PGPASSFILE", "s3cret", "cannot be read"), ("PGPASSWORD", "", "PGPASSWORD is empty")]
+    {
+        let api = case.api(&upstream).set("DATABASE_URL", &url).set("RUST_LOG", "debug");
+        let ended = api.set(name, value).run().await;
+        assert!(ended.stderr.contains(says) && !ended.stderr.contains("s3cret"), "{ended:?}");
+    }
     let without_file = run("app:wrong", "", "text").await;
     assert!(!without_file.expect_refusal().stderr.contains("PGPASSFILE"), "{without_file:?}");
 }

@@ -58,6 +58,7 @@ async fn an_unfit_target_is_refused(case: &Case) {
     expect_refusal(source.move_to(&closed.replace('@', "#@")), "--to cannot be read").await;
     expect_refusal(source.move_to("sqlite://other.db"), "--to must begin with postgres://").await;
     expect_refusal(source.ctl(&format!("database move {closed}")), "unexpected").await;
+    expect_refusal(source.ctl("database move password=s3cret"), "password=...").await;
 
     migrate(case).await;
     let role = case.database.role_url().await;
