@@ -192,7 +192,8 @@ impl Operator {
 
     /// Like [`Operator::search`], but does not scan the reservations if an index finds this order.
     pub(super) async fn search_order(&self, number: &str) -> Result<SearchMatches, OperatorError> {
-        if self.search_exactly(number).await?.ids_of_order(number).is_empty() {
+        // A match after a `#` is not enough, because the scan may find the number with a space.
+        if !self.search_exactly(number).await?.items.iter().any(|one| one.has_order(number)) {
             return self.search(number).await;
         }
         let ids =

@@ -145,6 +145,11 @@ async fn the_desk_finds_a_reading_in_the_metadata_and_an_order_without_its_hash(
     let shown = case.program("jobs").arguments(["reservations", "show", "1042"]).run().await;
     assert!(shown.expect_success().stdout.contains(&read), "{shown:?}");
 
+    let padded = changed(&case.body(), json!({"client_reference": " 1042"}));
+    let padded = service.post(&case.key(), &padded).await.id();
+    let shown = case.program("jobs").arguments(["reservations", "show", "1042"]).run().await;
+    assert!(shown.expect_success().stdout.contains(&padded), "{shown:?}");
+
     let order = json!({"client_reference": "#1043"});
     service.request("POST", "/reservations/cancel").json(&order).await.expect_no_content();
     let closed = desk.call("search", "", Some(json!({"text": "1043"}))).await.json();
