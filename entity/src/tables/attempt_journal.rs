@@ -181,8 +181,7 @@ pub async fn latest(
 }
 
 /// Deletes at most `limit` entries that are older than `retention_ms` and whose key is gone, and
-/// returns their number. Several processes share the work; none waits for rows that another one
-/// deletes.
+/// returns their number. It skips the rows that another process is deleting.
 pub async fn delete_orphaned(
     db: &Database,
     retention_ms: i64,

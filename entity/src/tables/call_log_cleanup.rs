@@ -3,8 +3,6 @@
 
 use std::sync::atomic::{AtomicI64, Ordering};
 
-use sea_orm::DbErr;
-
 use super::attempt_journal::SHOWN_PENDING;
 use crate::database::id_list::delete_by_ids_sql;
 use crate::database::sql::{Sql, statement};
@@ -110,6 +108,26 @@ impl<'a> OrphanSweep<'a> {
 
     /// Deletes at most `limit` entries whose key is gone, and returns their number.
     pub async fn delete_next(&self, limit: u64) -> Result<u64, StoreError> {
+        let mut deleted = 0;
+        // The deletion skips locked rows. Read on, because a short batch would end the pass.
+        while deleted < limit {
+            let from_ms = self.from_ms.load(Ordering::Relaxed);
+            let ids = self.read_next(limit - deleted).await?;
+            let is_last_batch = (ids.len() as u64) < limit - deleted;
+            let count = self.db.delete_by_ids(&DELETE_ORPHANS, &ids).await?;
+            deleted += count;
+            if is_last_batch {
+                break;
+            }
+            // The same read would find the same locked rows. The next run gets this millisecond.
+            if count == 0 {
+                self.from_ms.fetch_max(from_ms + 1, Ordering::Relaxed);
+            }
+        }
+        Ok(deleted)
+    }
+
+    async fn read_next(&self, limit: u64) -> Result<Vec<i64>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let from_ms = self.from_ms.load(Ordering::Relaxed);
         let values = vec![from_ms.into(), self.retention_ms.into(), limit.into()];
@@ -117,7 +135,6 @@ impl<'a> OrphanSweep<'a> {
         if let Some(last) = rows.last() {
             self.from_ms.store(last.try_get("", "at_ms")?, Ordering::Relaxed);
         }
-        let ids: Result<Vec<i64>, DbErr> = rows.iter().map(|row| row.try_get("", "id")).collect();
-        self.db.delete_by_ids(&DELETE_ORPHANS, &ids?).await
+        rows.iter().map(|row| Ok(row.try_get("", "id")?)).collect()
     }
 }

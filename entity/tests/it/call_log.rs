@@ -53,3 +53,18 @@ async fn with_nothing_to_delete_sqlite_needs_no_write_lock() {
     assert_eq!(attempt_journal::delete_orphaned(&fresh.db, 0, 10).await.unwrap(), 0);
     assert_eq!(booking_reference::delete_orphaned(&fresh.db, 0, 10).await.unwrap(), 0);
 }
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_locked_entry_does_not_shorten_a_batch() {
+    let fresh = TestDatabase::postgres().await;
+    add_long_log(&fresh, "gone", 1).await;
+    fresh.raw.execute_unprepared("UPDATE attempt_journal SET at_ms = attempt").await.unwrap();
+    let other = fresh.raw.begin().await.unwrap();
+    let lock = "SELECT 1 FROM attempt_journal WHERE attempt = 100 FOR UPDATE";
+    other.execute_unprepared(lock).await.unwrap();
+    let sweep = call_log_cleanup::OrphanSweep::new(&fresh.db, 0);
+    assert_eq!(sweep.delete_next(100).await.unwrap(), 100);
+    assert_eq!(sweep.delete_next(1000).await.unwrap(), 499);
+    other.rollback().await.unwrap();
+}
