@@ -114,7 +114,7 @@ pub(crate) async fn find_blocker(database_url: &str) -> Option<String> {
     }
 }
 
-/// Returns a sentence that says who keeps a lock that stops writers. Unlike with [`find_blocker`],
+/// Returns a sentence that says who keeps a lock that stops writers. Unlike with `find_blocker`,
 /// nobody has to wait for that lock any more.
 pub async fn find_holder(database_url: &str) -> Option<String> {
     match DatabaseLocation::of(database_url).ok()? {

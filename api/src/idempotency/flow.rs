@@ -1,5 +1,5 @@
 //! Answers a request that uses an idempotency key
-//! (`docs/reference/http-api.md#responses-to-a-keyed-request`). [`try_handle_once`] has the five
+//! (`docs/reference/http-api.md#responses-to-a-keyed-request`). `try_handle_once` has the five
 //! steps, and each step has a file of its own.
 
 use std::sync::Arc;

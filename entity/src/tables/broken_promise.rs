@@ -1,7 +1,7 @@
 //! The table `broken_promise`: the requests with a 202 that were given up. Their callers may never
 //! ask again, and their keys are deleted or expire.
 //!
-//! A row counts only while it [`is_unresolved_sql`]. So an entry goes in the commit that books the
+//! A row counts only while it `is_unresolved_sql`. So an entry goes in the commit that books the
 //! request or closes its order, and no booking pays for that. The cleanup job deletes the row
 //! later.
 

@@ -41,7 +41,7 @@ pub mod row {
         /// Empty if an earlier release wrote the row. The database then takes the reference from
         /// the key.
         pub client_reference: Option<String>,
-        /// [`Extras`] as JSON, if there are any.
+        /// [`Extras`](crate::extras::Extras) as JSON, if there are any.
         pub extras: Option<String>,
         pub booking_id: String,
         pub version: i64,

@@ -27,7 +27,7 @@ pub struct Refusal {
     pub detail: Option<String>,
     /// `None` if the booking system did not say why.
     pub reason: Option<Reason>,
-    /// The words of the booking system, made safe to show ([`sanitize_text`]).
+    /// The words of the booking system, made safe to show (`sanitize_text`).
     pub reason_text: Option<String>,
 }
 

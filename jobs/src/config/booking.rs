@@ -73,6 +73,7 @@ pub struct BookingArgs {
     /// like are ignored
     #[arg(long, env, value_name = "URL", hide_env_values = true)]
     #[arg(value_parser = proxy_url, global = true)]
+    #[expect(rustdoc::bare_urls, reason = "--help prints this comment as it is")]
     pub booking_proxy: Option<Url>,
     /// Proxy for the calls to webhooks on other machines
     #[arg(long, env, value_name = "URL", hide_env_values = true)]

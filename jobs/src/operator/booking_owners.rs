@@ -41,23 +41,20 @@ struct Owners {
 }
 
 impl BookingOwners {
-    /// Refuses a finding whose booking id belongs to another reservation, and names that one.
-    pub(super) fn check(&self, key: &Record, finding: &Finding) -> Result<(), DeclinedAction> {
-        let Some(Assignment { reservation_id, booking_id }) = Assignment::of(key, finding) else {
-            return Ok(());
-        };
-        let Some(owners) = self.0.get(&comparable(booking_id)) else { return Ok(()) };
+    /// Returns the refusal of a finding whose booking id belongs to another reservation.
+    pub(super) fn refusal_of(&self, key: &Record, finding: &Finding) -> Option<DeclinedAction> {
+        let Assignment { reservation_id, booking_id } = Assignment::of(key, finding)?;
+        let owners = self.0.get(&comparable(booking_id))?;
         let is_other = |id: &&String| *id != reservation_id;
         let cause = if let Some(other) = owners.confirmed.iter().find(is_other) {
             let text = format!("the confirmed reservation {other} has this booking id already");
             Cause::with_value("booking_id_taken", other, text)
-        } else if let Some(other) = owners.assigned.iter().find(is_other) {
+        } else {
+            let other = owners.assigned.iter().find(is_other)?;
             let text = format!("the list has this booking id for the reservation {other} too");
             Cause::with_value("booking_id_repeated", other, text)
-        } else {
-            return Ok(());
         };
-        Err(DeclinedAction::with_cause(OperatorError::Taken, cause))
+        Some(DeclinedAction::with_cause(OperatorError::Taken, cause))
     }
 }
 

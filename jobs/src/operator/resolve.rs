@@ -252,7 +252,9 @@ impl Operator {
         owners: &BookingOwners,
     ) -> Result<KeyState, DeclinedAction> {
         let state = self.validate_resolution(seen, finding, force).await?;
-        owners.check(seen, finding)?;
+        if let Some(refusal) = owners.refusal_of(seen, finding) {
+            return Err(refusal);
+        }
         let Some(action) = action else { return Ok(state) };
         if self.store_resolution(seen, finding, action).await? == Transition::NotApplied {
             return Err(OperatorError::Changed.into());

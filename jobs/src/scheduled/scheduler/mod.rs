@@ -4,7 +4,7 @@
 //! fires bursts after a pause, and does not wait for running jobs when it stops. So each job is
 //! wrapped in a [`ScheduledJob`]. Schedules are read in UTC, so no run is lost or repeated when
 //! clocks change. The library would also wait if the wall clock is set back, until that clock has
-//! caught up. So [`start_missed_runs`] starts runs that are late by the steady clock.
+//! caught up. So `start_missed_runs` starts runs that are late by the steady clock.
 
 use std::error::Error;
 use std::future::Future;
