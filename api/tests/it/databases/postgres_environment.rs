@@ -19,7 +19,10 @@ async fn a_wrong_password_file_is_explained_and_never_logged(case: &Case) {
     let run = |login: &str, filter, format| {
         let url = format!("postgres://{login}@{}/postgres", server.address());
         let api = case.api(&upstream).set("DATABASE_URL", url).set("PGPASSFILE", file.display());
-        api.set("RUST_LOG", filter).set("LOG_FORMAT", format).run()
+        api.set("DATABASE_ACQUIRE_TIMEOUT", "30s")
+            .set("RUST_LOG", filter)
+            .set("LOG_FORMAT", format)
+            .run()
     };
     for (content, mode, filter, format) in [
         ("s3cret\n", 0o600, "", "text"),
@@ -39,7 +42,7 @@ async fn a_wrong_password_file_is_explained_and_never_logged(case: &Case) {
         [("PGPASSFILE", "s3cret", "cannot be read"), ("PGPASSWORD", "", "PGPASSWORD is empty")]
     {
         let api = case.api(&upstream).set("DATABASE_URL", &url).set("RUST_LOG", "debug");
-        let ended = api.set(name, value).run().await;
+        let ended = api.set("DATABASE_ACQUIRE_TIMEOUT", "30s").set(name, value).run().await;
         assert!(ended.stderr.contains(says) && !ended.stderr.contains("s3cret"), "{ended:?}");
     }
     let without_file = run("app:wrong", "", "text").await;
