@@ -3,7 +3,8 @@
 
 use std::ops::Range;
 
-use futures_util::TryStreamExt as _;
+use futures_util::stream::FusedStream;
+use futures_util::{StreamExt as _, TryStreamExt as _};
 use sea_orm_migration::sea_orm::sqlx::{self, sqlite::SqliteRow};
 
 use super::source::{Source, rowid};
@@ -57,25 +58,25 @@ async fn copy_table(
     );
     let narrow_columns = target.values(&narrow_columns).await?;
     let total = source.count(table).await?;
-    let mut rows = source.rows(table, "rowid");
-    let mut batch = Batch { table, narrow_columns, bytes: Vec::new(), rows: Vec::new() };
+    let mut rows = source.rows(table, "rowid").fuse();
+    let mut batch = Batch::read(table, &narrow_columns, &mut rows).await?;
     let mut done = 0;
-    while let Some(row) = rows.try_next().await? {
-        batch.push(&row)?;
-        done += 1;
-        if batch.bytes.len() < BATCH_BYTES && done < total {
-            continue;
-        }
-        if let Err(error) = send(target, table, &batch.bytes).await {
+    while !batch.rows.is_empty() {
+        // SQLite reads the next batch while PostgreSQL stores this one.
+        let (sent, next) = tokio::join!(
+            send(target, table, &batch.bytes),
+            Batch::read(table, &narrow_columns, &mut rows)
+        );
+        if let Err(error) = sent {
             drop(rows);
             if is_about_a_value(&error) {
                 batch.send_row_by_row(source, target).await?;
             }
             return Err(MoveError::of_target(error));
         }
-        batch.bytes.clear();
-        batch.rows.clear();
+        done += batch.rows.len();
         report(Progress::Rows { step: "copying", table: &table.name, done, total });
+        batch = next?;
     }
     Ok(())
 }
@@ -83,13 +84,28 @@ async fn copy_table(
 struct Batch<'a> {
     table: &'a Table,
     /// The columns whose integers have four bytes on PostgreSQL.
-    narrow_columns: Vec<String>,
+    narrow_columns: &'a [String],
     bytes: Vec<u8>,
     /// The `rowid` of each row, and its part of `bytes`.
     rows: Vec<(i64, Range<usize>)>,
 }
 
-impl Batch<'_> {
+impl<'a> Batch<'a> {
+    /// The batch is empty after the last row.
+    async fn read(
+        table: &'a Table,
+        narrow_columns: &'a [String],
+        rows: &mut (impl FusedStream<Item = Result<SqliteRow, MoveError>> + Unpin),
+    ) -> Result<Self, MoveError> {
+        let mut batch = Self { table, narrow_columns, bytes: Vec::new(), rows: Vec::new() };
+        while batch.bytes.len() < BATCH_BYTES
+            && let Some(row) = rows.try_next().await?
+        {
+            batch.push(&row)?;
+        }
+        Ok(batch)
+    }
+
     fn push(&mut self, row: &SqliteRow) -> Result<(), MoveError> {
         let start = self.bytes.len();
         self.bytes.extend((self.table.columns.len() as i16).to_be_bytes());

@@ -24,6 +24,10 @@ use crate::sqlite_files::{Identity, find_unusable_file, identity, with_temporary
 /// SQLite reads so many rows ahead. A row may have 200 KiB.
 const ROWS_AHEAD: usize = 256;
 
+/// The integrity check visits the pages of each index at random. With SQLite's default of 2 MiB, it
+/// reads most of them from the file each time.
+const CACHE_KIB: u32 = 32 * 1024;
+
 pub(super) struct Source {
     pub(super) file: PathBuf,
     /// The file that had this name when it was locked.
@@ -46,6 +50,7 @@ impl Source {
             .vfs("unix-none")
             .pragma("fullfsync", "ON")
             .pragma("secure_delete", "ON")
+            .pragma("cache_size", format!("-{CACHE_KIB}"))
             .row_buffer_size(ROWS_AHEAD);
         let source = Self { file: file.into(), identity: identity(file), pool: open_once(options) };
         source.check(tables).await?;
