@@ -15,9 +15,9 @@ use sea_orm::{
 use crate::crash_point::{self, Moment};
 
 pub(crate) mod batch;
+pub(crate) mod cleanup;
 mod error;
 pub(crate) mod group_commit;
-pub(crate) mod id_list;
 mod idle;
 mod open;
 mod outdated;

@@ -6,13 +6,23 @@ use crate::database::StoreError;
 use crate::database::sql::{Sql, guard, statement};
 use crate::key::{Event, KeyDigest, StoredResponse};
 
+fn is_expired_sql() -> String {
+    format!("{} AND expires_at_ms <= {{now}}", Event::Expire.state_filter())
+}
+
+statement!(
+    ANY_EXPIRED = "find an expired key",
+    "SELECT 1 FROM idempotency_key WHERE {} ORDER BY expires_at_ms LIMIT 1",
+    is_expired_sql()
+);
+
 // The rows are deleted by their physical address: looking each one up by its digest takes three
 // times as long. On PostgreSQL the lock keeps a row at its address.
 //
 // On PostgreSQL the commit of a batch does not wait for the disk, which leaves the disk to live
 // requests. If the server crashes, some rows come back, and the next run deletes them again.
 statement!(EXPIRE as Sql, {
-    let expired = format!("{} AND expires_at_ms <= {{now}}", Event::Expire.state_filter());
+    let expired = is_expired_sql();
     let oldest = |address: &str| {
         format!(
             "SELECT {address} FROM idempotency_key WHERE {expired} \
@@ -65,6 +75,9 @@ impl Keys {
     /// # Errors
     /// [`StoreError`]: some expired keys may be deleted. The next run deletes the rest.
     pub async fn expire(&self, limit: u64) -> Result<u64, StoreError> {
+        if self.db.can_skip_write(&ANY_EXPIRED, Vec::new()).await? {
+            return Ok(0);
+        }
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let deleted = self.db.in_index_order().execute(&EXPIRE, vec![limit.into()]).await?;
         self.db.statistics().deleted_keys.inc_by(deleted);

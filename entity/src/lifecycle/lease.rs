@@ -28,29 +28,39 @@ statement!(
     )
 );
 
-/// Selects the texts of the JSON list that [`Keys::lease_keys`] passes, on PostgreSQL and on SQLite.
-const LIST: [&str; 2] =
-    ["SELECT json_array_elements_text($4::text::json)", "SELECT value FROM json_each($4)"];
+/// Selects the texts of the JSON list in this parameter, on PostgreSQL and on SQLite.
+fn list_sql(parameter: &str) -> [String; 2] {
+    [
+        format!("SELECT json_array_elements_text({parameter}::text::json)"),
+        format!("SELECT value FROM json_each({parameter})"),
+    ]
+}
+
+/// Matches the stale keys that were not sent, unless the query `blocked_items` gives their item.
+fn due_unsent_sql(blocked_items: &str) -> String {
+    format!("{STALE} AND {UNSENT} AND (unsent_item IN ({blocked_items})) IS NOT TRUE")
+}
 
 // This statement and the next sort all stale keys, because no index has them in the order of their
 // arrival.
 statement!(TAKE_OVER_UNSENT as Sql, {
-    let [postgres, sqlite] = LIST.map(|paused| {
-        let due = format!("{STALE} AND {UNSENT} AND (unsent_item IN ({paused})) IS NOT TRUE");
-        lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms")
+    let [postgres, sqlite] = list_sql("$4").map(|blocked| {
+        lease_due_keys_sql(Event::TakeOver, &due_unsent_sql(&blocked), "created_at_ms")
     });
     Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite)
 });
 
-statement!(
-    OLDEST_UNSENT = "list unsent keys",
-    "SELECT reference FROM idempotency_key WHERE {UNSENT} AND {STALE} \
-     ORDER BY created_at_ms LIMIT $1"
-);
+statement!(OLDEST_UNSENT as Sql, {
+    let [postgres, sqlite] = list_sql("$2").map(|blocked| {
+        let due = due_unsent_sql(&blocked);
+        format!("SELECT reference FROM idempotency_key WHERE {due} ORDER BY created_at_ms LIMIT $1")
+    });
+    Sql::per_backend("list unsent keys", &postgres, &sqlite)
+});
 
 statement!(TAKE_OVER_LISTED as Sql, {
     let is_stale_and_unsent = guard(&[STALE, UNSENT].join(" AND "));
-    let [postgres, sqlite] = LIST;
+    let [postgres, sqlite] = list_sql("$4");
     let lists = [format!("= ANY (ARRAY({postgres}))"), format!("IN ({sqlite})")];
     let [postgres, sqlite] = lists.map(|in_list| {
         let due = format!("reference{{by_bytes}} {in_list} AND {is_stale_and_unsent}");
@@ -185,8 +195,14 @@ impl Keys {
 
     /// Returns the references of the next `limit` keys that [`Keys::take_over_unsent`] would take.
     #[doc(hidden)]
-    pub async fn oldest_unsent(&self, limit: u32) -> Result<Vec<String>, StoreError> {
-        let rows = self.db.read(&OLDEST_UNSENT, vec![i64::from(limit).into()]).await?;
+    pub async fn oldest_unsent(
+        &self,
+        limit: u32,
+        blocked_items: &[String],
+    ) -> Result<Vec<String>, StoreError> {
+        let blocked = serde_json::Value::from(blocked_items).to_string();
+        let rows =
+            self.db.read(&OLDEST_UNSENT, vec![i64::from(limit).into(), blocked.into()]).await?;
         rows.iter().map(|row| Ok(row.try_get_by_index(0)?)).collect()
     }
 

@@ -58,12 +58,24 @@ statement!(
      AND {UNSETTLED} AND obstacle IS NULL AND parked_at_ms IS NULL) = 1"
 );
 
-// Deletes the rows of keys that are completed or gone. A key that an older version has released
-// keeps its row, which stops a retry from booking again.
+/// Matches the rows of keys that are completed or gone. A key that an older version has released
+/// keeps its row, which stops a retry from booking again.
+fn has_ended_sql() -> String {
+    format!(
+        "(SELECT 1 FROM idempotency_key WHERE {JOIN_WAITING_KEY} AND state <> 'completed') IS NULL"
+    )
+}
+
+statement!(
+    ANY_ENDED = "find an ended waiting key",
+    "SELECT 1 FROM waiting_key WHERE {} LIMIT 1",
+    has_ended_sql()
+);
+
 statement!(
     DELETE_ENDED = "delete waiting keys",
-    "DELETE FROM waiting_key WHERE (SELECT 1 FROM idempotency_key WHERE {JOIN_WAITING_KEY} \
-     AND state <> 'completed') IS NULL"
+    "DELETE FROM waiting_key WHERE {}",
+    has_ended_sql()
 );
 
 statement!(
@@ -185,6 +197,9 @@ impl Keys {
 
     /// Deletes the rows of keys that are completed or gone.
     pub async fn delete_obsolete_waiting_rows(&self) -> Result<(), StoreError> {
+        if self.db.can_skip_write(&ANY_ENDED, Vec::new()).await? {
+            return Ok(());
+        }
         self.db.execute(&DELETE_ENDED, Vec::new()).await.map(drop)
     }
 }

@@ -4,7 +4,7 @@
 use sea_orm::entity::prelude::*;
 use sea_orm::{QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
-use crate::database::id_list::delete_by_ids_sql;
+use crate::database::cleanup::delete_by_ids_sql;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError, Transaction};
 use crate::key::Record;

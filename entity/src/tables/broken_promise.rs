@@ -83,6 +83,12 @@ statement!(
 );
 
 statement!(
+    ANY_ENDED = "find an ended broken promise",
+    "SELECT 1 FROM broken_promise WHERE NOT ({}) LIMIT 1",
+    is_unresolved_sql()
+);
+
+statement!(
     DELETE_ENDED = "delete broken promises",
     "DELETE FROM broken_promise WHERE NOT ({})",
     is_unresolved_sql()
@@ -165,5 +171,8 @@ pub async fn dismiss(
 /// Deletes the rows that count no more. Call it before keys expire: a row whose completed key is
 /// gone would count again.
 pub async fn delete_resolved(db: &Database) -> Result<(), StoreError> {
+    if db.can_skip_write(&ANY_ENDED, Vec::new()).await? {
+        return Ok(());
+    }
     db.execute(&DELETE_ENDED, Vec::new()).await.map(drop)
 }

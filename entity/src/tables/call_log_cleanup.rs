@@ -4,7 +4,7 @@
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use super::attempt_journal::SHOWN_PENDING;
-use crate::database::id_list::delete_by_ids_sql;
+use crate::database::cleanup::delete_by_ids_sql;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 

@@ -100,11 +100,15 @@ fn confirmed_of_order_sql(account: &str, number: &str) -> String {
     )
 }
 
+const UNREVIEWED: &str = "SELECT digest FROM closed_order WHERE next_check_at_ms IS NULL \
+     AND reviewed_closings < closings ORDER BY closed_at_ms";
+
+statement!(ANY_UNREVIEWED = "find a closed order to review", "{UNREVIEWED} LIMIT 1");
+
 // MATERIALIZED: as in `lifecycle/lease.rs`.
 statement!(
     REVIEW = "review closed orders",
-    "WITH due AS MATERIALIZED (SELECT digest FROM closed_order WHERE next_check_at_ms IS NULL \
-     AND reviewed_closings < closings ORDER BY closed_at_ms LIMIT $1 {{skip_locked}}) \
+    "WITH due AS MATERIALIZED ({UNREVIEWED} LIMIT $1 {{skip_locked}}) \
      UPDATE closed_order SET reviewed_closings = closings WHERE digest IN (SELECT digest FROM due) \
      RETURNING account, client_reference, closings, (SELECT id {} LIMIT 1)",
     confirmed_of_order_sql("closed_order.account", "closed_order.client_reference")
@@ -147,12 +151,21 @@ statement!(
     is_listed_sql()
 );
 
+fn cancelled_sql() -> String {
+    format!(
+        "SELECT reservation_id FROM standing_booking \
+         WHERE listed_at_ms IS NOT NULL AND {} = 'cancelled'",
+        reservation_column("status")
+    )
+}
+
+statement!(ANY_CANCELLED = "find a cancelled standing booking", "{} LIMIT 1", cancelled_sql());
+
 statement!(
     DELETE_CANCELLED = "delete standing bookings",
-    "WITH gone AS MATERIALIZED (SELECT reservation_id FROM standing_booking \
-     WHERE listed_at_ms IS NOT NULL AND {} = 'cancelled' LIMIT $1 {{skip_locked}}) \
+    "WITH gone AS MATERIALIZED ({} LIMIT $1 {{skip_locked}}) \
      DELETE FROM standing_booking WHERE reservation_id IN (SELECT reservation_id FROM gone)",
-    reservation_column("status")
+    cancelled_sql()
 );
 
 fn limit_value(limit: u64) -> sea_orm::Value {
@@ -199,6 +212,9 @@ pub async fn was_refused(
 /// is left, and returns the number of these orders. Release 0.5.0 ends every check so. No check
 /// begins again.
 pub async fn review_closed_orders(db: &Database, limit: u64) -> Result<u64, StoreError> {
+    if db.can_skip_write(&ANY_UNREVIEWED, Vec::new()).await? {
+        return Ok(0);
+    }
     let tx = db.begin().await?;
     let orders = tx.query(&REVIEW, vec![limit_value(limit)]).await?;
     for order in &orders {
@@ -245,5 +261,8 @@ pub async fn dismiss(
 
 /// Deletes at most `limit` rows whose reservations are cancelled, and returns their number.
 pub async fn delete_cancelled(db: &Database, limit: u64) -> Result<u64, StoreError> {
+    if db.can_skip_write(&ANY_CANCELLED, Vec::new()).await? {
+        return Ok(0);
+    }
     db.execute(&DELETE_CANCELLED, vec![limit_value(limit)]).await
 }

@@ -73,7 +73,10 @@ async fn a_listed_key_is_taken_only_while_it_is_stale_and_unsent(fresh: TestData
         // Each key gets another time of arrival.
         tokio::time::sleep(std::time::Duration::from_millis(2)).await;
     }
-    let listed = keys.oldest_unsent(3).await.unwrap();
+    let listed = keys.oldest_unsent(3, &[]).await.unwrap();
+    keys.store_item_code(&leases[0], "BLOCKED").await.unwrap();
+    keys.store_item_code(&leases[1], "FREE").await.unwrap();
+    assert_eq!(keys.oldest_unsent(2, &["BLOCKED".into()]).await.unwrap(), listed[1..]);
     keys.renew(&leases[0], LONG_MS).await.unwrap();
     keys.write_unsent_mark(&leases[1], 2, UnsentMark::Sending).await.unwrap();
     let taken = keys.take_over_listed("t", LONG_MS, &listed).await.unwrap();

@@ -240,6 +240,11 @@ SELECT reservation_id FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL;
 
+-- entity::lifecycle::expire::ANY_EXPIRED
+SELECT 1 FROM idempotency_key
+  WHERE (state IN ('completed', 'released')) IS TRUE
+  AND expires_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY expires_at_ms LIMIT 1;
+
 -- entity::lifecycle::expire::END_REFUSAL
 UPDATE idempotency_key
   SET expires_at_ms = completed_at_ms
@@ -347,9 +352,10 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::lease::OLDEST_UNSENT
 SELECT reference FROM idempotency_key
-  WHERE state = 'in_progress'
+  WHERE lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND state = 'in_progress'
   AND unsent_attempt = attempt
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY created_at_ms LIMIT $1;
+  AND (unsent_item IN (SELECT json_array_elements_text($2::text::json))) IS NOT TRUE ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::lease::RECHECK
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -782,6 +788,13 @@ WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leav
   WHERE closed_order.digest = leased_digest) IS NULL END
   RETURNING digest, lease_token, unsent_version;
 
+-- entity::lifecycle::waiting::ANY_ENDED
+SELECT 1 FROM waiting_key
+  WHERE (SELECT 1 FROM idempotency_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference
+  AND state <> 'completed') IS NULL LIMIT 1;
+
 -- entity::lifecycle::waiting::COUNT
 SELECT count(*) FROM waiting_key
   WHERE (SELECT 1 FROM idempotency_key
@@ -949,6 +962,23 @@ INSERT INTO booking_system (id, origin, mapping) VALUES (1, $1, $2)
   SET origin = excluded.origin, mapping = excluded.mapping
   WHERE booking_system.origin = $3
   AND coalesce(booking_system.mapping, '') = $4;
+
+-- entity::tables::broken_promise::ANY_ENDED
+SELECT 1 FROM broken_promise
+  WHERE NOT ((SELECT 1 FROM idempotency_key
+  WHERE digest = broken_promise.digest
+  AND state = 'completed' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM closed_order
+  WHERE digest = broken_promise.order_digest
+  AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account COLLATE "C" = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference COLLATE "C" = broken_promise.client_reference LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE id COLLATE "C" = broken_promise.reservation_id
+  AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL) LIMIT 1;
 
 -- entity::tables::broken_promise::DELETE_ENDED
 DELETE FROM broken_promise
@@ -1131,6 +1161,17 @@ SELECT id FROM reservation
 SELECT coalesce(earlier_versions, '') FROM reservation
   WHERE id COLLATE "C" = $1;
 
+-- entity::tables::standing_booking::ANY_CANCELLED
+SELECT reservation_id FROM standing_booking
+  WHERE listed_at_ms IS NOT NULL
+  AND (SELECT status FROM reservation
+  WHERE id COLLATE "C" = reservation_id) = 'cancelled' LIMIT 1;
+
+-- entity::tables::standing_booking::ANY_UNREVIEWED
+SELECT digest FROM closed_order
+  WHERE next_check_at_ms IS NULL
+  AND reviewed_closings < closings ORDER BY closed_at_ms LIMIT 1;
+
 -- entity::tables::standing_booking::COUNT
 SELECT count(*) FROM standing_booking
   WHERE listed_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
@@ -1293,6 +1334,10 @@ UPDATE webhook_event
   AND due.client_reference ORDER BY client_reference COLLATE "C", id LIMIT 1), due.id) = due.id ORDER BY next_attempt_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED))
   AND (next_attempt_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
   RETURNING id, webhook_id, event_type, operation, reservation_id, key_id, client_reference, created_at_ms, attempts, next_attempt_at_ms, delivered_at_ms, last_answer, '' AS account, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+
+-- entity::tables::webhook::event::ANY_OLD
+SELECT 1 FROM (SELECT created_at_ms FROM webhook_event ORDER BY id LIMIT $2) AS oldest
+  WHERE created_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $1 LIMIT 1;
 
 -- entity::tables::withdrawal::END
 DELETE FROM withdrawal

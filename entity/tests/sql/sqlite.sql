@@ -239,6 +239,11 @@ SELECT reservation_id FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL;
 
+-- entity::lifecycle::expire::ANY_EXPIRED
+SELECT 1 FROM idempotency_key
+  WHERE (state IN ('completed', 'released')) IS TRUE
+  AND expires_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY expires_at_ms LIMIT 1;
+
 -- entity::lifecycle::expire::END_REFUSAL
 UPDATE idempotency_key
   SET expires_at_ms = completed_at_ms
@@ -345,9 +350,10 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::lease::OLDEST_UNSENT
 SELECT reference FROM idempotency_key
-  WHERE state = 'in_progress'
+  WHERE lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND state = 'in_progress'
   AND unsent_attempt = attempt
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY created_at_ms LIMIT $1;
+  AND (unsent_item IN (SELECT value FROM json_each($2))) IS NOT TRUE ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::lease::RECHECK
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -724,6 +730,13 @@ WITH given(leased_digest, leased_token, new_version, is_unsent, has_failed, leav
   WHERE closed_order.digest = leased_digest) IS NULL END
   RETURNING digest, lease_token, unsent_version;
 
+-- entity::lifecycle::waiting::ANY_ENDED
+SELECT 1 FROM waiting_key
+  WHERE (SELECT 1 FROM idempotency_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference
+  AND state <> 'completed') IS NULL LIMIT 1;
+
 -- entity::lifecycle::waiting::COUNT
 SELECT count(*) FROM waiting_key
   WHERE (SELECT 1 FROM idempotency_key
@@ -888,6 +901,23 @@ INSERT INTO booking_system (id, origin, mapping) VALUES (1, $1, $2)
   SET origin = excluded.origin, mapping = excluded.mapping
   WHERE booking_system.origin = $3
   AND coalesce(booking_system.mapping, '') = $4;
+
+-- entity::tables::broken_promise::ANY_ENDED
+SELECT 1 FROM broken_promise
+  WHERE NOT ((SELECT 1 FROM idempotency_key
+  WHERE digest = broken_promise.digest
+  AND state = 'completed' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM closed_order
+  WHERE digest = broken_promise.order_digest
+  AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference = broken_promise.client_reference LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE id = broken_promise.reservation_id
+  AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL) LIMIT 1;
 
 -- entity::tables::broken_promise::DELETE_ENDED
 DELETE FROM broken_promise
@@ -1068,6 +1098,17 @@ SELECT id FROM reservation
 SELECT coalesce(earlier_versions, '') FROM reservation
   WHERE id = $1;
 
+-- entity::tables::standing_booking::ANY_CANCELLED
+SELECT reservation_id FROM standing_booking
+  WHERE listed_at_ms IS NOT NULL
+  AND (SELECT status FROM reservation
+  WHERE id = reservation_id) = 'cancelled' LIMIT 1;
+
+-- entity::tables::standing_booking::ANY_UNREVIEWED
+SELECT digest FROM closed_order
+  WHERE next_check_at_ms IS NULL
+  AND reviewed_closings < closings ORDER BY closed_at_ms LIMIT 1;
+
 -- entity::tables::standing_booking::COUNT
 SELECT count(*) FROM standing_booking
   WHERE listed_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
@@ -1207,6 +1248,10 @@ UPDATE webhook_event
   AND due.client_reference ORDER BY client_reference, id LIMIT 1), due.id) = due.id ORDER BY next_attempt_at_ms LIMIT $3 )
   AND (next_attempt_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
   RETURNING id, webhook_id, event_type, operation, reservation_id, key_id, client_reference, created_at_ms, attempts, next_attempt_at_ms, delivered_at_ms, last_answer, '' AS account, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+
+-- entity::tables::webhook::event::ANY_OLD
+SELECT 1 FROM (SELECT created_at_ms FROM webhook_event ORDER BY id LIMIT $2) AS oldest
+  WHERE created_at_ms < CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $1 LIMIT 1;
 
 -- entity::tables::withdrawal::END
 DELETE FROM withdrawal

@@ -4,6 +4,7 @@ pub mod delete_expired_keys;
 pub mod deliver_webhooks;
 pub mod release_stale_leases;
 pub mod scheduler;
+mod search_results;
 
 use std::time::Duration;
 

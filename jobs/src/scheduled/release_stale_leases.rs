@@ -6,7 +6,6 @@
 //! also leases or postpones it. If a run dies, the leases expire and the next run goes on. The job
 //! has no lock of its own that could go stale.
 
-use std::collections::BTreeSet;
 use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,6 +17,7 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
+use super::search_results::{KeyKind, SearchResults};
 use crate::booking::adapter::Adapter;
 use crate::booking::identity::{IdentityCheck, IdentityError, Occasion};
 use crate::config::{self, ServerSettingsReader};
@@ -75,47 +75,6 @@ struct WorkLimits {
     /// When the run stops taking keys that wait for approval. Some may always be due, and they must
     /// not make the run exceed its time limit.
     waiting_until: BootInstant,
-}
-
-/// What the searches for due keys have found. The search for one kind of key passes over the due keys
-/// of other kinds. So the batches of a backlog share these results for a [`POLL_INTERVAL`], instead
-/// of each reading the whole backlog.
-struct SearchResults {
-    since: BootInstant,
-    has_filled_batch: bool,
-    /// The kinds of which no further key was due.
-    exhausted: BTreeSet<KeyKind>,
-    /// The references of the next keys that were not sent, oldest first.
-    unsent: Vec<String>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum KeyKind {
-    WaitingForApproval,
-    Stale,
-    Unknown,
-    Released,
-}
-
-impl SearchResults {
-    fn new() -> Self {
-        Self {
-            since: BootInstant::now(),
-            has_filled_batch: false,
-            exhausted: BTreeSet::new(),
-            unsent: Vec::new(),
-        }
-    }
-
-    fn may_have(&self, kind: KeyKind) -> bool {
-        !self.exhausted.contains(&kind)
-    }
-
-    fn note(&mut self, kind: KeyKind, taken: u64, wanted: u64) {
-        if taken < wanted {
-            self.exhausted.insert(kind);
-        }
-    }
 }
 
 enum FinishedTask {
@@ -343,20 +302,21 @@ impl ReleaseStaleLeases {
         let keys = self.settler.keys();
         let lease_ms = millis(self.settler.settings().lease);
         let paused = limits.keys.items_to_skip();
-        // A list helps only in a backlog, and knows nothing of open circuit breakers.
-        if !found.has_filled_batch || !paused.is_empty() {
+        // A list helps only in a backlog.
+        if !found.has_filled_batch {
             let token = new_lease_token();
             let take = keys.take_over_unsent(&token, lease_ms, wanted, &paused);
             return self.start_attempts(take, limits, running).await;
         }
-        if found.unsent.is_empty() {
-            found.unsent = keys.oldest_unsent(UNSENT_PER_SEARCH).await?;
+        let listed = found.unsent_without(&paused);
+        if listed.is_empty() {
+            *listed = keys.oldest_unsent(UNSENT_PER_SEARCH, &paused).await?;
         }
         // Other processes may have taken some of the listed keys.
         let mut taken = 0;
-        while taken < wanted && !found.unsent.is_empty() {
+        while taken < wanted && !listed.is_empty() {
             let missing = usize::try_from(wanted - taken).unwrap_or(usize::MAX);
-            let next: Vec<_> = found.unsent.drain(..missing.min(found.unsent.len())).collect();
+            let next: Vec<_> = listed.drain(..missing.min(listed.len())).collect();
             let token = new_lease_token();
             let take = keys.take_over_listed(&token, lease_ms, &next);
             taken += self.start_attempts(take, limits, running).await?;

@@ -8,6 +8,7 @@
 mod accepted;
 mod booking;
 mod changes;
+mod cleanup;
 mod contexts;
 mod creations;
 mod holds;

@@ -8,6 +8,7 @@ use sea_orm::sea_query::{
 use sea_orm::{FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _, Select};
 
 use super::Webhook;
+use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::tables::reservation::Reservation;
 
@@ -211,8 +212,17 @@ pub async fn oldest_waiting_ms(db: &Database) -> Result<Option<i64>, StoreError>
         .transpose()?)
 }
 
+statement!(
+    ANY_OLD = "find an old event",
+    "SELECT 1 FROM (SELECT created_at_ms FROM webhook_event ORDER BY id LIMIT $2) AS oldest \
+     WHERE created_at_ms < {{now}} - $1 LIMIT 1"
+);
+
 /// Deletes at most `limit` events that are older than `keep_ms`, and returns their number.
 pub async fn delete_old(db: &Database, keep_ms: i64, limit: u64) -> Result<u64, StoreError> {
+    if db.can_skip_write(&ANY_OLD, vec![keep_ms.into(), clamp_limit(limit).into()]).await? {
+        return Ok(0);
+    }
     // The oldest rows come first, so this never reads more than it may delete.
     let oldest = chosen_ids_cte(Entity::find().order_by_asc(Column::Id).limit(clamp_limit(limit)));
     let delete = Entity::delete_many()

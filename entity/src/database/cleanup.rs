@@ -1,8 +1,10 @@
-//! Deletes rows that an earlier read has found. On SQLite, a `DELETE` that searched for them itself
+//! Lets the cleanup search with plain reads. On SQLite, a `DELETE` that searched for its rows itself
 //! would hold the write lock while it passes over the rows that stay.
 
+use sea_orm::{DatabaseBackend, Value};
+
 use super::sql::{Sql, guard, id_in_sql};
-use super::{Database, StoreError};
+use super::{Access, Database, StoreError};
 
 /// Builds a statement for [`Database::delete_by_ids`] that deletes only rows that still meet
 /// `condition`. It skips the rows that another process is deleting.
@@ -17,6 +19,20 @@ pub(crate) fn delete_by_ids_sql(name: &'static str, table: &str, condition: &str
 }
 
 impl Database {
+    /// Whether a write can be left out, because `search` finds no row for it. The next run finds a
+    /// row that appears meanwhile. PostgreSQL needs no search, because a write locks only its rows.
+    pub(crate) async fn can_skip_write(
+        &self,
+        search: &Sql,
+        values: Vec<Value>,
+    ) -> Result<bool, StoreError> {
+        if self.backend() == DatabaseBackend::Postgres {
+            return Ok(false);
+        }
+        let statement = search.with_values(self.backend(), values);
+        Ok(self.query(search.name, Access::Read, &statement).await?.is_empty())
+    }
+
     /// Returns the number of deleted rows. Without ids it takes no lock.
     pub(crate) async fn delete_by_ids(&self, sql: &Sql, ids: &[i64]) -> Result<u64, StoreError> {
         if ids.is_empty() {
