@@ -274,7 +274,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
             if let KeyTrace::Key(key) = &found
                 && operator.keys.marks(key).await?.is_parked
             {
-                text += "parked            after a restore\n";
+                text += "parked            after a restore or a move\n";
             }
             let id = if let KeyTrace::Key(key) = &found {
                 &key.reservation_id

@@ -11,7 +11,7 @@ use entity::tables::operator_action::OperatorAction;
 use super::operator_name;
 use crate::operator::PARKED;
 
-/// After a restore: leave the unsettled creations and changes to a person, except bookings that wait for approval
+/// After a restore, or before a move to another booking system: leave the unsettled creations and changes to a person, except bookings that wait for approval
 #[derive(Debug, Args)]
 pub struct Park {
     /// The reason, for the audit log
