@@ -8,6 +8,7 @@ tests!(sqlite [
     nothing_is_written_until_the_system_is_up,
     a_repetition_needs_no_health_check,
     the_check_tries_it,
+    the_check_sends_its_copies_without_it,
 ]);
 
 async fn nothing_is_written_until_the_system_is_up(case: &Case) {
@@ -49,4 +50,20 @@ async fn the_check_tries_it(case: &Case) {
         assert_eq!(checked.expect_success().stdout.contains("counts as up"), is_doubted);
     }
     assert_eq!(system.calls(), [""; 0]);
+}
+
+/// A health check before each copy would keep the two concurrent ones apart.
+async fn the_check_sends_its_copies_without_it(case: &Case) {
+    let system = OwnSystem::start(case, Deduplication).await;
+    // The check sends them only if it can cancel their booking.
+    let cancel = r#"reuses_ids = false
+        [cancel]
+        method = "DELETE"
+        path = "/bookings/{booking_id}/"
+        rules = [{ status = 200, is = "done" }, { status = 404, when = "= 'No' in text", is = "done" }]
+        [health]"#;
+    system.run("booking check --book A", &[("[health]", cancel)]).await.expect_success();
+    let calls = system.calls();
+    // One is the check's first step. One precedes each call but a repetition and the two copies.
+    assert_eq!(system.state().health_checks, 1 + calls.len() - 3, "{calls:?}");
 }

@@ -9,6 +9,7 @@ tests!(sqlite [
     an_unlisted_code_that_is_no_number_is_refused,
     int_cuts_every_fraction_but_that_of_a_new_unlisted_code,
     a_wrong_token_is_named,
+    the_expression_of_the_manual_escapes_quotes_for_odata,
     only_a_401_without_a_rule_has_no_effect,
     names_inside_a_slice_count,
     a_new_objection_to_a_slice_warns_and_fails_the_check,
@@ -70,6 +71,19 @@ async fn int_cuts_every_fraction_but_that_of_a_new_unlisted_code(case: &Case) {
     service.post(&case.key(), &room("2.14")).await.expect_problem(422, "booking-rejected");
     service.post(&case.key(), &room("3.5")).await.expect_created();
     assert_eq!(system.state().rows[0]["room"], 3);
+}
+
+async fn the_expression_of_the_manual_escapes_quotes_for_odata(case: &Case) {
+    let page = include_str!("../../../../../docs/reference/mapping.md");
+    let expression = page.split_once("For OData, write `").unwrap().1.split_once('`').unwrap().0;
+    let create = format!("[create]\njson.escaped = {:?}", format!("= {expression}"));
+    let system = OwnSystem::start(case, Search).await;
+    let service = system.program("api", &[("[create]", &create)]).start().await;
+    for (order, escaped) in [(json!("O'Brien's"), "O''Brien''s"), (Value::Null, "")] {
+        let body = changed(&request(), json!({"client_reference": order}));
+        service.post(&case.key(), &body).await.expect_created();
+        assert_eq!(system.state().rows.pop().unwrap()["escaped"], escaped);
+    }
 }
 
 async fn a_wrong_token_is_named(case: &Case) {
