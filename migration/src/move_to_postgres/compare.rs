@@ -2,10 +2,10 @@
 
 use futures_util::TryStreamExt as _;
 use sea_orm_migration::sea_orm::sqlx::postgres::PgRow;
-use sea_orm_migration::sea_orm::sqlx::sqlite::SqliteRow;
 use sea_orm_migration::sea_orm::sqlx::{self, AssertSqlSafe, Row as _};
 
-use super::source::{Source, rowid};
+use super::packed_row::PackedRow;
+use super::source::Source;
 use super::table::{Column, Kind, Table, Value};
 use super::target::Target;
 use super::{MoveError, Progress, Report};
@@ -33,7 +33,7 @@ pub(super) async fn table(
             _ => {
                 drop(originals);
                 return Err(MoveError::Differs(
-                    source.describe_row(table, rowid(&original)?).await,
+                    source.describe_row(table, original.rowid()?).await,
                 ));
             }
         }
@@ -56,9 +56,10 @@ fn select_copies(table: &Table) -> String {
     format!("SELECT {columns} FROM {} ORDER BY {order}", table.name)
 }
 
-fn are_equal(table: &Table, original: &SqliteRow, copy: &PgRow) -> Result<bool, MoveError> {
+fn are_equal(table: &Table, original: &PackedRow, copy: &PgRow) -> Result<bool, MoveError> {
+    let values = original.values(table)?;
     for (at, column) in table.columns.iter().enumerate() {
-        if column.read(original, at)? != read(column, copy, at).map_err(MoveError::of_target)? {
+        if values[at] != read(column, copy, at).map_err(MoveError::of_target)? {
             return Ok(false);
         }
     }

@@ -5,9 +5,10 @@ use std::ops::Range;
 
 use futures_util::stream::FusedStream;
 use futures_util::{StreamExt as _, TryStreamExt as _};
-use sea_orm_migration::sea_orm::sqlx::{self, sqlite::SqliteRow};
+use sea_orm_migration::sea_orm::sqlx;
 
-use super::source::{Source, rowid};
+use super::packed_row::PackedRow;
+use super::source::Source;
 use super::table::{Table, Value};
 use super::target::Target;
 use super::{MoveError, Progress, Report};
@@ -95,7 +96,7 @@ impl<'a> Batch<'a> {
     async fn read(
         table: &'a Table,
         narrow_columns: &'a [String],
-        rows: &mut (impl FusedStream<Item = Result<SqliteRow, MoveError>> + Unpin),
+        rows: &mut (impl FusedStream<Item = Result<PackedRow, MoveError>> + Unpin),
     ) -> Result<Self, MoveError> {
         let mut batch = Self { table, narrow_columns, bytes: Vec::new(), rows: Vec::new() };
         while batch.bytes.len() < BATCH_BYTES
@@ -106,11 +107,11 @@ impl<'a> Batch<'a> {
         Ok(batch)
     }
 
-    fn push(&mut self, row: &SqliteRow) -> Result<(), MoveError> {
+    fn push(&mut self, row: &PackedRow) -> Result<(), MoveError> {
         let start = self.bytes.len();
         self.bytes.extend((self.table.columns.len() as i16).to_be_bytes());
-        for (at, column) in self.table.columns.iter().enumerate() {
-            match column.read(row, at)? {
+        for (column, value) in self.table.columns.iter().zip(row.values(self.table)?) {
+            match value {
                 None => self.bytes.extend(NULL),
                 Some(Value::Bytes(bytes)) => self.push_field(bytes),
                 // PostgreSQL refuses eight bytes for a narrow column, so no number is cut short.
@@ -122,7 +123,7 @@ impl<'a> Batch<'a> {
                 },
             }
         }
-        self.rows.push((rowid(row)?, start..self.bytes.len()));
+        self.rows.push((row.rowid()?, start..self.bytes.len()));
         Ok(())
     }
 

@@ -12,6 +12,7 @@
 mod compare;
 mod copy;
 mod error;
+mod packed_row;
 mod retire;
 mod source;
 mod table;

@@ -6,15 +6,12 @@
 use std::path::{Path, PathBuf};
 
 use futures_util::{Stream, TryStreamExt as _};
-use sea_orm_migration::sea_orm::sqlx::sqlite::{
-    SqliteConnectOptions, SqlitePoolOptions, SqliteRow,
-};
-use sea_orm_migration::sea_orm::sqlx::{
-    self, AssertSqlSafe, ConnectOptions as _, Row as _, SqlitePool,
-};
+use sea_orm_migration::sea_orm::sqlx::sqlite::{SqliteConnectOptions, SqlitePoolOptions};
+use sea_orm_migration::sea_orm::sqlx::{self, AssertSqlSafe, ConnectOptions as _, SqlitePool};
 use sea_orm_migration::sea_orm::{DatabaseConnection, SqlxSqliteConnector};
 
 use super::MoveError;
+use super::packed_row::{self, PackedRow};
 use super::table::{self, Table};
 use crate::backup::{self, BackupError};
 use crate::connect::message;
@@ -96,15 +93,14 @@ impl Source {
         sqlx::query_as(sql).fetch_all(&self.pool).await.map_err(MoveError::of_source)
     }
 
-    /// Each row has the table's columns, and then its [`rowid`]. The stream occupies the connection.
+    /// The stream occupies the connection.
     pub(super) fn rows(
         &self,
         table: &Table,
         order: &str,
-    ) -> impl Stream<Item = Result<SqliteRow, MoveError>> + Unpin {
-        let sql =
-            format!("SELECT {}, rowid FROM {} ORDER BY {order}", table.column_list(), table.name);
-        sqlx::query(AssertSqlSafe(sql)).fetch(&self.pool).map_err(MoveError::of_source)
+    ) -> impl Stream<Item = Result<PackedRow, MoveError>> + Unpin {
+        let select = sqlx::query(AssertSqlSafe(packed_row::select_sql(table, order)));
+        select.fetch(&self.pool).map_ok(PackedRow).map_err(MoveError::of_source)
     }
 
     /// Names a row by a condition that the operator can paste into `sqlite3`.
@@ -122,10 +118,6 @@ impl Source {
         let number = sqlx::query_scalar(AssertSqlSafe(sql)).fetch_one(&self.pool);
         number.await.map_err(MoveError::of_source)
     }
-}
-
-pub(super) fn rowid(row: &SqliteRow) -> Result<i64, MoveError> {
-    row.try_get(row.len() - 1).map_err(MoveError::of_source)
 }
 
 /// Returns a pool that never replaces its one connection. Migrations need a pool.

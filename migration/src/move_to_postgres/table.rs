@@ -1,7 +1,7 @@
 //! The tables to move. They are read from the schema, so a new table or column needs no code here.
 
-use sea_orm_migration::sea_orm::sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
-use sea_orm_migration::sea_orm::sqlx::{self, Row as _, SqlitePool};
+use sea_orm_migration::sea_orm::sqlx::sqlite::SqliteConnectOptions;
+use sea_orm_migration::sea_orm::sqlx::{self, SqlitePool};
 
 use super::{MoveError, source};
 
@@ -30,7 +30,7 @@ pub(super) enum Kind {
 }
 
 /// A value that is not null. Text counts as bytes, so that nothing repairs invalid UTF-8 unnoticed.
-#[derive(PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq)]
 pub(super) enum Value<'a> {
     Integer(i64),
     Bytes(&'a [u8]),
@@ -52,18 +52,6 @@ impl Table {
 impl Column {
     pub(super) fn quoted(&self) -> String {
         format!("\"{}\"", self.name)
-    }
-
-    pub(super) fn read<'a>(
-        &self,
-        row: &'a SqliteRow,
-        at: usize,
-    ) -> Result<Option<Value<'a>>, MoveError> {
-        match self.kind {
-            Kind::Integer => row.try_get(at).map(|it: Option<_>| it.map(Value::Integer)),
-            Kind::Text | Kind::Bytes => row.try_get(at).map(|it: Option<_>| it.map(Value::Bytes)),
-        }
-        .map_err(MoveError::of_source)
     }
 }
 
