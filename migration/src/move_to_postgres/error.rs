@@ -26,6 +26,11 @@ pub enum MoveError {
         "PostgreSQL has no place for {0} of the SQLite database; save it elsewhere and drop it"
     )]
     NotInSchema(String),
+    #[error(
+        "the table {0} of the SQLite database was altered; \
+         it must be STRICT, and have the columns that it has in a new database"
+    )]
+    AlteredTable(String),
     #[error("--to must begin with postgres://")]
     TargetScheme,
     #[error("{}", .0.to_string().replace("DATABASE_URL", "--to"))]

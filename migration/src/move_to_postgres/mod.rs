@@ -130,7 +130,7 @@ impl Move<'_> {
             self.step("migrating the target");
             target.migrate().await?;
             self.step("migrating the source");
-            source.migrate().await?;
+            source.migrate_to(&tables).await?;
             plan = self.transfer(&source, &mut target, &tables, notice, &retired_file).await?;
         }
         self.step("analysing the tables");

@@ -14,7 +14,7 @@ use super::table::{Kind, Table, Value};
 /// A row of [`select_sql`].
 pub(super) struct PackedRow(pub(super) SqliteRow);
 
-/// `concat` skips null, and copies any bytes as they are.
+/// The table must be `STRICT`. `concat` skips null, and copies any bytes as they are.
 pub(super) fn select_sql(table: &Table, order: &str) -> String {
     let fields = table.columns.iter().map(|column| match column.kind {
         Kind::Integer => format!("{}, ';'", column.quoted()),
@@ -32,9 +32,8 @@ impl PackedRow {
     /// Returns one value for each column.
     pub(super) fn values(&self, table: &Table) -> Result<Vec<Option<Value<'_>>>, MoveError> {
         let packed = self.0.try_get(1).map_err(MoveError::of_source)?;
-        unpack(packed, table).ok_or_else(|| {
-            MoveError::Source(format!("a value in {} has the wrong type", table.name))
-        })
+        unpack(packed, table)
+            .ok_or_else(|| MoveError::Source(format!("a row of {} cannot be read", table.name)))
     }
 }
 
@@ -98,9 +97,8 @@ mod tests {
         }
     }
 
-    /// Our tables are `STRICT`, but someone may have rebuilt one by hand.
     #[tokio::test]
-    async fn an_integer_column_with_another_value_is_refused() {
+    async fn a_malformed_row_is_an_error() {
         let (pool, table) = create_table().await;
         for value in ["1.5", "two", "1;", "1;9"] {
             let insert = sqlx::query("INSERT INTO sample (b) VALUES ($1)");

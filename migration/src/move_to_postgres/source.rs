@@ -68,8 +68,11 @@ impl Source {
         unknown.map_or(Ok(()), |unknown| Err(MoveError::NotInSchema(unknown)))
     }
 
-    pub(super) async fn migrate(&self) -> Result<(), MoveError> {
-        migrate(&self.pool).await
+    /// Fails unless the source then has each of these tables.
+    pub(super) async fn migrate_to(&self, tables: &[Table]) -> Result<(), MoveError> {
+        migrate(&self.pool).await?;
+        let altered = table::find_altered(&table::read(&self.pool).await?, tables);
+        altered.map_or(Ok(()), |table| Err(MoveError::AlteredTable(table)))
     }
 
     pub(super) async fn now_ms(&self) -> Result<i64, MoveError> {

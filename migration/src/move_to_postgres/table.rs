@@ -5,17 +5,20 @@ use sea_orm_migration::sea_orm::sqlx::{self, SqlitePool};
 
 use super::{MoveError, source};
 
-const COLUMNS: &str = r"SELECT own.name, field.name, lower(field.type), field.pk > 0
-    FROM sqlite_master AS own, pragma_table_info(own.name) AS field
-    WHERE own.type = 'table' AND own.name <> 'seaql_migrations'
+const COLUMNS: &str = r"SELECT own.name, own.strict, field.name, lower(field.type), field.pk > 0
+    FROM pragma_table_list AS own, pragma_table_info(own.name) AS field
+    WHERE own.type <> 'view' AND own.name <> 'seaql_migrations'
         AND own.name NOT LIKE 'sqlite\_%' ESCAPE '\'
     ORDER BY own.name, field.cid";
 
 pub(super) struct Table {
     pub(super) name: String,
     pub(super) columns: Vec<Column>,
+    /// Whether SQLite lets each column hold only values of its kind.
+    is_strict: bool,
 }
 
+#[derive(PartialEq, Eq)]
 pub(super) struct Column {
     pub(super) name: String,
     pub(super) kind: Kind,
@@ -63,10 +66,10 @@ pub(super) async fn of_this_release() -> Result<Vec<Table>, MoveError> {
 }
 
 pub(super) async fn read(pool: &SqlitePool) -> Result<Vec<Table>, MoveError> {
-    let columns: Vec<(String, String, String, bool)> =
+    let columns: Vec<(String, bool, String, String, bool)> =
         sqlx::query_as(COLUMNS).fetch_all(pool).await.map_err(MoveError::of_source)?;
     let mut tables = Vec::<Table>::new();
-    for (table, name, kind, is_key) in columns {
+    for (table, is_strict, name, kind, is_key) in columns {
         let kind = match kind.as_str() {
             "integer" => Kind::Integer,
             "text" => Kind::Text,
@@ -76,7 +79,7 @@ pub(super) async fn read(pool: &SqlitePool) -> Result<Vec<Table>, MoveError> {
         let column = Column { name, kind, is_key };
         match tables.last_mut().filter(|last| last.name == table) {
             Some(last) => last.columns.push(column),
-            None => tables.push(Table { name: table, columns: vec![column] }),
+            None => tables.push(Table { name: table, columns: vec![column], is_strict }),
         }
     }
     Ok(tables)
@@ -84,11 +87,21 @@ pub(super) async fn read(pool: &SqlitePool) -> Result<Vec<Table>, MoveError> {
 
 /// Names a table or a column that the move would leave behind.
 pub(super) fn find_unknown(found: &[Table], known: &[Table]) -> Option<String> {
-    found.iter().find_map(|Table { name, columns }| {
+    found.iter().find_map(|Table { name, columns, .. }| {
         let Some(known) = known.iter().find(|known| known.name == *name) else {
             return Some(format!("the table {name}"));
         };
         let is_unknown = |column: &&Column| known.columns.iter().all(|it| it.name != column.name);
         columns.iter().find(is_unknown).map(|column| format!("the column {name}.{}", column.name))
     })
+}
+
+/// Names a table that the move would misread. SQLite reads a missing column as its name, and an
+/// empty text in place of an integer would become null.
+pub(super) fn find_altered(found: &[Table], known: &[Table]) -> Option<String> {
+    let is_intact = |known: &Table| {
+        let table = found.iter().find(|table| table.name == known.name && table.is_strict);
+        table.is_some_and(|table| known.columns.iter().all(|it| table.columns.contains(it)))
+    };
+    known.iter().find(|known| !is_intact(known)).map(|known| known.name.clone())
 }

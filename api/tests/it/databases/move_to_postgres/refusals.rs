@@ -6,6 +6,7 @@ use crate::support::prelude::*;
 
 tests!(postgres [
     an_unfit_source_is_refused,
+    an_altered_table_is_refused,
     an_unfit_target_is_refused,
     clocks_must_agree_while_keys_are_unsettled,
     a_retired_source_moves_nowhere_else,
@@ -47,6 +48,27 @@ async fn an_unfit_source_is_refused(case: &Case) {
     assert!(!source.file("").exists());
     expect_refusal(source.move_to(&url).set("DATABASE_URL", &url), "must name the SQLite").await;
     assert_eq!(case.database.columns().await, []);
+}
+
+async fn an_altered_table_is_refused(case: &Case) {
+    let edit_schema = |old, new| {
+        format!(
+            "DELETE FROM job_run; PRAGMA writable_schema = ON; \
+             UPDATE sqlite_master SET sql = replace(lower(sql), '{old}', '{new}') \
+             WHERE name = 'job_run'"
+        )
+    };
+    for change in [
+        "ALTER TABLE job_run DROP COLUMN worker".into(),
+        edit_schema("strict", ""),
+        edit_schema("integer", "text"),
+    ] {
+        let source = Source::sample().await;
+        source.case.database.execute(&change).await;
+        let cause = "the table job_run of the SQLite database was altered";
+        expect_refusal(source.move_to(&case.database.url()), cause).await;
+        assert!(source.is_live().await && !has_keys(&case.database).await);
+    }
 }
 
 async fn an_unfit_target_is_refused(case: &Case) {
