@@ -51,6 +51,8 @@ async fn retries_refused_during_a_lease(case: &Case, booked: bool, lease_ms: i64
         true => drop(upstream.wait_for_booking(&body).await),
         false => {
             eventually("the service connects to the booking system", async || {
+                // After an earlier round, the lookups of the start have made a connection too.
+                service.key_record(&key).await?;
                 (upstream.connections() > 0).then_some(())
             })
             .await
