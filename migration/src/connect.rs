@@ -95,6 +95,24 @@ pub fn missing_file(url: &str) -> Option<PathBuf> {
     }
 }
 
+/// Names the database for a message: the absolute path of a SQLite file, or the host, port and name
+/// on PostgreSQL. It never repeats the URL, which may contain a password.
+#[doc(hidden)]
+#[must_use]
+pub fn database_location(url: &str) -> String {
+    match DatabaseLocation::of(url) {
+        Ok(DatabaseLocation::Sqlite(file)) => {
+            std::path::absolute(&file).unwrap_or(file).display().to_string()
+        }
+        Ok(DatabaseLocation::Postgres(options)) => {
+            // Without a name, PostgreSQL opens the database that is named after the user.
+            let name = options.get_database().unwrap_or(options.get_username());
+            format!("{}/{name}", server::address(&options))
+        }
+        Err(_) => "DATABASE_URL".into(),
+    }
+}
+
 /// Returns the options for [`open`], with a URL that sqlx understands.
 ///
 /// # Errors

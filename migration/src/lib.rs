@@ -45,6 +45,8 @@ pub mod start;
 #[doc(hidden)]
 pub mod tls_advice;
 
+#[doc(hidden)]
+pub use connect::database_location;
 // Release 0.2.0 had these modules here.
 pub use program::{arguments, terminal};
 
