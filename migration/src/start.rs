@@ -62,9 +62,9 @@ async fn report_waiting(
         *blocker = find_blocker(database_url).await;
         match blocker {
             Some(blocker) => {
-                terminal::print_error(format_args!("still waiting for {awaited}: {blocker}"))
+                terminal::print_warning(format_args!("still waiting for {awaited}: {blocker}"))
             }
-            None => terminal::print_error(format_args!("still waiting for {awaited}")),
+            None => terminal::print_warning(format_args!("still waiting for {awaited}")),
         }
         tokio::time::sleep(NEXT_REPORT_AFTER).await;
     }

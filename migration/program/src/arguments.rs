@@ -12,7 +12,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command, FromArgMatches, Parser};
 use clap_complete::Shell;
 
-use crate::terminal::print_error;
+use crate::terminal::{print_error, print_warning};
 
 /// Reads flags and environment. No message contains a secret.
 /// Call it first in `main`, because it restarts the program if `PGHOSTADDR` is set.
@@ -41,7 +41,7 @@ pub fn parse_as<T: FromArgMatches>(mut command: Command) -> Result<T, ExitCode> 
     if let Some(name) =
         find_invalid_setting(&command, std::env::vars_os(), |value| value.ends_with('\r'))
     {
-        print_error(format_args!(
+        print_warning(format_args!(
             "warning: the value of {name} ends with a carriage return: save the settings file \
              with LF line endings instead of CRLF"
         ));
@@ -63,7 +63,7 @@ pub fn parse_as<T: FromArgMatches>(mut command: Command) -> Result<T, ExitCode> 
             print_error(format_args!("{name} is not a setting; did you mean {meant}?"));
             return Err(ExitCode::from(2));
         }
-        print_error(format_args!(
+        print_warning(format_args!(
             "warning: {name} is not a setting and is ignored; did you mean {meant}?"
         ));
     }

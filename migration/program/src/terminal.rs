@@ -45,15 +45,26 @@ fn controls_terminal(c: char) -> bool {
 /// Prints one line on standard error, after the name under which the program was started. A closed
 /// or full pipe and a full disk are ignored.
 pub fn print_error(line: impl Display) {
+    print_with_severity(SYSLOG_ERROR, line);
+}
+
+/// Like [`print_error`], for a line after which the program goes on.
+#[doc(hidden)]
+pub fn print_warning(line: impl Display) {
+    print_with_severity(SYSLOG_WARNING, line);
+}
+
+fn print_with_severity(severity: &str, line: impl Display) {
     let path = std::env::args_os().next().map(PathBuf::from).unwrap_or_default();
     let program = path.file_name().unwrap_or_default().to_string_lossy();
-    let severity = if logs_to_journal() { SYSLOG_ERROR } else { "" };
+    let severity = if logs_to_journal() { severity } else { "" };
     let line = format!("{severity}{}: {}\n", printable(&program), printable(&line.to_string()));
     briefly(move || _ = std::io::stderr().write_all(line.as_bytes()));
 }
 
-/// What marks a line as an error for the journal of systemd (sd-daemon(3)). The journal removes it.
+/// The severity of a line for the journal of systemd (sd-daemon(3)), which removes this prefix.
 const SYSLOG_ERROR: &str = "<3>";
+const SYSLOG_WARNING: &str = "<4>";
 
 /// Whether standard error goes to the journal of systemd (`JOURNAL_STREAM` in systemd.exec(5)).
 #[must_use]
