@@ -38,7 +38,7 @@ build: ## build every binary
 	cargo build --workspace
 
 test: ## run the quick tests, on SQLite; they need only Rust and a C compiler
-	cargo test --workspace
+	cargo test --workspace --no-fail-fast
 	@echo 'Left out: PostgreSQL, the slow tests and those that need other programs. `make test-all` runs them too.'
 
 test-all: test ## run `make test` and `make test-slow`

@@ -6,6 +6,7 @@
 //! The work itself runs in the `jobs` crate.
 
 pub mod auth;
+mod banner;
 pub mod body;
 mod compat;
 pub mod config;

@@ -29,16 +29,19 @@ struct AllArguments {
     arguments: Arguments,
 }
 
+/// The help begins with these settings, in this order.
+const FIRST_SETTINGS: [&str; 7] =
+    ["database_url", "booking_url", "listen", "api_tokens", "lease", "key_retention", "scheduler"];
+
 fn main() -> ExitCode {
     program::run(parse_and_run())
 }
 
 async fn parse_and_run() -> ExitCode {
-    let arguments: AllArguments =
-        match parse_as(show_used_settings(AllArguments::command(), uses_setting)) {
-            Ok(arguments) => arguments,
-            Err(code) => return code,
-        };
+    let arguments: AllArguments = match parse_as(command()) {
+        Ok(arguments) => arguments,
+        Err(code) => return code,
+    };
     let _telemetry = match jobs::process::telemetry::start("api") {
         Ok(telemetry) => telemetry,
         Err(error) => {
@@ -53,6 +56,16 @@ async fn parse_and_run() -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+fn command() -> clap::Command {
+    // clap prints the settings without a heading first.
+    show_used_settings(AllArguments::command(), uses_setting).mut_args(|setting| {
+        match FIRST_SETTINGS.iter().position(|name| setting.get_id() == name) {
+            Some(position) => setting.help_heading(None).display_order(position),
+            None => setting,
+        }
+    })
 }
 
 fn uses_setting(command: &[&str], setting: &str) -> bool {

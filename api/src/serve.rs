@@ -22,6 +22,7 @@ use tokio::net::{TcpListener, TcpSocket};
 use tokio_util::sync::CancellationToken;
 
 use crate::auth::CREATE_TOKEN_ADVICE;
+use crate::banner;
 use crate::body::BodyLimits;
 pub use crate::compat::serve;
 use crate::config::{SchedulerMode, Settings};
@@ -47,6 +48,7 @@ const SANDBOX_ADDRESS: SocketAddr =
 pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(), StartError> {
     shared::check(&settings.booking, &settings.keys)?;
     let mut stop_signal = StopSignal::receive()?;
+    let is_new_file = migration::connect::missing_file(&settings.database.database_url).is_some();
     let db = shared::open(&settings.database, &mut stop_signal).await?;
     let has_token = stop_signal.unless("the tokens", seed_and_check_tokens(&db, &settings)).await?;
     let open = !has_token && may_run_without_tokens(&settings)?;
@@ -101,6 +103,7 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
             jobs::booking::zone::version()
         )),
     }
+    banner::lines(&settings, is_new_file).iter().for_each(say);
     say(format_args!("Try         {}", first_request::curl_example(api_url, open, booking)));
     if !open && !has_token {
         say(format_args!(

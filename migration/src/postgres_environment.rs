@@ -3,7 +3,7 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 
-use program::terminal::print_error;
+use program::terminal::print_warning;
 use sea_orm_migration::sea_orm::sqlx;
 use sea_orm_migration::sea_orm::sqlx::postgres::{PgConnectOptions, PgSslMode};
 
@@ -29,7 +29,7 @@ pub(crate) fn check_ssl_mode(url: &str, options: &PgConnectOptions) -> Result<()
             reason: format!("{mistake}, so the certificate would not be checked"),
         });
     }
-    print_error(format_args!("warning: {mistake}, so it is ignored"));
+    print_warning(format_args!("warning: {mistake}, so it is ignored"));
     Ok(())
 }
 

@@ -16,6 +16,7 @@ use crate::config::{
     AcceptedArgs, BookingArgs, CertificateArgs, DatabaseArgs, KeyArgs, ScheduleArgs,
 };
 use crate::operator::cli::{self, AnyCommand};
+use crate::scheduled::scheduler::{CLEANUP, RELEASE, WEBHOOKS};
 
 /// Runs the scheduled jobs without the API: releases stale leases, deletes expired keys and
 /// delivers webhooks
@@ -49,8 +50,11 @@ struct Arguments {
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum JobName {
+    #[value(alias = RELEASE)]
     Release,
+    #[value(alias = CLEANUP)]
     Cleanup,
+    #[value(alias = WEBHOOKS)]
     Webhooks,
 }
 

@@ -37,6 +37,34 @@ pub struct DeleteExpiredKeys {
     pub retention: Duration,
 }
 
+/// The rows that a run has deleted.
+pub(super) struct CleanupReport {
+    keys: u64,
+    log_entries: u64,
+    references: u64,
+    events: u64,
+    notes: u64,
+}
+
+impl CleanupReport {
+    /// Returns `None` if nothing was due. Scripts read `N deleted` as the number of keys, so no
+    /// other count has that form.
+    pub(super) fn sentence(&self) -> Option<String> {
+        if self.keys > 0 {
+            return Some(format!("{} deleted", self.keys));
+        }
+        let others = [
+            ("call log entries", self.log_entries),
+            ("booking references", self.references),
+            ("webhook events", self.events),
+            ("notes on cancelled bookings", self.notes),
+        ];
+        let others = others.iter().filter(|(_, count)| *count > 0);
+        let others: Vec<_> = others.map(|(rows, count)| format!("{rows} ({count})")).collect();
+        (!others.is_empty()).then(|| format!("no key was due; removed old {}", others.join(", ")))
+    }
+}
+
 impl DeleteExpiredKeys {
     /// The job with its usual limits.
     #[must_use]
@@ -56,31 +84,38 @@ impl DeleteExpiredKeys {
     /// # Errors
     /// [`StoreError`]: the next run goes on.
     pub async fn run_once(&self, stop: &CancellationToken) -> Result<u64, StoreError> {
+        Ok(self.run_with_report(stop).await?.keys)
+    }
+
+    /// Runs the later steps also after a failed sweep, and then returns the first error. The sweep
+    /// of a huge call log may exceed a `statement_timeout` until the last step has shortened it.
+    pub(super) async fn run_with_report(
+        &self,
+        stop: &CancellationToken,
+    ) -> Result<CleanupReport, StoreError> {
         let began = BootInstant::now();
         let db = self.keys.db();
         let retention_ms = millis(self.retention);
         let rows = self.batch * 10;
         broken_promise::delete_resolved(db).await?;
         self.keys.delete_obsolete_waiting_rows().await?;
-        let deleted =
+        let keys =
             self.in_batches(self.batch, || self.keys.expire(self.batch), began, stop).await?;
         let orphans = OrphanSweep::new(db, retention_ms);
-        self.in_batches(rows, || orphans.delete_next(rows), began, stop).await?;
-        self.in_batches(
-            rows,
-            || booking_reference::delete_orphaned(db, retention_ms, rows),
-            began,
-            stop,
-        )
-        .await?;
-        self.in_batches(rows, || webhook::delete_old(db, EVENT_RETENTION_MS, rows), began, stop)
-            .await?;
-        self.in_batches(rows, || standing_booking::delete_cancelled(db, rows), began, stop).await?;
+        let orphaned = self.in_batches(rows, || orphans.delete_next(rows), began, stop).await;
+        let delete_references = || booking_reference::delete_orphaned(db, retention_ms, rows);
+        let references = self.in_batches(rows, delete_references, began, stop).await;
+        let delete_events = || webhook::delete_old(db, EVENT_RETENTION_MS, rows);
+        let events = self.in_batches(rows, delete_events, began, stop).await;
+        let delete_notes = || standing_booking::delete_cancelled(db, rows);
+        let notes = self.in_batches(rows, delete_notes, began, stop).await;
         let review = || standing_booking::review_closed_orders(db, self.batch);
-        self.in_batches(self.batch, review, began, stop).await?;
+        let reviewed = self.in_batches(self.batch, review, began, stop).await;
         // This comes last, because the logs that an earlier release has left may take several runs.
-        self.shorten_call_logs(rows, began, stop).await?;
-        Ok(deleted)
+        let surplus = self.shorten_call_logs(rows, began, stop).await;
+        let (orphaned, references, events, notes) = (orphaned?, references?, events?, notes?);
+        reviewed?;
+        Ok(CleanupReport { keys, log_entries: orphaned + surplus?, references, events, notes })
     }
 
     async fn shorten_call_logs(
@@ -88,17 +123,18 @@ impl DeleteExpiredKeys {
         rows: u64,
         began: BootInstant,
         stop: &CancellationToken,
-    ) -> Result<(), StoreError> {
+    ) -> Result<u64, StoreError> {
         let db = self.keys.db();
         let rows = usize::try_from(rows.max(1)).unwrap_or(usize::MAX);
         let has_time = || self.has_time(began, stop);
         if !has_time() {
-            return Ok(());
+            return Ok(0);
         }
+        let mut deleted = 0;
         for reference in call_log_cleanup::long_logs(db, millis(self.retention)).await? {
             for ids in call_log_cleanup::surplus_entries(db, &reference).await?.chunks(rows) {
                 let batch_began = Instant::now();
-                call_log_cleanup::delete_surplus(db, ids).await?;
+                deleted += call_log_cleanup::delete_surplus(db, ids).await?;
                 // Thousands of keys may have a few entries each, and a run must reach them all.
                 let shortest = if ids.len() == rows { self.pause } else { Duration::ZERO };
                 pause_after_batch(batch_began, shortest, stop).await;
@@ -110,7 +146,7 @@ impl DeleteExpiredKeys {
                 break;
             }
         }
-        Ok(())
+        Ok(deleted)
     }
 
     fn has_time(&self, began: BootInstant, stop: &CancellationToken) -> bool {

@@ -98,9 +98,25 @@ fn print_help_or_error(error: &clap::Error, command: &mut Command) -> ExitCode {
     {
         let _ = write!(std::io::stderr(), "{help}");
     } else {
-        print_error(redacted_error_line(error, command));
+        print_error(redacted_error_line(error, command) + &spelling_advice(error));
     }
     ExitCode::from(2)
+}
+
+/// Ends the line about an unknown command or flag. It repeats nothing that the user has typed.
+fn spelling_advice(error: &clap::Error) -> String {
+    if !matches!(error.kind(), ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument) {
+        return String::new();
+    }
+    let similar =
+        error.get(ContextKind::SuggestedSubcommand).or(error.get(ContextKind::SuggestedArg));
+    let meant = match similar {
+        Some(ContextValue::String(name)) => Some(name),
+        // clap puts the most similar name last.
+        Some(ContextValue::Strings(names)) => names.last(),
+        _ => None,
+    };
+    meant.map_or_else(|| "; see --help".into(), |name| format!("; did you mean '{name}'?"))
 }
 
 /// Lets the help of each command show only the settings that it `uses`, and that of a group none.

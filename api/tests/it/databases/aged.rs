@@ -22,7 +22,7 @@ tests!(both [
     reads_follow_the_work_and_not_the_age: "slow",
     a_shortened_call_log_shows_the_same,
     an_order_with_a_reservation_and_an_unsettled_request_is_ambiguous,
-]);
+] sqlite [a_failed_sweep_fails_the_run_after_its_later_steps]);
 
 /// The sizes of the small database. Its settled rows fill the largest batch of any statement.
 const SETTLED: usize = 2000;
@@ -364,9 +364,25 @@ async fn a_shortened_call_log_shows_the_same(case: &Case) {
         case.program("jobs").arguments(arguments).run().await.expect_success().stdout.clone()
     };
     let before = run(["keys", "show", &id(0)]).await;
-    run(["--once", "--job", "cleanup"]).await;
+    assert_eq!(
+        run(["--once", "--job", "cleanup"]).await,
+        "delete-expired-keys: no key was due; removed old call log entries (1250)\n"
+    );
     assert_eq!(case.database.number("SELECT count(*) AS n FROM attempt_journal").await, 250);
     assert_eq!(run(["keys", "show", &id(0)]).await, before);
+}
+
+async fn a_failed_sweep_fails_the_run_after_its_later_steps(case: &Case) {
+    case.program("migration").arguments(["up"]).run().await.expect_success();
+    case.database.add_keys(0..1, KeyKind::Unknown).await;
+    case.database.add_calls(0..1, 300, FUTURE_MS).await;
+    case.database.add_calls(1..2, 1, 0).await;
+    let fail_the_sweep = "CREATE TRIGGER fail BEFORE DELETE ON attempt_journal WHEN old.at_ms = 0 \
+         BEGIN SELECT raise(ABORT, 'timed out'); END";
+    case.database.execute(fail_the_sweep).await;
+    let run = case.program("jobs").arguments(["--once", "--job", "cleanup"]).run().await;
+    assert!(run.expect_refusal().stderr.contains("timed out"), "{run:?}");
+    assert_eq!(case.database.number("SELECT count(*) AS n FROM attempt_journal").await, 251);
 }
 
 async fn an_order_with_a_reservation_and_an_unsettled_request_is_ambiguous(case: &Case) {

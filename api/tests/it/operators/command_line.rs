@@ -13,6 +13,9 @@ tests!(both [
 ] sqlite [
     one_tool_has_every_command_and_the_earlier_spellings_work,
     a_group_without_a_command_lists_its_commands,
+    a_job_runs_by_the_name_that_it_prints,
+    a_mistyped_command_gets_advice_in_one_line,
+    the_help_of_the_server_begins_with_the_main_settings,
     the_manual_has_an_example_of_every_command,
     the_help_of_a_command_shows_only_its_settings,
     a_command_in_another_folder_creates_no_database,
@@ -101,6 +104,36 @@ async fn a_group_without_a_command_lists_its_commands(case: &Case) {
             );
         }
     }
+}
+
+async fn a_job_runs_by_the_name_that_it_prints(case: &Case) {
+    let (upstream, _service) = case.start_service().await;
+    let all = case.jobs(&upstream).arguments(["--once"]).run().await;
+    assert_eq!(all.expect_success().stdout.lines().count(), 3);
+    for line in all.stdout.lines() {
+        let (name, _) = line.split_once(':').unwrap();
+        let one = case.jobs(&upstream).arguments(["--once", "--job", name]).run().await;
+        assert_eq!(one.expect_success().stdout.trim(), line);
+    }
+}
+
+async fn a_mistyped_command_gets_advice_in_one_line(case: &Case) {
+    for (typed, advice) in [
+        ("tokens list", "; did you mean 'token'?"),
+        ("keys lst", "; did you mean 'list'?"),
+        ("--onc", "; did you mean '--once'?"),
+        ("cleanup", "; see --help"),
+    ] {
+        let ended = ctl(case, typed).run().await;
+        assert_eq!((ended.status, ended.stderr.lines().count()), (Some(2), 1), "{ended:?}");
+        assert!(ended.stderr.trim_end().ends_with(advice), "{ended:?}");
+    }
+}
+
+async fn the_help_of_the_server_begins_with_the_main_settings(case: &Case) {
+    let help = case.program("api").arguments(["-h"]).run().await.stdout;
+    let flags: Vec<_> = help.split_whitespace().filter(|word| word.starts_with("--")).collect();
+    assert_eq!(flags[..3], ["--database-url", "--booking-url", "--listen"]);
 }
 
 async fn the_help_of_a_command_shows_only_its_settings(case: &Case) {

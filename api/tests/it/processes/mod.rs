@@ -1,5 +1,6 @@
 //! Settings, starts and stops, and what a process shows of itself.
 
+mod banner;
 mod config;
 mod draining;
 mod incidents;

@@ -143,9 +143,8 @@ impl ScheduledJob {
         let run: JobFunction = Arc::new(move |stop| {
             let job = job.clone();
             Box::pin(async move {
-                let deleted = job.run_once(&stop).await?;
                 Ok(RunReport {
-                    sentence: (deleted > 0).then(|| format!("{deleted} deleted")),
+                    sentence: job.run_with_report(&stop).await?.sentence(),
                     settled_nothing: false,
                 })
             })
