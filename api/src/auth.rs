@@ -53,7 +53,7 @@ impl OperatorCaller {
         if caller.principal.role != Role::Operator {
             return Err(Problem::new(
                 Code::Forbidden,
-                "This address needs a token with the role `operator`. Nothing was done.",
+                "This address needs a token with the role `operator`. This attempt did nothing.",
             ));
         }
         let name = caller.token.map_or_else(

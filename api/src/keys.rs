@@ -113,7 +113,9 @@ async fn find(
     }
     Err(Problem::new(
         Code::NotFound,
-        "This key was never used for this operation, or it has expired.",
+        "No such key is stored for this operation. Its request may still be queued, or the key may \
+         have expired after it booked. Within the retention, send the request again with the same \
+         key; a new or expired key can book twice.",
     ))
 }
 

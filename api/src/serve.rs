@@ -188,9 +188,9 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
 async fn refuse_sandbox_for_real_bookings(db: &Database) -> Result<(), StartError> {
     let Some(used) = booking_system::used(db).await? else { return Ok(()) };
     Err(format!(
-        "BOOKING_URL is not set, but this database was used with {used}. Set BOOKING_URL. \
-         To try the sandbox, use another DATABASE_URL; to fake bookings in this database, run `api \
-         sandbox` and set BOOKING_URL to its address"
+        "BOOKING_URL is not set, but this database was used with {used}. Set BOOKING_URL. To try \
+         the sandbox, use another DATABASE_URL, and send it no real orders: the sandbox confirms \
+         them without booking"
     )
     .into())
 }

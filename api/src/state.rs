@@ -225,7 +225,8 @@ impl Service {
         let admission = self.admitted.try_get_with(*key.as_bytes(), || {
             limiter.count(account, Instant::now()).map_err(|wait| {
                 let detail =
-                    "Rate limit for new keys exceeded. Nothing was done. Replays do not count.";
+                    "Rate limit for new keys exceeded. This attempt did nothing. Replays do not \
+                     count.";
                 Problem::new(Code::TooManyRequests, detail).retry_after_s(wait.as_secs() + 1)
             })
         });

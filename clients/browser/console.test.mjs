@@ -32,7 +32,7 @@ async function open(options, link = "") {
 }
 
 const book = (key, item, more = {}) => fetch(`${service.url}/reservations`, {
-  method: "POST", body: JSON.stringify({ item_code: item, quantity: 1, reserved_by: "<b>hanako</b>", ...more }),
+  method: "POST", body: JSON.stringify({ item_code: item, quantity: 1, reserved_by: process.env.SCREENSHOTS ? "Hanako Yamada" : "<b>hanako</b>", ...more }),
   headers: { Authorization: `Bearer ${TOKEN}`, "Content-Type": "application/json", "Idempotency-Key": `"${key}"` },
 });
 

@@ -116,6 +116,21 @@ test("a translated page shows the status of the latest response", async (t) => {
   await page.waitForSelector(`${CREATE} .live-responses-table tbody .response-col_status:has-text("422")`);
 });
 
+test("the example begins with the item, and a line beside Execute tells a replay", async (t) => {
+  const service = await startService();
+  t.after(() => service.stop());
+  const { page } = await open(`${service.url}/docs`);
+  await authorize(page);
+  await tryItOut(page);
+  const example = JSON.parse(await page.inputValue(`${CREATE} textarea.body-param__text`));
+  assert.deepEqual(Object.keys(example).slice(0, 5), ["item_code", "quantity", "reserved_by", "starts_at", "ends_at"]);
+  for (const hasText of ["201 · not a replay", "201 · a replay of the stored response"]) {
+    await page.click(`${CREATE} .btn.execute`);
+    const { y, height } = await page.locator(`${CREATE} .result-line`, { hasText }).boundingBox();
+    assert.ok(y > 0 && y + height <= 800, `the line is at ${y}`);
+  }
+});
+
 test("the steps suggested on the page work", async () => {
   const service = await startService({ SHUTDOWN_GRACE: "1s" }); // the sandbox still delays repeated calls
   try {

@@ -35,21 +35,29 @@ export async function startService(settings = {}) {
   };
   const run = (...command) => execFileSync(API, command, { env, stdio: ["ignore", "pipe", "ignore"] }).toString().trim();
   const operatorToken = run("token", "create", "--account", "ops", "--role", "operator");
-  const child = spawn(API, { env, stdio: "ignore" });
   const url = `http://127.0.0.1:${port}`;
-  for (let tries = 0; ; tries += 1) {
-    const ready = await fetch(`${url}/health/ready`).catch(() => undefined);
-    if (ready?.ok) break;
-    if (tries === 300 || child.exitCode !== null) throw new Error("the server did not become ready");
-    await sleep(100);
-  }
+  let child, ended;
+  const start = async (changes) => {
+    child = spawn(API, { env: { ...env, ...changes }, stdio: "ignore" });
+    ended = new Promise((resolve) => child.once("exit", resolve));
+    for (let tries = 0; ; tries += 1) {
+      const ready = await fetch(`${url}/health/ready`).catch(() => undefined);
+      if (ready?.ok) break;
+      if (tries === 300 || child.exitCode !== null) throw new Error("the server did not become ready");
+      await sleep(100);
+    }
+  };
+  const kill = (signal = "SIGKILL") => (child.kill(signal), ended);
   const stop = async () => {
-    const ended = new Promise((resolve) => child.once("exit", resolve));
-    child.kill();
-    await ended;
+    await kill("SIGTERM");
     await rm(folder, { recursive: true });
   };
-  return { url, port, bookingUrl: `http://127.0.0.1:${sandboxPort}`, stop, run, operatorToken };
+  // A run that settles nothing fails, so the caller looks at the keys instead of the status.
+  const runJob = (job, changes) => new Promise((resolve) => {
+    spawn(join(API, "../jobs"), ["--once", "--job", job], { env: { ...env, ...changes }, stdio: "ignore" }).once("exit", resolve);
+  });
+  await start();
+  return { url, port, bookingUrl: `http://127.0.0.1:${sandboxPort}`, start, kill, stop, run, runJob, operatorToken };
 }
 
 /** Starts a reverse proxy that mounts `upstream` under `prefix`. `strips`: it removes the prefix before forwarding. `policy`: it adds this Content-Security-Policy. */

@@ -38,7 +38,7 @@ pub(super) async fn read_limited(
     let too_large = || {
         Problem::new(
             Code::BodyTooLarge,
-            format!("The body is larger than {limit_bytes} bytes. Nothing was done."),
+            format!("The body is larger than {limit_bytes} bytes. This attempt did nothing."),
         )
     };
     if declared_length(headers).is_some_and(|length| length > limit_bytes as u64) {
@@ -52,7 +52,9 @@ pub(super) async fn read_limited(
         }
         Err(_elapsed) => Err(Problem::new(
             Code::RequestTimeout,
-            format!("The body did not arrive completely within {timeout:?}. Nothing was done."),
+            format!(
+                "The body did not arrive completely within {timeout:?}. This attempt did nothing."
+            ),
         )),
     }
 }
@@ -93,7 +95,7 @@ pub(super) fn check_headers(headers: &HeaderMap) -> Result<(), Problem> {
     if headers.get_all(header::CONTENT_TYPE).iter().count() > 1 {
         return Err(Problem::new(
             Code::MediaTypeUnsupported,
-            "Send the header Content-Type only once. Nothing was done.",
+            "Send the header Content-Type only once. This attempt did nothing.",
         ));
     }
     let plain =
@@ -101,7 +103,7 @@ pub(super) fn check_headers(headers: &HeaderMap) -> Result<(), Problem> {
     if !headers.get_all(header::CONTENT_ENCODING).iter().all(plain) {
         return Err(Problem::new(
             Code::MediaTypeUnsupported,
-            "Send the body uncompressed, without Content-Encoding. Nothing was done.",
+            "Send the body uncompressed, without Content-Encoding. This attempt did nothing.",
         ));
     }
     Ok(())

@@ -15,8 +15,8 @@ export const CAUSES = {
   several_reservations: ["several reservations have this order number; search by a reference", "この注文番号の予約が複数あります。参照番号で検索してください"],
   database_failed: ["the database failed", "データベースでエラーが発生しました"],
   may_still_arrive: [
-    "a request for this key may still reach the booking system in the next {value} s",
-    "このキーのリクエストが、あと {value} 秒は予約システムに届く可能性があります",
+    "a request for this key may still reach the booking system in the next {value} s. Wait that long, and then check the booking system again",
+    "このキーのリクエストが、あと {value} 秒は予約システムに届く可能性があります。その時間が過ぎてから、もう一度予約システムを確認してください",
   ],
   booking_id_taken: ["the confirmed reservation {value} has this booking id already", "この「予約システムの ID」は、確定済みの予約 {value} ですでに使われています"],
   booking_id_repeated: ["the list has this booking id for the reservation {value} too", "一覧では、予約 {value} にも同じ「予約システムの ID」が付いています"],

@@ -1,16 +1,18 @@
 // The console. Everything that comes from the server is shown as text, never as HTML.
 import { showAttention } from "./attention.js";
-import { explain, resultOf, stays } from "./causes.js";
+import { explain, stays } from "./causes.js";
 import { chartMetrics } from "./charts.js";
 import { READ_WITHIN_MS, showHealth } from "./health.js";
 import { listPreview } from "./list-preview.js";
 import { $, duration, element, fill, t, time } from "./page.js";
+import { comparison, CREATION, describeLookup, showQuestion, wording } from "./question.js";
 import { agreed, ask, query, say, showSignedIn, start } from "./session.js";
 import { TEXTS } from "./texts.js";
+import { deadline, timeline } from "./timeline.js";
 
 const EVERY_MS = 3000;
 
-let shown = null; // the key in the detail section
+let shownDetail = null; // what the detail section shows
 
 /** For what the page reads again and again: without a limit, it would show the last values for as long as the server hangs. */
 const read = (path) => ask(path, undefined, AbortSignal.timeout(READ_WITHIN_MS));
@@ -20,6 +22,8 @@ const age = (time) => duration((Date.now() - Date.parse(time)) / 1000);
 const state = (key) => t(key.state === "released" && !key.next_at ? "final" : key.state);
 
 const until = (time) => (Date.parse(time) > Date.now() ? duration((Date.parse(time) - Date.now()) / 1000) : t("due"));
+
+const subject = (key) => [key.operation !== CREATION && t(key.operation), key.item_code].filter(Boolean).join(" · ");
 
 function nextStep(key) {
   if (!key.next_at) return key.state === "outcome_unknown" ? t("by_hand") : "";
@@ -57,7 +61,7 @@ function showRows(table, items, id, cells) {
     }
     return row;
   }));
-  if (focused) document.querySelector(`[data-focus="${CSS.escape(focused)}"]`)?.focus();
+  if (focused) document.querySelector(`[data-focus="${CSS.escape(focused)}"]`)?.focus({ preventScroll: true });
 }
 
 function showPageButtons(table, items, id) {
@@ -95,7 +99,7 @@ async function readKeys() {
   showRows("keys", [...keys, ...running], "reference", (key) => {
     const box = key.state === "outcome_unknown" && element("input", undefined, { type: "checkbox", checked: selected.has(key.reference), ariaLabel: key.reference });
     if (box) box.onchange = () => { box.checked ? selected.set(key.reference, key) : selected.delete(key.reference); showSelection(); };
-    return [box || "", state(key), key.item_code, button(key.reference, () => show(key.reference)), key.account, age(key.created_at), nextStep(key)];
+    return [box || "", state(key), subject(key), button(key.reference, () => show(key.reference)), key.account, age(key.created_at), nextStep(key)];
   });
   const boxes = [...$("keys").tBodies[0].querySelectorAll("input")];
   $("all").checked = boxes.length > 0 && boxes.every((box) => box.checked);
@@ -109,9 +113,27 @@ function keepSelected(visible) {
   showSelection();
 }
 
+const selectedOperations = () => [...new Set([...selected.values()].map((key) => key.operation))];
+
 function showSelection() {
+  const operations = selectedOperations();
+  $("many-no").textContent = operations.length === 1 ? wording(operations[0], "no") : t("noneTookEffect");
   $("many").hidden = selected.size === 0;
   $("selected").textContent = fill("selected", { n: selected.size });
+}
+
+const LATEST = 20;
+
+/** `keys` is absent if they could not be read. A server of 0.10.0 lists the oldest first, so a full page of it may lack the latest. */
+function showLatest(keys) {
+  const isOldestFirst = keys?.length > 1 && keys[0].reference < keys[1].reference;
+  const latest = !isOldestFirst ? keys : keys.length < LATEST ? keys.reverse() : [];
+  showEmptiness("no-latest", latest, isOldestFirst ? "olderServer" : "noKeys");
+  showRows("latest", latest ?? [], "reference", (key) => [
+    // References begin with their time, so their ends tell them apart.
+    Object.assign(button(`…${key.reference.slice(-6)}`, () => show(key.reference)), { title: key.reference }),
+    subject(key), state(key), key.response_status ?? "–", key.attempt, deadline(key)?.title ?? nextStep(key),
+  ]);
 }
 
 /** Nobody pays for this list while it is closed. */
@@ -144,7 +166,8 @@ async function show(name, keepFocus = false) {
     const detail = await (keepFocus ? read : ask)(`keys/${encodeURIComponent(name)}`);
     // The operator has opened another key meanwhile.
     if (keepFocus && name !== $("name").textContent) return;
-    shown = detail.key;
+    shownDetail = detail;
+    const shown = detail.key;
     $("detail").hidden = false;
     $("name").textContent = detail.reference;
     const facts = [
@@ -158,14 +181,11 @@ async function show(name, keepFocus = false) {
     $("help").textContent = t(detail.waits_for_approval ? "checkWaiting" : shown?.next_at ? "checkEarlier" : "checkThere");
     $("settle").querySelector("[value=look-again]").hidden = !shown?.next_at;
     $("settle").querySelector("[value=ask]").hidden = detail.without_lookups === true;
-    $("history").replaceChildren(...detail.history.map((event) => {
-      const what = { confirm: "confirm_call", cancel: "cancel_call", attempt: "attempt_end" }[event.what] ?? event.what;
-      const parts = [time(event.at), t(what), resultOf(event), event.status, event.duration_ms && `${event.duration_ms} ms`, event.by];
-      return element("li", parts.filter(Boolean).join(" · "), { className: event.result_code === "unknown" ? "failed" : "" });
-    }));
-    if (keepFocus) return;
+    $("history").replaceChildren(...timeline(detail));
     // It would belong to the key that was shown before.
-    $("settle").elements.booking.value = "";
+    if (!keepFocus) $("settle").elements.booking.value = "";
+    if (shown) showQuestion(detail);
+    if (keepFocus) return;
     // A link to this key, for a colleague.
     window.history.replaceState(null, "", `#${encodeURIComponent(detail.reference)}`);
     $("name").focus({ preventScroll: true });
@@ -190,12 +210,15 @@ function confirmed(question, evidence = []) {
 
 async function settle(action) {
   const form = $("settle").elements;
-  const key = shown;
+  const detail = shownDetail;
+  const { key } = detail;
   try {
     if (action === "ask") {
       const found = await ask(`keys/${key.reference}/booking`);
-      if (found.booking_id) form.booking.value = found.booking_id;
-      return say(t("says") + [t(found.result), found.booking_id].filter(Boolean).join(" "), true);
+      // The answer must not appear beside another key that the operator has opened meanwhile.
+      if (shownDetail.reference !== key.reference) return;
+      if (found.booking_id && key.operation === CREATION) form.booking.value = found.booking_id;
+      return say(t("says") + describeLookup(key.operation, found), true);
     }
     if (!form.reason.value.trim()) { form.reason.focus(); return say(t("needReason")); }
     if (action === "booked" && !form.booking.value.trim()) { form.booking.focus(); return say(t("needBooking")); }
@@ -205,31 +228,42 @@ async function settle(action) {
     if (action === "not-booked") body.not_booked = true;
     // The preview changes nothing. The attempt makes sure that the key is still as it was seen.
     await ask(path, { ...body, dry_run: true });
-    const question = { "look-again": "askLook", booked: "sayBooked", "not-booked": "sayNotBooked" }[action];
-    if (!(await confirmed(t(question).replace("{id}", () => body.booking_id)))) return;
+    const answer = action === "booked" ? "yes" : "no";
+    const isAgreed = action === "look-again" ? confirmed(t("askLook")) : confirmed(wording(key.operation, `${answer}Confirm`, { id: body.booking_id }), comparison(detail));
+    if (!(await isAgreed)) return;
     const done = await ask(path, body);
     await show(key.reference);
-    say(action === "look-again" ? t("willLook") : t("isNow") + t(done.state), true);
+    say(action === "look-again" ? t("willLook") : fill("isNow", { state: t(done.state), advice: wording(key.operation, `${answer}Done`) }), true);
     refresh();
   } catch (error) {
     say(error.message);
   }
 }
 
-const count = (results) => results.reduce((all, name) => all.set(name, (all.get(name) ?? 0) + 1), new Map());
+/** Says for each operation and answer what is recorded. A state would not: an active booking completes its cancellation's key too. */
+function summarize(decisions, results, stage) {
+  const accepted = new Set(results.filter((one) => one.state).map((one) => one.reference));
+  const groups = new Map();
+  for (const { operation, booking_id } of decisions.filter((one) => accepted.has(one.reference) && !one.look_again)) {
+    const name = `${booking_id ? "yes" : "no"}${stage}`;
+    groups.set(operation + name, { operation, name, n: (groups.get(operation + name)?.n ?? 0) + 1 });
+  }
+  return [...groups.values()].map(({ operation, name, n }) => (stage === "Done" ? `${t(operation)}: ` : "") + wording(operation, name, { n }));
+}
 
 /** Shows what would happen, asks once, and does it. Each key is guarded by its attempt: one that has changed meanwhile stays as it is. */
 async function settleMany(decisions, reason, question, evidence) {
   const send = async (dry_run) => {
     const results = [];
     for (let from = 0; from < decisions.length; from += 500) {
-      results.push(...await ask("settle", { keys: decisions.slice(from, from + 500), reason, dry_run }));
+      const keys = decisions.slice(from, from + 500).map((decision) => ({ ...decision, operation: undefined }));
+      results.push(...await ask("settle", { keys, reason, dry_run }));
     }
     return results;
   };
   const would = await send(true);
   const lines = [
-    ...[...count(would.filter((one) => one.state).map((one) => one.state))].map(([state, n]) => fill("wouldBe", { n, state: t(state) })),
+    ...summarize(decisions, would, "Count"),
     ...stays(would.filter((one) => one.left).map(({ cause, left }) => ({ cause, sentence: left }))),
   ];
   if (!would.some((one) => one.state)) return say([t("nothingToDo"), ...lines].join(" "));
@@ -239,12 +273,13 @@ async function settleMany(decisions, reason, question, evidence) {
   $("list-preview").replaceChildren();
   await refresh();
   const left = done.filter((one) => one.left).length;
-  return say(fill("manyDone", { n: done.length - left, left }), true);
+  return say([fill("manyDone", { n: done.length - left, left }), ...summarize(decisions, done, "Done")].join(" "), true);
 }
 
 async function settleSelected(action, reason) {
-  const decisions = [...selected.values()].map(({ reference, attempt }) => ({ reference, attempt, [action === "look-again" ? "look_again" : "not_booked"]: true }));
-  await settleMany(decisions, reason, action === "look-again" ? fill("askMany", { n: decisions.length }) : t("sayNotBooked"));
+  const decisions = [...selected.values()].map(({ reference, attempt, operation }) => ({ reference, attempt, operation, [action === "look-again" ? "look_again" : "not_booked"]: true }));
+  const questions = selectedOperations().map((operation) => `${t(operation)}: ${wording(operation, "noConfirm")}`);
+  await settleMany(decisions, reason, action === "look-again" ? fill("askMany", { n: decisions.length }) : questions.join("\n"));
 }
 
 /** Asks what the booking system's own list says about every unknown key that matches the filter. */
@@ -266,7 +301,7 @@ async function settleByList(form) {
   // It stays on the page, so that the operator can correct the list.
   $("list-preview").replaceChildren(...listPreview(reading, proposals));
   if (clear.length === 0) return say(t("nothingToDo"));
-  const decisions = clear.map(({ key, booking_id, not_booked }) => ({ reference: key.reference, attempt: key.attempt, ...(booking_id ? { booking_id } : { not_booked }) }));
+  const decisions = clear.map(({ key, booking_id, not_booked }) => ({ reference: key.reference, attempt: key.attempt, operation: key.operation, ...(booking_id ? { booking_id } : { not_booked }) }));
   return settleMany(decisions, reason.value, unclear.join("\n"), listPreview(reading, proposals));
 }
 
@@ -286,6 +321,7 @@ async function refresh() {
     await Promise.all([
       part(read("attention")).then((list) => showAttention(list, refresh)),
       part(readKeys(), () => { showUnread("keys", "none"); keepSelected([]); }),
+      part(read(`keys?newest_first=true&limit=${LATEST}`)).then(showLatest),
       part(readDeliveries(), () => showUnread("deliveries", "no-deliveries")),
       $("detail").hidden || part(show($("name").textContent, true)),
     ]);

@@ -6,6 +6,7 @@ export const READ_WITHIN_MS = 8000;
 
 /** @typedef {{ name: string, look: "" | "bad" | "unknown", text: string }} Line */
 /** @typedef {{ job: string, overdue: boolean, last_success_age_ms: number }} Job */
+/** @typedef {{ job: string, overdue: boolean }} MissingJob */
 
 /** @type {(name: string) => Line} */
 const unknown = (name) => ({ name, look: "unknown", text: t("notRead") });
@@ -56,12 +57,14 @@ function gate(metrics) {
 /** @returns {Promise<Line[]>} */
 async function databaseAndJobs() {
   const response = await get("/health/ready");
-  const { jobs, code } = /** @type {{ jobs: Job[], code?: string }} */ (await response.json());
+  const { jobs, never_succeeded: missing = [], code } = /** @type {{ jobs: Job[], never_succeeded?: MissingJob[], code?: string }} */ (await response.json());
   // Any other failure comes from a proxy, which knows nothing about the database.
   if (!response.ok) return [code === "storage-unavailable" ? { name: "database", look: "bad", text: t("stands") } : unknown("database"), unknown("jobs")];
   /** @type {(job: Job) => Line} */
   const line = (job) => ({ name: job.job, look: job.overdue ? "bad" : "", text: `${t("job")} ${duration(job.last_success_age_ms / 1000)} ${t("ago")}` });
-  return [{ name: "database", look: "", text: t("good") }, ...jobs.map(line)];
+  /** @type {(job: MissingJob) => Line} */
+  const missingLine = ({ job, overdue }) => ({ name: job, look: overdue ? "bad" : "unknown", text: t(overdue ? "neverRan" : "notRunYet") });
+  return [{ name: "database", look: "", text: t("good") }, ...jobs.map(line), ...missing.map(missingLine)];
 }
 
 /** Returns the text of /metrics, which is empty if it could not be read. */

@@ -22,6 +22,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/health.js", SCRIPT, include_str!("health.js")),
     ("/list-preview.js", SCRIPT, include_str!("list-preview.js")),
     ("/page.js", SCRIPT, include_str!("page.js")),
+    ("/question.js", SCRIPT, include_str!("question.js")),
     ("/reservation-csv.js", SCRIPT, include_str!("reservation-csv.js")),
     ("/reservation-detail.js", SCRIPT, include_str!("reservation-detail.js")),
     ("/reservation-list.js", SCRIPT, include_str!("reservation-list.js")),
@@ -30,6 +31,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/reservations.js", SCRIPT, include_str!("reservations.js")),
     ("/session.js", SCRIPT, include_str!("session.js")),
     ("/texts.js", SCRIPT, include_str!("texts.js")),
+    ("/timeline.js", SCRIPT, include_str!("timeline.js")),
 ];
 
 /// Paths of the pages and their files.

@@ -80,7 +80,7 @@ pub(crate) async fn mention_approval_in_busy(
     match reason.await {
         Ok(Some(WaitReason::Approval)) => busy.detail_is(
             "This reservation, or another change of it, waits for approval in the booking system. \
-             Nothing was done.",
+             This attempt did nothing.",
         ),
         Ok(Some(WaitReason::Confirmation) | None) | Err(_) => busy,
     }

@@ -66,6 +66,12 @@ pub(crate) async fn close_and_cancel(
             unheard_refusal::end(service, key.digest).await.map_err(with_order_closed_detail)?;
         }
     }
+    let refusals = refusals.into_iter().map(|refusal| {
+        refusal.detail_ends_with(
+            "The order is closed, and its other bookings may be cancelled. List its reservations \
+             by client_reference.",
+        )
+    });
     match others.into_iter().map(with_order_closed_detail).chain(refusals).next() {
         Some(problem) => Err(problem),
         None if order == CancellationProgress::Cancelled => {
@@ -101,7 +107,7 @@ fn is_refusal(problem: &Problem) -> bool {
 /// closed the order.
 fn with_order_closed_detail(problem: Problem) -> Problem {
     problem.detail_is(
-        "The order is closed, but a booking of it may still stand. The service goes on to cancel \
-         it. Send the same request again to learn the result.",
+        "The order is closed, but a booking of it may still be active. The service goes on to \
+         cancel it. Send the same request again to learn the result.",
     )
 }

@@ -99,8 +99,13 @@ async fn show_reservation(
         mismatch.retain(|field| !is_difference_explained(field, found, &history, &sent));
     }
     if !mismatch.is_empty() {
-        let detail = "This order already has a reservation with other values. Nothing was done. \
-             Change or cancel that reservation.";
+        let detail = if found.status == Status::Cancelled {
+            "This order has a cancelled reservation with other values, and its number cannot book \
+             again. This attempt did nothing. Only a new order needs a new number."
+        } else {
+            "This order already has a reservation with other values. This attempt did nothing. \
+             Change or cancel that reservation."
+        };
         return Err(Problem::new(Code::ReferenceReused, detail)
             .instance(location)
             .mismatch(mismatch)
@@ -152,12 +157,14 @@ fn different_request_problem(service: &Service, record: &Record, body: &[u8]) ->
     if let State::Released { next_check_at_ms, .. } = record.state {
         return problems::reservation_busy(next_check_at_ms.map(|at| at - record.now_ms))
             .detail_is(
-                "An earlier request with other values may still book this order. Nothing was done.",
+                "An earlier request with other values may still book this order. This attempt did \
+                 nothing.",
             );
     }
     Problem::new(
         Code::ReferenceReused,
-        "A request with other values is under way for this order, and may book. Nothing was done.",
+        "A request with other values is under way for this order, and may book. This attempt did \
+         nothing.",
     )
     .instance(representation::location(&service.public_base, &record.reservation_id))
     .mismatch(body::mismatch(&parse_json(&record.request), &parse_json(body)))

@@ -1,6 +1,6 @@
 //! The problems of requests with an idempotency key, each with its `Retry-After`.
 
-use entity::key::{Record, State};
+use entity::key::{Operation, Record, State};
 use jobs::booking::Refusal;
 use jobs::booking::adapter::{Fault, FaultClass};
 use jobs::engine::representation::location;
@@ -59,11 +59,20 @@ pub(super) fn outcome_unknown(record: &Record) -> Problem {
 pub(super) fn key_reused(record: &Record, body: &[u8]) -> Problem {
     let read = |body: &[u8]| serde_json::from_slice::<Value>(body).unwrap_or_default();
     let mismatch = body::mismatch(&read(&record.request), &read(body));
-    let detail = if mismatch.is_empty() {
-        "This key was already used to change another reservation. Nothing was done. Use a new key \
-         for a new request."
-    } else {
-        "This key belongs to another request. Nothing was done. Use a new key for a new request."
+    let detail = match record.operation {
+        Operation::Create => {
+            "This key belongs to an earlier request, which may have taken effect. Read the key at \
+             GET /idempotency-keys/{key}?operation=createReservation, and change its reservation \
+             if that is confirmed. A new key on a POST can book twice."
+        }
+        _ if mismatch.is_empty() => {
+            "This key was already used to change another reservation. This attempt changed \
+             nothing. Send this change under a new key."
+        }
+        Operation::Change | Operation::Cancel => {
+            "This key belongs to an earlier change, which may have taken effect. Read the \
+             reservation, and send what is still missing under a new key."
+        }
     };
     Problem::new(Code::KeyReused, detail).mismatch(mismatch)
 }
@@ -75,7 +84,7 @@ pub(super) fn cancellation_refused(service: &Service, id: &str, refusal: Refusal
         (None, Some(detail)) => detail,
         _ => "The booking system refused this request.",
     };
-    Problem::new(Code::BookingRejected, format!("{why} Nothing was changed."))
+    Problem::new(Code::BookingRejected, format!("{why} This attempt did not cancel this booking."))
         .instance(location(&service.public_base, id))
         .reason(refusal.reason, refusal.reason_text)
 }
@@ -122,10 +131,14 @@ pub(super) fn outcome_pending_retry_soon() -> Problem {
 /// Returns the problem for a request whose key was unclaimed, because its call had no effect.
 pub(super) fn unclaimed(why: &Fault, intent: &RequestIntent) -> Problem {
     let nothing = match intent {
-        RequestIntent::Create { .. } => "Nothing was booked. You can retry with the same key.",
-        RequestIntent::Order { .. } => "Nothing was booked. You can retry.",
-        RequestIntent::Change { .. } => "Nothing was changed. You can retry with the same key.",
-        RequestIntent::Cancel { .. } => "Nothing was cancelled.",
+        RequestIntent::Create { .. } => {
+            "This attempt booked nothing. You can retry with the same key."
+        }
+        RequestIntent::Order { .. } => "This attempt booked nothing. You can retry.",
+        RequestIntent::Change { .. } => {
+            "This attempt changed nothing. You can retry with the same key."
+        }
+        RequestIntent::Cancel { .. } => "This attempt cancelled nothing.",
     };
     booking_system_problem(why, format!("{} {nothing}", why.caller_message()))
 }
@@ -157,7 +170,7 @@ pub(crate) fn reservation_busy(for_ms: Option<i64>) -> Problem {
         .map_or_else(|| rand::random_range(1..=3), |ms| ms.div_ceil(1000).max(1));
     Problem::new(
         Code::ReservationBusy,
-        "This reservation, or another change of it, is not settled yet. Nothing was done.",
+        "This reservation, or another change of it, is not settled yet. This attempt did nothing.",
     )
     .retry_after_s(wait_s)
 }

@@ -26,8 +26,8 @@ pub fn service() -> OpenApiService<Operations, ()> {
              each `client_reference` once, with no time limit, and needs no key.\n\n\
              Errors are `application/problem+json` (RFC 9457). Their `retry` field says what \
              to do:\n\n- `same_key`: wait for the seconds in `Retry-After`, then send the \
-             same request again.\n- `corrected`: correct the request. Its key is not used up.\n\
-             - `new_key`: this key belongs to another request.\n- `never`: the refusal is final.\n\
+             same request again.\n- `corrected`: correct the request, and keep its key. An earlier attempt may have taken effect.\n\
+             - `new_key`: this key belongs to an earlier request, which may have taken effect. Read the key first: a new key on a `POST` can book twice.\n- `never`: the response is final.\n\
              - `ask`: the outcome is unknown. Ask again with this key, and do not create a new \
              one.\n\nTimes in responses are RFC 3339 in UTC. They have a fraction of a second \
              only if it is not zero, so one response may have both `15:00:00Z` and \

@@ -8,7 +8,13 @@ const TYPES: [(&str, &str); 7] = [
     ("reservation.changed", "the change took effect."),
     ("reservation.cancelled", "the cancellation took effect."),
     ("reservation.rejected", "the booking system refused what `operation` names."),
-    ("reservation.not_booked", "nothing was booked, and you may send the request again."),
+    (
+        "reservation.not_booked",
+        "this request booked nothing, but a retry may have booked since, under another id. If the \
+         order used `ensure`, repeat that. Repeat a key only within `KEY_RETENTION` of its first \
+         attempt, because an expired key can book twice. Later, search by `client_reference` or \
+         ask the operator.",
+    ),
     ("reservation.outcome_unknown", "the outcome is not known yet. Wait for the next event."),
     ("webhook.test", "somebody tests the webhook."),
 ];

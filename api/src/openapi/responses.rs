@@ -38,8 +38,8 @@ const BODY_RESPONSES: &[ResponseRow] = &[
 const KEY_RESPONSES: &[ResponseRow] = &[
     (
         400,
-        "`key-missing`, `key-malformed`, `request-invalid`: correct the request. Its key is not \
-         used up.",
+        "`key-missing`, `key-malformed`, `request-invalid`: correct the request, and keep its key. \
+         An earlier attempt may have taken effect.",
     ),
     (410, "`answer-erased`: the stored response held personal data that was erased."),
 ];
@@ -62,8 +62,9 @@ const RESPONSES_BY_OPERATION: &[(&str, &[ResponseRow])] = &[
             ),
             (
                 422,
-                "`key-reused`: this key belongs to another request. `booking-rejected`: the \
-                 booking system refused; stored and replayed.",
+                "`key-reused`: this key belongs to an earlier request, which may have taken \
+                 effect. Read the key first: a new key on a `POST` can book twice. \
+                 `booking-rejected`: the booking system refused; stored and replayed.",
             ),
             (502, "`booking-system-misconfigured`: this request booked nothing."),
             (
@@ -143,15 +144,17 @@ const RESPONSES_BY_OPERATION: &[(&str, &[ResponseRow])] = &[
             (412, "`version-stale`: the reservation has changed. Read it again."),
             (
                 422,
-                "`key-reused`: this key belongs to another request. `booking-rejected`: the \
-                 booking system refused the change, or the reservation can no longer be changed.",
+                "`key-reused`: this key belongs to an earlier request, which may have taken \
+                 effect. Read the key first: a new key on a `POST` can book twice. \
+                 `booking-rejected`: the booking system refused the change, or the reservation can \
+                 no longer be changed.",
             ),
             (428, "`if-match-missing`"),
-            (502, "`booking-system-misconfigured`: nothing was changed."),
+            (502, "`booking-system-misconfigured`: this attempt changed nothing."),
             (
                 503,
                 "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: \
-                 nothing was changed. `outcome-pending`: retry.",
+                 this attempt changed nothing. `outcome-pending`: retry.",
             ),
         ],
     ),
@@ -171,11 +174,11 @@ const RESPONSES_BY_OPERATION: &[(&str, &[ResponseRow])] = &[
                 "`booking-rejected`: the booking system refused to cancel. This response is not \
                  stored.",
             ),
-            (502, "`booking-system-misconfigured`: nothing was cancelled."),
+            (502, "`booking-system-misconfigured`: this attempt cancelled nothing."),
             (
                 503,
                 "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: \
-                 nothing was cancelled. `outcome-pending`: retry.",
+                 this attempt cancelled nothing. `outcome-pending`: retry.",
             ),
         ],
     ),

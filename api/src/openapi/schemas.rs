@@ -18,7 +18,7 @@ pub enum KeyStateBody {
     InProgress,
     /// The response is stored.
     Completed,
-    /// Nothing was booked. The same request may run again.
+    /// No booking was found. The same request may run again, under the same key.
     Released,
     /// It is not known whether anything was booked. Do not create a new key.
     OutcomeUnknown,

@@ -87,6 +87,33 @@ const folds = () => ({
   },
 });
 
+// The response appears below the window, so one line beside Execute gives its status.
+const resultLine = () => ({
+  wrapComponents: {
+    execute: (Execute, { React }) => (props) => {
+      const response = props.specSelectors.responseFor(props.path, props.method);
+      const status = response?.get('status');
+      const isReplay = String(response?.getIn(['headers', 'idempotent-replayed'])) === 'true';
+      let text = '';
+      if (status) text = `${status} · ${isReplay ? 'a replay of the stored response' : 'not a replay'}`;
+      else if (response?.get('error')) text = 'No response. It may have taken effect, so send it again unchanged.';
+      return React.createElement(React.Fragment, null, React.createElement(Execute, props),
+        React.createElement('output', { className: 'result-line', translate: 'no' }, text));
+    },
+  },
+});
+
+// The document sorts fields by name. An example is easier to read in this order.
+const FIRST_FIELDS = ['item_code', 'quantity', 'reserved_by', 'client_reference', 'starts_at', 'ends_at'];
+function reorderExamples(spec) {
+  const position = ([name]) => FIRST_FIELDS.indexOf(name) + 1 || 99;
+  const reorder = (fields) => Object.fromEntries(Object.entries(fields).sort((one, other) => position(one) - position(other)));
+  for (const name of ['CreateReservation', 'EnsureReservation', 'ChangeReservation']) {
+    const schema = spec.components.schemas[name];
+    schema.example &&= reorder(schema.example);
+  }
+}
+
 // The order of the steps. The other operations follow.
 const FIRST = ['createReservation', 'getIdempotencyKey', 'changeReservation', 'getBooking',
   'ensureReservation', 'cancelOrder'];
@@ -112,6 +139,7 @@ fetch(`${root}openapi.json`).then((response) => response.json()).then((spec) => 
   spec.info.description =
     `<details><summary>${summary} Read how.</summary>\n\n${more.join(' ')}\n\n</details>`;
   renumberOrders(spec);
+  reorderExamples(spec);
   // Only this page regroups the operation: generated SDKs name their classes after the tags.
   spec.paths['/idempotency-keys/{key}'].get.tags = ['Reservations'];
   spec.tags.find(({ name }) => name === 'Idempotency').description = 'Read how the server treats keys.';
@@ -127,7 +155,7 @@ fetch(`${root}openapi.json`).then((response) => response.json()).then((spec) => 
     }
   }
   SwaggerUIBundle({
-    domNode: ui, spec, plugins: [fields, folds], requestInterceptor: rememberKey, responseInterceptor: remember,
+    domNode: ui, spec, plugins: [fields, folds, resultLine], requestInterceptor: rememberKey, responseInterceptor: remember,
     operationsSorter: (one, other) => place(one) - place(other),
     deepLinking: true, persistAuthorization: true, displayRequestDuration: true,
   });

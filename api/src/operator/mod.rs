@@ -14,7 +14,7 @@ pub use crate::console;
 use std::sync::Arc;
 
 use entity::key::{KeyState, Record};
-use entity::lifecycle::KeyFilter;
+use entity::lifecycle::{KeyFilter, KeyOrder};
 use entity::tables::operator_action::OperatorAction;
 use jobs::booking::{LookupResult, is_booking_id};
 use jobs::operator::booking_list::{self, Export, ExportFormat, ListFormat};
@@ -128,11 +128,19 @@ impl OperatorApi {
         limit: Query<Option<u32>>,
         /// Only keys after this reference: the last one of the page before.
         after: Query<Option<String>>,
+        /// List the newest key first. `after` then leads to older keys.
+        newest_first: Query<Option<bool>>,
     ) -> Result<Json<Vec<KeyBody>>> {
         let (service, _) = lenient_operator_context(request)?;
         let filter = filter(state.0.map(Into::into), account.0, older_than_s.0, limit.0, after.0);
         let keys = service.keys.clone();
-        let found = service.storage(async move { keys.list(&filter).await }).await?;
+        let order = if newest_first.0 == Some(true) {
+            KeyOrder::NewestFirst
+        } else {
+            KeyOrder::OldestFirst
+        };
+        let found =
+            service.storage(async move { keys.list_in_order(&filter, order).await }).await?;
         Ok(Json(found.iter().map(KeyBody::from).collect()))
     }
 
@@ -505,7 +513,7 @@ fn problem(error: impl Into<DeclinedAction>) -> Problem {
         )),
         OperatorError::MayStillArrive { seconds } => invalid_request(format!(
             "A request for this key may still reach the booking system in the next {seconds} s. \
-             Nothing was done."
+             Nothing was done. Wait that long, and then check the booking system again."
         )),
         OperatorError::Changed => invalid_request(
             "The key has changed, or the release job is working on it. Read it again.",

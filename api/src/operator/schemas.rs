@@ -7,6 +7,7 @@ use entity::tables::reservation::{Reservation, Status};
 use entity::timestamp::Timestamp;
 use jobs::booking::Unknown;
 use jobs::operator::booking_list::{Export, RowPosition};
+use jobs::operator::question::{ChangedField, changed_fields};
 use jobs::operator::{Cause, DeclinedAction, Finding, History, KeyTrace};
 use poem_openapi::Object;
 use poem_openapi::types::Any;
@@ -92,6 +93,14 @@ pub struct KeyBody {
     next_at: Option<String>,
     /// The last moment at which a request for it may have been sent to the booking system; absent if none was.
     maybe_sent_until: Option<String>,
+    /// The HTTP status of the stored response, if the key is completed.
+    #[oai(skip_serializing_if_is_none)]
+    response_status: Option<i64>,
+    #[oai(skip_serializing_if_is_none)]
+    completed_at: Option<String>,
+    /// When the key expires; absent until it is settled.
+    #[oai(skip_serializing_if_is_none)]
+    expires_at: Option<String>,
 }
 
 impl From<&Record> for KeyBody {
@@ -102,7 +111,17 @@ impl From<&Record> for KeyBody {
             | State::OutcomeUnknown { next_check_at_ms } => *next_check_at_ms,
             State::Completed { .. } => None,
         };
+        let (response_status, completed_at, expires_at) = match &key.state {
+            State::Completed { response, completed_at_ms, expires_at_ms } => {
+                (Some(response.status.into()), Some(*completed_at_ms), Some(*expires_at_ms))
+            }
+            State::Released { expires_at_ms, .. } => (None, None, *expires_at_ms),
+            State::InProgress { .. } | State::OutcomeUnknown { .. } => (None, None, None),
+        };
         Self {
+            response_status,
+            completed_at: completed_at.map(format_time),
+            expires_at: expires_at.map(format_time),
             reference: key.reference.clone(),
             reservation_id: key.reservation_id.clone(),
             account: key.account.clone(),
@@ -127,7 +146,7 @@ pub struct KeyDetailBody {
     /// Present if the booking system has shown the request as pending, and has not decided yet.
     #[oai(skip_serializing_if_is_none)]
     waits_for_approval: Option<bool>,
-    /// Says that the last request had no effect, and why; its key is deleted, so the caller may send it again.
+    /// Says that the last request had no effect, and why. Its key is deleted, so a retry may have booked since, under another reference.
     nothing_done: Option<String>,
     #[oai(skip_serializing_if_is_none)]
     nothing_done_cause: Option<CauseBody>,
@@ -141,6 +160,24 @@ pub struct KeyDetailBody {
     /// Present if the booking system has no lookups, so the service cannot ask it.
     #[oai(skip_serializing_if_is_none)]
     without_lookups: Option<bool>,
+    /// For a change with an unknown outcome, the values to compare with the booking system.
+    #[oai(skip_serializing_if_is_none)]
+    changed_fields: Option<Vec<ChangedFieldBody>>,
+}
+
+/// A field that a change would alter.
+#[derive(Debug, Object)]
+#[oai(rename = "ChangedField")]
+pub struct ChangedFieldBody {
+    name: String,
+    before: Option<Any<Value>>,
+    requested: Option<Any<Value>>,
+}
+
+impl From<ChangedField> for ChangedFieldBody {
+    fn from(ChangedField { name, before, requested }: ChangedField) -> Self {
+        Self { name: name.into(), before: Some(Any(before)), requested: Some(Any(requested)) }
+    }
 }
 
 /// A call to the booking system, the end of an attempt, or what an operator did.
@@ -217,7 +254,12 @@ impl KeyDetailBody {
         let status = reservation
             .as_ref()
             .map(|r| if r.status == Status::Confirmed { "confirmed" } else { "cancelled" });
+        let changed = match (found, &reservation) {
+            (KeyTrace::Key(key), Some(reservation)) => changed_fields(key, reservation),
+            _ => None,
+        };
         Self {
+            changed_fields: changed.map(|fields| fields.into_iter().map(Into::into).collect()),
             reference: found.reference().to_owned(),
             without_lookups: (!has_lookups).then_some(true),
             waits_for_approval: is_waiting.then_some(true),
@@ -278,12 +320,12 @@ pub struct ActionBody {
 #[derive(Debug, Object)]
 #[oai(rename = "Resolution", deny_unknown_fields)]
 pub struct ResolveBody {
-    /// It was booked, under this id.
+    /// The request took effect: the booking with this id was made, changed or cancelled, as the key's `operation` says.
     pub booking_id: Option<String>,
-    /// It was not booked.
+    /// The request had no effect: nothing was booked, or the booking is unchanged or still active.
     #[oai(default)]
     pub not_booked: bool,
-    /// Even if the booking system says otherwise, or a request may still reach it.
+    /// Even if the booking system says otherwise, or a request may still reach it. If that request takes effect, a retry makes a second booking.
     #[oai(default)]
     pub force: bool,
     /// For the audit.

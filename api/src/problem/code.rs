@@ -44,9 +44,9 @@ pub enum Code {
 /// Advice for the caller.
 ///
 /// - `same_key`: wait for the seconds in `Retry-After`, then send the same request again.
-/// - `corrected`: correct the request. Its key is not used up.
-/// - `new_key`: this key belongs to another request.
-/// - `never`: the refusal is final.
+/// - `corrected`: correct the request, and keep its key. An earlier attempt may have taken effect.
+/// - `new_key`: this key belongs to an earlier request, which may have taken effect. Read the key first: a new key on a `POST` can book twice.
+/// - `never`: the response is final.
 /// - `ask`: the outcome is unknown. Ask again under this key, and do not create a new one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Enum, IntoStaticStr)]
 #[oai(rename = "RetryAdvice", rename_all = "snake_case")]

@@ -26,7 +26,7 @@ pub fn from_poem_error(error: &poem::Error) -> Problem {
         }
         StatusCode::UNSUPPORTED_MEDIA_TYPE => Problem::new(
             Code::MediaTypeUnsupported,
-            "Send the body with Content-Type: application/json in UTF-8. Nothing was done.",
+            "Send the body with Content-Type: application/json in UTF-8. This attempt did nothing.",
         ),
         status if status.is_client_error() => {
             Problem::invalid(vec![FieldError::new("", "the request cannot be read")])

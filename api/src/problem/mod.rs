@@ -111,7 +111,7 @@ impl Problem {
     pub fn invalid(mut errors: Vec<FieldError>) -> Self {
         let mut problem = Self::new(
             Code::RequestInvalid,
-            "The request does not match the API description. Nothing was done.",
+            "The request does not match the API description. This attempt did nothing.",
         );
         let ends = errors.iter().scan(0, |end, error| {
             *end += error.pointer.len() + error.detail.len();
@@ -181,6 +181,13 @@ impl Problem {
     #[must_use]
     pub fn code(&self) -> Code {
         self.0.code
+    }
+
+    /// Adds a sentence to the detail.
+    #[must_use]
+    pub(crate) fn detail_ends_with(self, sentence: &str) -> Self {
+        let detail = format!("{} {sentence}", self.0.document.detail);
+        self.detail_is(detail)
     }
 
     /// Replaces the detail, for a caller that knows more.

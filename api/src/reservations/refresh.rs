@@ -126,7 +126,9 @@ pub(crate) async fn refresh_reservation(
     let now = find(service, &seen.account, &seen.id).await?;
     let (result, fields) = match found {
         _ if now.status == Status::Cancelled => (RefreshResult::Cancelled, Vec::new()),
-        RefreshOutcome::Unanswered(why) => return Err(lookup_problem(&why, fault.as_ref())),
+        RefreshOutcome::Unanswered(why) => {
+            return Err(lookup_problem(&fault.unwrap_or_else(|| why.into())));
+        }
         RefreshOutcome::Changed(fields) => (RefreshResult::Changed, fields),
         // The booking system was asked about another version.
         _ if now.version != seen.version => return Err(reservation_busy(None)),
@@ -148,7 +150,8 @@ async fn run_refresh(
     let settings = service.settler.settings();
     if !settings.capabilities.lookup {
         return Err(misconfigured(
-            "The booking system answers no lookups, so it cannot be asked. Nothing was changed.",
+            "The booking system answers no lookups, so it cannot be asked. This attempt changed \
+             nothing.",
         ));
     }
     let adapter = Arc::new(service.settler.limited_adapter(Priority::Background));
@@ -165,25 +168,17 @@ async fn run_refresh(
     }
 }
 
-fn lookup_problem(why: &Unknown, fault: Option<&Fault>) -> Problem {
-    match why {
-        Unknown::Status(401 | 403 | 404 | 405 | 407) => {
-            misconfigured("The booking system does not accept this service's calls.")
+fn lookup_problem(fault: &Fault) -> Problem {
+    let (code, detail) = match (fault, Unknown::from(fault.clone())) {
+        (Fault::LoginRefused { .. }, _) | (_, Unknown::Status(401 | 403 | 404 | 405 | 407)) => {
+            return misconfigured("The booking system does not accept this service's calls.");
         }
-        Unknown::Status(429) => {
-            Problem::new(Code::BookingSystemBusy, "The booking system is too busy.")
-                .retry_after_s(rand::random_range(5..=15))
+        (_, Unknown::Status(429)) => {
+            (Code::BookingSystemBusy, "The booking system is too busy.".into())
         }
-        _ if fault == Some(&Fault::Cached) => {
-            Problem::new(Code::BookingSystemUnavailable, Fault::Cached.caller_message())
-                .retry_after_s(rand::random_range(5..=15))
-        }
-        _ => Problem::new(
-            Code::BookingSystemUnavailable,
-            "The booking system gave no clear answer in time. Send the same request again.",
-        )
-        .retry_after_s(rand::random_range(5..=15)),
-    }
+        _ => (Code::BookingSystemUnavailable, fault.caller_message()),
+    };
+    Problem::new(code, detail).retry_after_s(rand::random_range(5..=15))
 }
 
 fn misconfigured(detail: &str) -> Problem {

@@ -52,7 +52,7 @@ impl RequestMemory {
         let Ok(share) = self.free.try_acquire_many_owned(needed) else {
             let problem = Problem::new(
                 Code::TooManyRequests,
-                "The service is handling as many requests as it can. Nothing was done.",
+                "The service is handling as many requests as it can. This attempt did nothing.",
             );
             return Err(problem.retry_after_s(rand::random_range(1..=5)).into());
         };

@@ -163,6 +163,13 @@ impl Database {
         Ok(migration::other_writers::find(&self.0.pool, self.0.sessions).await?)
     }
 
+    /// Names this database in a message, without its password.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn location(&self) -> String {
+        migration::database_location(&self.0.url)
+    }
+
     /// Says who keeps a lock that stops writers, if somebody does.
     #[doc(hidden)]
     pub async fn find_lock_holder(&self) -> Option<String> {

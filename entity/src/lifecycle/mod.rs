@@ -46,7 +46,7 @@ pub use finalize::ReservationEffect;
 pub use meaning::KeyDisposition;
 pub use new_key::{CommitDecision, NewKey, Precondition};
 pub use order::is_replaceable;
-pub use read::{Backlog, KeyFilter};
+pub use read::{Backlog, KeyFilter, KeyOrder};
 #[doc(hidden)]
 pub use unsent::UnsentMark;
 #[doc(hidden)]

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sea_orm::sea_query::{BinOper, Expr, ExprTrait as _, SelectStatement};
+use sea_orm::sea_query::{BinOper, Expr, ExprTrait as _, Order, SelectStatement};
 use sea_orm::{
     ActiveEnum, ColumnTrait as _, Condition, EntityTrait as _, FromQueryResult, QueryFilter as _,
     QueryOrder as _, QuerySelect as _, QueryTrait as _,
@@ -28,6 +28,13 @@ pub struct KeyFilter {
     /// The cursor: the last reference of the previous page.
     pub after: Option<String>,
     pub limit: u64,
+}
+
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy)]
+pub enum KeyOrder {
+    OldestFirst,
+    NewestFirst,
 }
 
 /// The keys that are not settled. Ages are in milliseconds; `None` if there is no such key.
@@ -213,6 +220,20 @@ impl Keys {
 
     /// Lists keys, oldest first. An unreadable row is skipped and logged.
     pub async fn list(&self, filter: &KeyFilter) -> Result<Vec<Record>, StoreError> {
+        self.list_in_order(filter, KeyOrder::OldestFirst).await
+    }
+
+    /// Like [`Keys::list`]. The cursor of the filter follows the `order`.
+    #[doc(hidden)]
+    pub async fn list_in_order(
+        &self,
+        filter: &KeyFilter,
+        order: KeyOrder,
+    ) -> Result<Vec<Record>, StoreError> {
+        let (order, follows) = match order {
+            KeyOrder::OldestFirst => (Order::Asc, BinOper::GreaterThan),
+            KeyOrder::NewestFirst => (Order::Desc, BinOper::SmallerThan),
+        };
         let reference = self.db.bytewise(Column::Reference);
         let reference = match filter.state {
             // These states have small indexes. The `||` keeps the database from reading all keys in
@@ -230,10 +251,13 @@ impl Keys {
                     .older_than_ms
                     .map(|age| Expr::col(Column::CreatedAtMs).lte(self.db.ago(age))),
             )
-            .add_option(filter.after.as_ref().map(|after| reference.clone().gt(after)));
+            .add_option(
+                filter.after.as_ref().map(|after| reference.clone().binary(follows, after)),
+            );
         // References are UUIDs of version 7, so their index has the keys in the order of their
         // creation.
-        let query = Entity::find().filter(conditions).order_by_asc(reference).limit(filter.limit);
+        let query =
+            Entity::find().filter(conditions).order_by(reference, order).limit(filter.limit);
         let db = self.db.clone();
         let query = self.with_now_column(query);
         let read = async move { Ok(Record::read_all(&db.select("list keys", &query).await?)) };

@@ -11,9 +11,9 @@ use reqwest::header::{self, HeaderMap};
 use reqwest::{Identity, Method, RequestBuilder, Response, Url, redirect};
 use tracing::Instrument as _;
 
-use crate::booking::adapter::{Fault, WriteReply};
 use crate::booking::age::AgeDetector;
 use crate::booking::certificate_refusal::{self, ConnectionReuse};
+use crate::booking::fault::Fault;
 use crate::booking::{certificate, charset, content_coding, proxy, traffic, transcript};
 use crate::process::boot_clock::BootInstant;
 use crate::process::telemetry::{self, TRACE};
@@ -284,15 +284,6 @@ pub(crate) async fn call_webhook(request: RequestBuilder) -> reqwest::Result<Res
 pub(super) enum TransportFailure {
     NotSent(Fault),
     Unknown(Fault),
-}
-
-impl<T> From<TransportFailure> for WriteReply<T> {
-    fn from(failed: TransportFailure) -> Self {
-        match failed {
-            TransportFailure::NotSent(why) => Self::NoEffect(why),
-            TransportFailure::Unknown(why) => Self::Unknown(why),
-        }
-    }
 }
 
 impl From<TransportFailure> for Fault {

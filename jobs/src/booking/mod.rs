@@ -11,6 +11,7 @@ mod charset;
 pub(crate) mod client;
 mod content_coding;
 mod context;
+mod fault;
 #[doc(hidden)]
 pub mod freshness;
 pub mod http;

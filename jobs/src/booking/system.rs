@@ -1,7 +1,8 @@
 //! [`BookingSystem`], the supported trait for adapters in other crates.
 //!
 //! Every [`Adapter`] of ours implements it, and [`adapter_of`] turns any implementation into an
-//! adapter. Its results have fewer causes than [`Fault`], so the service never decides by them.
+//! adapter. Its results have fewer causes than [`Fault`], so messages print the fault. Only
+//! operators' commands, the refresh and `identity` still sort failures by [`Unknown`].
 //! Only released signatures name this trait. All other code passes an [`Adapter`].
 
 use std::ops::Deref;
@@ -403,17 +404,6 @@ impl From<Fault> for Unknown {
             | Fault::ListIncomplete
             | Fault::LeaseTooShort => Self::Undecided,
             _ => Self::Unreadable,
-        }
-    }
-}
-
-impl Fault {
-    /// The cause as commands print it. They keep the released words of [`Unknown`], except where
-    /// that type can only call the response unreadable.
-    pub(crate) fn operator_message(&self) -> String {
-        match Unknown::from(self.clone()) {
-            Unknown::Unreadable => self.to_string(),
-            released => released.to_string(),
         }
     }
 }

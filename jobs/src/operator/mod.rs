@@ -16,6 +16,8 @@ mod find;
 mod interrupted;
 pub mod many;
 pub mod person;
+#[doc(hidden)]
+pub mod question;
 pub mod refresh;
 #[doc(hidden)]
 pub mod reservation_detail;

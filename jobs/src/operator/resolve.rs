@@ -123,13 +123,13 @@ impl Operator {
             // The system was not heard, or not even asked because there was no slot. It may well
             // show a booking.
             (Lookup::Unknown(why), _) if is_timeout_or_throttled(why) => {
-                return Err(Contradiction::INCONCLUSIVE.error(&why.operator_message()));
+                return Err(Contradiction::INCONCLUSIVE.error(&why.to_string()));
             }
             // Without BOOKING_LOOKUP, only a booking that it shows means something.
             _ if !answers_lookups && !matches!(found, Lookup::Found(_)) => return Ok(()),
             (Lookup::Held, _) => return Err(Contradiction::HELD.error("")),
             (Lookup::Unknown(why), _) => {
-                return Err(Contradiction::INCONCLUSIVE.error(&why.operator_message()));
+                return Err(Contradiction::INCONCLUSIVE.error(&why.to_string()));
             }
             (Lookup::Found(found), Finding::Booked(id))
                 if key.operation == Operation::Create && found.booking_id != *id =>

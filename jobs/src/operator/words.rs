@@ -75,16 +75,25 @@ impl OperatorError {
     const fn advice(&self) -> Option<&'static str> {
         Some(match self {
             Self::Expired => "`keys show` prints what remains",
-            Self::Contradicted(_) => "use --force if you are sure",
-            Self::MayStillArrive { .. } => "wait, or use --force",
+            Self::Contradicted(_) => {
+                "check the booking system again; --force overrules it, and a wrong finding can \
+                 book twice or leave a booking active"
+            }
+            Self::MayStillArrive { .. } => {
+                "wait that long, and then check the booking system again, because the request may \
+                 take effect meanwhile"
+            }
             Self::NothingToAsk => "check there yourself",
             Self::NotUnknown(_) => "only an outcome_unknown key can be changed by hand",
-            Self::Changed => "run `keys show` and try again",
+            Self::Changed => "run `keys show`, and check the booking system again",
             Self::NotDescribed => "add --item-code, --quantity and --reserved-by",
             Self::DescribedOtherwise => "leave out --item-code, --quantity and --reserved-by",
             Self::Ambiguous => "add --account",
             Self::SeveralReservations => "name one by its id",
-            Self::Unsettled(_) => "try again later",
+            Self::Unsettled(_) => {
+                "find them with `keys list`, settle those that `attention list` shows, wait for \
+                 the others, and then try again"
+            }
             _ => return None,
         })
     }

@@ -6,9 +6,12 @@ use std::time::{Duration, Instant};
 
 use entity::database::StoreError;
 use entity::lifecycle::Keys;
-use entity::tables::job_run;
+use entity::tables::{job_run, webhook};
 use serde::Serialize;
 use tokio::sync::Mutex;
+
+use super::boot_clock::millis;
+use super::schedule::{CLEANUP, RELEASE, WEBHOOKS};
 
 /// The result of a test write counts for this long, so readiness costs few writes however often it
 /// is asked for.
@@ -25,6 +28,7 @@ pub struct Health(Arc<HealthInner>);
 #[derive(Debug)]
 struct HealthInner {
     keys: Keys,
+    started_at: Instant,
     tested: Mutex<TestWrites>,
     /// An outcome or a test could not be stored since the last successful large test.
     suspect: AtomicBool,
@@ -40,6 +44,7 @@ struct TestWrites {
 #[derive(Debug, Serialize)]
 pub struct Ready {
     jobs: Vec<JobHealth>,
+    never_succeeded: Vec<MissingJob>,
     status: &'static str,
 }
 
@@ -52,11 +57,20 @@ struct JobHealth {
     overdue: bool,
 }
 
+/// A job that has not succeeded in any process.
+#[derive(Debug, Serialize)]
+struct MissingJob {
+    job: &'static str,
+    /// It should have succeeded since this process started.
+    overdue: bool,
+}
+
 impl Health {
     #[must_use]
     pub fn new(keys: Keys) -> Self {
         Self(Arc::new(HealthInner {
             keys,
+            started_at: Instant::now(),
             tested: Mutex::default(),
             suspect: AtomicBool::new(false),
         }))
@@ -72,12 +86,22 @@ impl Health {
     ) -> Result<Ready, StoreError> {
         self.check_writable().await?;
         let runs = job_run::all(self.0.keys.db()).await?;
+        let age_ms = millis(self.0.started_at.elapsed());
+        let mut never_succeeded = Vec::new();
+        for job in [CLEANUP, WEBHOOKS, RELEASE] {
+            if runs.iter().all(|run| run.job != job)
+                && (job != WEBHOOKS || webhook::is_any_enabled(self.0.keys.db()).await?)
+            {
+                let overdue = is_overdue(&job_run::LastSuccess { job: job.into(), age_ms });
+                never_succeeded.push(MissingJob { job, overdue });
+            }
+        }
         let jobs = runs.into_iter().map(|run| JobHealth {
             overdue: is_overdue(&run),
             job: run.job,
             last_success_age_ms: run.age_ms,
         });
-        Ok(Ready { jobs: jobs.collect(), status: "ready" })
+        Ok(Ready { jobs: jobs.collect(), never_succeeded, status: "ready" })
     }
 
     /// Writes the rows of a booking. There is one test at a time, and other callers wait for

@@ -8,6 +8,11 @@ use tokio_cron_scheduler::Job;
 
 use super::boot_clock::millis;
 
+/// Names of the jobs in logs, metrics and the database.
+pub const RELEASE: &str = "release-stale-leases";
+pub const CLEANUP: &str = "delete-expired-keys";
+pub const WEBHOOKS: &str = "deliver-webhooks";
+
 /// The schedule of each job, and how long a run may take. They say how long ago a job may have
 /// succeeded last.
 #[derive(Debug, Clone)]

@@ -34,7 +34,7 @@ pub fn check_is_local(request: &Request) -> Result<(), Problem> {
         return Err(Problem::new(
             Code::Forbidden,
             "A server without tokens accepts only requests to localhost or a loopback address. \
-             Nothing was done.",
+             This attempt did nothing.",
         ));
     }
     match proxy_header(request.headers()) {
@@ -42,10 +42,10 @@ pub fn check_is_local(request: &Request) -> Result<(), Problem> {
         Some(header) => Err(Problem::new(
             Code::Forbidden,
             format!(
-                "The header `{header}` shows that a proxy passed this request on. \
-                 A server without tokens accepts only requests from its own machine. \
-                 Nothing was done. Create a token with {CREATE_TOKEN_ADVICE}, start the server again, and \
-                 send `Authorization: Bearer TOKEN`."
+                "The header `{header}` shows that a proxy passed this request on. A server without \
+                 tokens accepts only requests from its own machine. This attempt did nothing. \
+                 Create a token with {CREATE_TOKEN_ADVICE}, start the server again, and send \
+                 `Authorization: Bearer TOKEN`."
             ),
         )),
     }
@@ -65,7 +65,7 @@ pub(super) fn refuse_cross_origin_writes(
         return Err(Problem::new(
             Code::Forbidden,
             "A server without tokens accepts this request only from its own pages and from those \
-             in CORS_ORIGINS. Nothing was done.",
+             in CORS_ORIGINS. This attempt did nothing.",
         ));
     }
     Ok(())

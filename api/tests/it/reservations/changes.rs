@@ -192,8 +192,8 @@ async fn a_message_about_no_effect_names_the_operation(case: &Case) {
     for (status, code) in [(401, "booking-system-misconfigured"), (429, "booking-system-busy")] {
         upstream.on_change([vec![Status(status)]]);
         for (request, detail) in [
-            (&change, "Nothing was changed. You can retry with the same key."),
-            (&cancellation, "Nothing was cancelled."),
+            (&change, "This attempt changed nothing. You can retry with the same key."),
+            (&cancellation, "This attempt cancelled nothing."),
         ] {
             let reply = request.clone().await;
             reply.expect_problem(if status == 401 { 502 } else { 503 }, code);

@@ -94,6 +94,12 @@ fn enabled_ids_query() -> SelectStatement {
         .into_query()
 }
 
+/// Whether the webhook job has anybody to call.
+#[doc(hidden)]
+pub async fn is_any_enabled(db: &Database) -> Result<bool, StoreError> {
+    Ok(!db.select("find enabled webhook", enabled_ids_query().limit(1)).await?.is_empty())
+}
+
 /// The events of the webhook that the query around this one reads.
 fn events_subquery() -> Select<event::Entity> {
     event::Entity::find()

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::messages::{EarlierUse, Mismatch, Origins, Warning};
+use super::messages::{Counted, EarlierUse, Mismatch, Origins, Warning};
 use super::record::{SystemRecord, WithoutFind};
 use super::samples::SampleResult::{
     Denied, Empty, Failed, Found, FoundInOtherState, FoundOnlyOlder, NotAsked,
@@ -145,18 +145,23 @@ fn after_gaining_lookups(facts: &Facts, earlier: EarlierUse) -> Result<Verdict, 
 }
 
 /// A server may move to another system, but must not repeat there what the old one may have booked.
-/// It starts during an outage, because it can still replay responses.
+/// A failed lookup counts like a denial, because no later start compares a recorded origin.
 fn at_new_origin(facts: &Facts, origins: Origins) -> Result<Verdict, MissingFact> {
-    let mut result = facts.lookup(Sample::LatestUntilFailure)?;
+    let mut result = facts.lookup(Sample::LatestUntilOutage)?;
+    let mut counted: fn(String) -> Counted = Counted::Latest;
     // A server that returns to the system before the last move still finds the older bookings.
     if result == FoundOnlyOlder
-        && let denied @ Denied { .. } = facts.lookup(Sample::LatestSinceMove)?
+        && let newer @ (Denied { .. } | Failed { .. }) = facts.lookup(Sample::LatestSinceMove)?
     {
-        result = denied;
+        result = newer;
+        counted = Counted::SinceMove;
     }
     Ok(match result {
-        Denied { .. } if facts.contents()?.has_unparked_keys => {
-            Refuse(Mismatch::UnparkedKeys(origins))
+        Denied { id } if facts.contents()?.has_unparked_keys => {
+            Refuse(Mismatch::UnparkedKeys(origins, counted(id)))
+        }
+        Failed { why, .. } if facts.contents()?.has_unparked_keys => {
+            Refuse(Mismatch::MoveUnverified(origins, why))
         }
         Denied { .. } | Failed { .. } | NotAsked | FoundOnlyOlder => {
             Warn(Warning::MayMissBookings(origins))
@@ -189,15 +194,16 @@ fn before_action(facts: &Facts) -> Result<Verdict, MissingFact> {
     }
     let Some(origins) = facts.different_origins() else { return Ok(Accept) };
     // The system that the server has left still shows the bookings from before the move.
-    let result = match facts.lookup(Sample::LatestSinceMove)? {
-        Empty => facts.lookup(Sample::Latest)?,
-        since_move => since_move,
-    };
+    let (result, counted): (_, fn(String) -> Counted) =
+        match facts.lookup(Sample::LatestSinceMove)? {
+            Empty => (facts.lookup(Sample::Latest)?, Counted::Latest),
+            since_move => (since_move, Counted::SinceMove),
+        };
     Ok(match result {
         Found | FoundInOtherState => Accept,
         // A refusal would stop one system under two names whenever staff delete a booking.
         Empty | NotAsked | FoundOnlyOlder => Warn(Warning::OtherOrigin(origins)),
-        Denied { .. } => Refuse(Mismatch::OtherSystem(origins)),
+        Denied { id } => Refuse(Mismatch::OtherSystem(origins, counted(id))),
         Failed { why, .. } => Refuse(Mismatch::OriginUnverified(origins, why)),
     })
 }

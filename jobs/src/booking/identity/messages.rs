@@ -3,15 +3,17 @@
 use thiserror::Error;
 
 use super::samples::is_outage;
-use crate::booking::Unknown;
+use crate::booking::adapter::Fault;
 
-const LEAVE_SANDBOX: &str =
-    "Stop the server of the sandbox and delete the folder data/, or use another DATABASE_URL";
+pub(super) const NEW_DATABASE: &str = "use a new database, such as \
+     DATABASE_URL='sqlite://data/new.db?mode=rwc'. It knows no earlier keys, so retries of real \
+     orders would book again";
 const FORCE: &str =
     "run `reservation-ctl booking moved --force --reason ...` with the new settings";
-const SETTLE_OR_PARK: &str = "`reservation-ctl keys park --dry-run` lists them, also released keys \
-     that await their final check. Let the release job settle them with the earlier BOOKING_URL, or \
-     leave them to a person with `reservation-ctl keys park --reason ...`";
+const SETTLE: &str = "Start with the earlier BOOKING_URL, and let the release job settle the keys";
+const PARK: &str = "stop all processes, and leave the keys to a person with `reservation-ctl keys \
+     park --reason ...`. With --dry-run it lists them, also released keys that await their final \
+     check";
 
 /// Why the settings of a process do not fit its database.
 #[derive(Debug, PartialEq, Eq, Error)]
@@ -30,19 +32,21 @@ pub enum Mismatch {
         "this database was used with another BOOKING_URL, and without [find] nothing shows whether \
          this is the same booking system. Give all processes the same BOOKING_URL. If the system \
          has moved and kept its ids, run `reservation-ctl booking moved --reason ...` with the new \
-         URL"
+         URL. At another system, DELETE would then cancel the bookings of other guests"
     )]
     UrlChanged,
     #[error(
-        "this database was used {0}, and has unsettled keys, which could book twice now. {advice}",
-        advice = if *.0 == EarlierUse::Sandbox { LEAVE_SANDBOX } else { "Use the earlier settings" }
+        "this database was used {0}, and has unsettled keys, which could book twice now. Use the \
+         earlier settings"
     )]
     UnsettledKeys(EarlierUse),
     #[error("{}", lookup_failed(&format!("was used {}", .0), .1))]
-    EditUnverified(EarlierUse, Unknown),
+    EditUnverified(EarlierUse, Fault),
     #[error(
         "this database was used {earlier}, and these settings find none of its latest bookings. \
-         Use the earlier settings or another DATABASE_URL. If {}, {FORCE}",
+         Use the earlier settings. A new database is only for another booking system, and retries \
+         of earlier orders then book again. Only if {}, {FORCE}; otherwise DELETE may miss its \
+         booking",
         if *.lacks_find { "this is the same system with the same ids" } else { "all bookings are over" }
     )]
     LatestNotFound { earlier: EarlierUse, lacks_find: bool },
@@ -53,36 +57,46 @@ pub enum Mismatch {
          file until they have ended. To accept that risk, {FORCE}"
     )]
     OldestNotFound { id: String },
-    #[error("this database has reservations of the sandbox. {LEAVE_SANDBOX}")]
+    #[error(
+        "this database seems to have reservations of the sandbox. If they are real, use the \
+         earlier settings"
+    )]
     MappingAfterSandbox,
     #[error(
-        "this database has reservations of the sandbox, and the booking system at BOOKING_URL does \
-         not show them. Use another DATABASE_URL, or delete the folder data/. If they are real, \
-         {FORCE}"
+        "this database seems to have reservations of the sandbox, and the booking system at \
+         BOOKING_URL does not show them. If they are real, check BOOKING_URL. To accept that \
+         DELETE may miss their bookings, {FORCE}"
     )]
     BookingsOfSandbox,
     #[error("{}", lookup_failed("may have reservations of the sandbox", .0))]
-    SandboxUnverified(Unknown),
+    SandboxUnverified(Fault),
     #[error(
-        "{0}. The system at BOOKING_URL has none of our latest bookings, and unsettled keys could \
-         book there a second time. {SETTLE_OR_PARK}"
+        "{0}. The system at BOOKING_URL has none of our latest bookings ({1}), and unsettled keys \
+         could book there a second time. {SETTLE}. Or {PARK}"
     )]
-    UnparkedKeys(Origins),
+    UnparkedKeys(Origins, Counted),
+    #[error(
+        "{0}. Our latest bookings cannot be looked up at BOOKING_URL ({1}). If it is another \
+         system, unsettled keys could book there a second time. {SETTLE}. Or fix the credentials \
+         or wait until the system is back, and start again. Or {PARK}"
+    )]
+    MoveUnverified(Origins, Fault),
     #[error(
         "this database has unsettled keys, which could book a second time at a new BOOKING_URL. \
-         {SETTLE_OR_PARK}"
+         {SETTLE}. Or {PARK}"
     )]
     ForcedOverUnparkedKeys,
     #[error(
-        "{0}. The system at BOOKING_URL has none of our latest bookings, so nothing was changed. \
-         Set BOOKING_URL as for the server"
+        "{0}. The system at BOOKING_URL has none of our latest bookings ({1}), so nothing was \
+         changed. Set BOOKING_URL as for the server. If both URLs name one system and staff have \
+         deleted those bookings, this URL works again after the next booking"
     )]
-    OtherSystem(Origins),
+    OtherSystem(Origins, Counted),
     #[error(
         "{0}. Our latest bookings cannot be looked up at BOOKING_URL ({1}), so nothing was \
          changed. Set BOOKING_URL as for the server, or try again"
     )]
-    OriginUnverified(Origins, Unknown),
+    OriginUnverified(Origins, Fault),
     #[error(
         "the latest server has another BOOKING_URL or BOOKING_MAPPING, and without [find] no lookup \
          can compare them, so nothing was changed. Use the settings of the server; to change them, \
@@ -99,6 +113,28 @@ pub enum Mismatch {
          changed; start `api`, which says what to do"
     )]
     MoreThanUrl,
+}
+
+impl Mismatch {
+    pub(super) const fn is_after_sandbox(&self) -> bool {
+        matches!(
+            self,
+            Self::UnsettledKeys(EarlierUse::Sandbox)
+                | Self::MappingAfterSandbox
+                | Self::BookingsOfSandbox
+        )
+    }
+}
+
+/// Which bookings were looked up, with the id of the newest reservation.
+#[derive(Debug, PartialEq, Eq, Error)]
+pub enum Counted {
+    #[error("up to five count, the newest being the reservation {0}")]
+    Latest(String),
+    #[error(
+        "only those since BOOKING_URL last changed count, the newest being the reservation {0}"
+    )]
+    SinceMove(String),
 }
 
 #[derive(Debug, PartialEq, Eq, Error)]
@@ -141,15 +177,10 @@ pub enum EarlierUse {
 }
 
 /// The bookings may be real, so this gives no advice that would lose them.
-fn lookup_failed(doubt: &str, why: &Unknown) -> String {
-    let failure = match why {
-        // This also stands for a connection that was never made.
-        Unknown::Disconnected => "cannot be reached".into(),
-        why if is_outage(why) => format!("cannot be reached ({why})"),
-        why => format!("gives no clear answer ({why})"),
-    };
+fn lookup_failed(doubt: &str, why: &Fault) -> String {
+    let failure = if is_outage(why) { "cannot be reached" } else { "gives no clear answer" };
     format!(
-        "the booking system at BOOKING_URL {failure}. This database {doubt}, so the start must \
-         look its bookings up. Check the booking system and its settings, and start again"
+        "the booking system at BOOKING_URL {failure} ({why}). This database {doubt}, so the start \
+         must look its bookings up. Check the booking system and its settings, and start again"
     )
 }

@@ -23,7 +23,7 @@ use tokio::sync::Mutex;
 
 pub use decision::Occasion;
 use decision::{Contents, Facts, MissingFact, Verdict, decide};
-use messages::{Mismatch, Warning};
+use messages::{Mismatch, NEW_DATABASE, Warning};
 use record::SystemRecord;
 pub(super) use record::{MappingRecord, WithoutFind};
 use samples::SampleLookups;
@@ -36,6 +36,9 @@ use super::rest::Mapping;
 pub enum IdentityError {
     #[error(transparent)]
     Mismatch(#[from] Mismatch),
+    /// The bookings may be real, because the first releases stored no booking system.
+    #[error("{mismatch}. If all bookings in {database} are trials, {NEW_DATABASE}")]
+    AfterSandbox { mismatch: Mismatch, database: String },
     #[error("another process has just recorded its settings; run this again")]
     RecordChanged,
     #[error(transparent)]
@@ -114,6 +117,10 @@ impl IdentityCheck {
                 Ok(Verdict::Warn(warning)) => {
                     self.warn_once(warning).await;
                     return Ok(());
+                }
+                Ok(Verdict::Refuse(mismatch)) if mismatch.is_after_sandbox() => {
+                    let database = keys.db().location();
+                    return Err(IdentityError::AfterSandbox { mismatch, database });
                 }
                 Ok(Verdict::Refuse(mismatch)) => return Err(mismatch.into()),
                 Err(MissingFact::Contents) => facts.contents = Some(read_contents(keys).await?),

@@ -5,7 +5,7 @@ use entity::tables::origin_change;
 use entity::tables::reservation::{self, Reservation};
 use tokio::sync::Mutex;
 
-use crate::booking::adapter::Adapter;
+use crate::booking::adapter::{Adapter, Fault};
 use crate::booking::{Context, Standing, Unknown};
 
 /// One booking is not enough, because staff may have deleted it.
@@ -15,8 +15,8 @@ const LATEST_BOOKINGS: u64 = 5;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Sample {
     Latest,
-    /// The same, but the first failed lookup ends it, so an outage costs one timeout.
-    LatestUntilFailure,
+    /// The same, but an outage ends it, so that it costs one timeout.
+    LatestUntilOutage,
     /// Those of the latest that were requested after the stored origin last changed.
     LatestSinceMove,
     /// The oldest one that has not ended.
@@ -39,14 +39,14 @@ pub(super) enum SampleResult {
     /// It denies each of them, such as the booking of this reservation.
     Denied { id: String },
     /// It shows none of them, and the lookup for this reservation failed.
-    Failed { id: String, why: Unknown },
+    Failed { id: String, why: Fault },
 }
 
 impl Sample {
     /// Returns the newest first.
     async fn read(self, db: &Database) -> Result<Vec<Reservation>, StoreError> {
         match self {
-            Self::Latest | Self::LatestUntilFailure => {
+            Self::Latest | Self::LatestUntilOutage => {
                 reservation::latest_confirmed(db, LATEST_BOOKINGS).await
             }
             Self::LatestSinceMove => {
@@ -105,24 +105,38 @@ async fn look_up(
     for reservation in reservations {
         let context = Context::of(reservation.reference(), None, Some(reservation));
         let standing = system.standing(&context).await;
-        match standing.unwrap_or_else(|why| Standing::Unknown(why.into())) {
-            Standing::Booked(_) | Standing::Ended { .. } => return if_found,
-            Standing::NotFound => if_found = SampleResult::FoundOnlyOlder,
-            Standing::Other => result = SampleResult::FoundInOtherState,
-            Standing::Unknown(why) => {
-                if result != SampleResult::FoundInOtherState {
-                    result = SampleResult::Failed { id: reservation.id.clone(), why };
-                }
-                if sample == Sample::LatestUntilFailure {
-                    break;
-                }
+        let why = match standing {
+            Ok(Standing::Booked(_) | Standing::Ended { .. }) => return if_found,
+            Ok(Standing::NotFound) => {
+                if_found = SampleResult::FoundOnlyOlder;
+                continue;
             }
+            Ok(Standing::Other) => {
+                result = SampleResult::FoundInOtherState;
+                continue;
+            }
+            Ok(Standing::Unknown(why)) => why.into(),
+            Err(why) => why,
+        };
+        let is_down = is_outage(&why);
+        if result != SampleResult::FoundInOtherState {
+            result = SampleResult::Failed { id: reservation.id.clone(), why };
+        }
+        if sample == Sample::LatestUntilOutage {
+            if is_down {
+                break;
+            }
+            // The system before the last move may fail for a booking that it never had.
+            if_found = SampleResult::FoundOnlyOlder;
         }
     }
     result
 }
 
 /// Whether a later lookup may succeed with the same settings.
-pub(super) const fn is_outage(why: &Unknown) -> bool {
-    matches!(why, Unknown::TimedOut | Unknown::Disconnected | Unknown::Status(408 | 429 | 500..))
+pub(super) fn is_outage(why: &Fault) -> bool {
+    matches!(
+        Unknown::from(why.clone()),
+        Unknown::TimedOut | Unknown::Disconnected | Unknown::Status(408 | 429 | 500..)
+    )
 }

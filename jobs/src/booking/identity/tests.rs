@@ -4,11 +4,11 @@ use super::decision::Verdict::{Accept, Refuse, Warn};
 use super::decision::{Contents, Facts, Occasion, Verdict, decide};
 use super::messages::Mismatch::*;
 use super::messages::Warning::*;
-use super::messages::{EarlierUse, Origins};
+use super::messages::{Counted, EarlierUse, Origins};
 use super::record::{MappingRecord, SystemRecord, WithoutFind};
 use super::samples::Sample::{self, *};
 use super::samples::SampleResult::{self, *};
-use crate::booking::Unknown;
+use crate::booking::adapter::Fault;
 
 const NOTHING: Contents = Contents {
     has_bookings: false,
@@ -20,7 +20,7 @@ const BOOKED: Contents = Contents { has_bookings: true, ..NOTHING };
 const PARKED: Contents = Contents { has_unsettled_keys: true, ..BOOKED };
 const UNSETTLED: Contents = Contents { has_unparked_keys: true, ..PARKED };
 const SANDBOX: Contents = Contents { is_of_sandbox: true, ..BOOKED };
-const OUTAGE: Unknown = Unknown::Status(503);
+const OUTAGE: Fault = Fault::Status { status: 503, retry_after: None };
 
 /// Each text has an origin, and may have the stored text of a mapping after a space.
 fn change(stored: &str, own: &str) -> Facts {
@@ -49,7 +49,7 @@ fn denied() -> SampleResult {
     Denied { id: "1".into() }
 }
 
-fn failed(why: Unknown) -> SampleResult {
+fn failed(why: Fault) -> SampleResult {
     Failed { id: "1".into(), why }
 }
 
@@ -93,7 +93,7 @@ fn a_start_compares_the_mappings() {
         (edit().with(BOOKED).and(Latest, FoundOnlyOlder), Accept),
         (edit().with(BOOKED).and(Latest, denied()), not_found()),
         (edit().with(BOOKED).and(Latest, FoundInOtherState), not_found()),
-        (edit().with(BOOKED).and(Latest, failed(Unknown::Unreadable)), not_found()),
+        (edit().with(BOOKED).and(Latest, failed(Fault::Unreadable(None))), not_found()),
         (edit().with(BOOKED).and(Latest, failed(OUTAGE)), Refuse(EditUnverified(earlier, OUTAGE))),
         (change("", "a x").with(SANDBOX).and(Latest, denied()), Refuse(MappingAfterSandbox)),
         (change("a x-at-1", "a x-at-2").with(BOOKED), Refuse(UrlChanged)),
@@ -115,7 +115,7 @@ fn a_new_search_must_find_the_oldest_reservation() {
         (oldest(FoundInOtherState), Accept),
         (oldest(Empty), Accept),
         (oldest(denied()), Refuse(OldestNotFound { id: "1".into() })),
-        (oldest(failed(Unknown::Undecided)), Refuse(OldestNotFound { id: "1".into() })),
+        (oldest(failed(Fault::Undecided)), Refuse(OldestNotFound { id: "1".into() })),
         (oldest(failed(OUTAGE)), Refuse(EditUnverified(EarlierUse::WithoutFind, OUTAGE))),
     ];
     expect(Occasion::Start, rows);
@@ -124,7 +124,7 @@ fn a_new_search_must_find_the_oldest_reservation() {
 #[test]
 fn a_server_compares_the_origins() {
     let after_sandbox = |result| change("", "a").with(SANDBOX).and(Latest, result);
-    let moved = |result| change("a", "b").and(LatestUntilFailure, result);
+    let moved = |result| change("a", "b").and(LatestUntilOutage, result);
     let rows = [
         (change("a", "a"), Accept),
         (change("", "a").with(UNSETTLED), Accept),
@@ -141,12 +141,20 @@ fn a_server_compares_the_origins() {
         ),
         (
             moved(FoundOnlyOlder).and(LatestSinceMove, denied()).with(UNSETTLED),
-            Refuse(UnparkedKeys(origins())),
+            Refuse(UnparkedKeys(origins(), Counted::SinceMove("1".into()))),
+        ),
+        (
+            moved(FoundOnlyOlder).and(LatestSinceMove, failed(OUTAGE)).with(UNSETTLED),
+            Refuse(MoveUnverified(origins(), OUTAGE)),
         ),
         (moved(NotAsked), Warn(MayMissBookings(origins()))),
-        (moved(failed(OUTAGE)), Warn(MayMissBookings(origins()))),
+        (moved(failed(OUTAGE)).with(UNSETTLED), Refuse(MoveUnverified(origins(), OUTAGE))),
+        (moved(failed(OUTAGE)).with(PARKED), Warn(MayMissBookings(origins()))),
         (moved(denied()).with(PARKED), Warn(MayMissBookings(origins()))),
-        (moved(denied()).with(UNSETTLED), Refuse(UnparkedKeys(origins()))),
+        (
+            moved(denied()).with(UNSETTLED),
+            Refuse(UnparkedKeys(origins(), Counted::Latest("1".into()))),
+        ),
     ];
     expect(Occasion::ServerStart, rows);
 }
@@ -164,11 +172,11 @@ fn an_action_needs_the_system_of_the_server() {
         (latest(FoundInOtherState), Accept),
         (latest(FoundOnlyOlder), Warn(OtherOrigin(origins()))),
         (latest(Empty), Warn(OtherOrigin(origins()))),
-        (latest(denied()), Refuse(OtherSystem(origins()))),
+        (latest(denied()), Refuse(OtherSystem(origins(), Counted::Latest("1".into())))),
         (latest(failed(OUTAGE)), Refuse(OriginUnverified(origins(), OUTAGE))),
         (since_move(NotAsked), Warn(OtherOrigin(origins()))),
         (since_move(Found), Accept),
-        (since_move(denied()), Refuse(OtherSystem(origins()))),
+        (since_move(denied()), Refuse(OtherSystem(origins(), Counted::SinceMove("1".into())))),
     ];
     expect(Occasion::Action, rows);
     expect(Occasion::Reading, [(change("a", "b"), Warn(OtherOrigin(origins())))]);

@@ -16,6 +16,7 @@ use super::{Action, booking_id};
 use crate::booking::adapter::Lookup;
 use crate::config::{account, duration};
 use crate::operator::bookings::{self, ListedBooking};
+use crate::operator::question::{format_meaning, format_question};
 use crate::operator::{Finding, History, KeyName, KeyTrace, Operator, OperatorError};
 use crate::process::boot_clock::millis;
 
@@ -75,23 +76,26 @@ pub enum KeysCommand {
         #[command(flatten)]
         action: Action,
     },
-    /// Release an outcome_unknown key: it was not booked, and the same request may run again
+    /// Settle an outcome_unknown key whose request had no effect: not booked, unchanged, or still
+    /// active after a DELETE
     Release {
         #[command(flatten)]
         name: Name,
-        /// Even if the booking system says otherwise, or a request may still reach it
+        /// Even if the booking system says otherwise, or a request may still reach it. If that
+        /// request takes effect, a retry makes a second booking
         #[arg(long)]
         force: bool,
         #[command(flatten)]
         action: Action,
     },
-    /// Resolve an outcome_unknown key: it was booked under an id, or not booked
+    /// Say whether the request of an outcome_unknown key took effect; `keys show` says what to check
     Resolve {
         #[command(flatten)]
         name: Name,
         #[command(flatten)]
         finding: FindingArgs,
-        /// Even if the booking system says otherwise, or a request may still reach it
+        /// Even if the booking system says otherwise, or a request may still reach it. If that
+        /// request takes effect, a retry makes a second booking
         #[arg(long)]
         force: bool,
         #[command(flatten)]
@@ -102,10 +106,12 @@ pub enum KeysCommand {
 #[derive(Debug, Clone, clap::Args)]
 #[group(required = true, multiple = false)]
 pub struct FindingArgs {
-    /// It was booked, under this id of the booking system
+    /// The request took effect: the booking with this id was made (POST), changed (PATCH) or
+    /// cancelled (DELETE). A booking that is still active after a DELETE needs --not-booked
     #[arg(long, value_name = "ID", value_parser = booking_id)]
     booking_id: Option<String>,
-    /// It was not booked
+    /// The request had no effect: nothing was booked (POST), or the booking is unchanged (PATCH) or
+    /// still active (DELETE)
     #[arg(long)]
     not_booked: bool,
 }
@@ -290,7 +296,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
             {
                 let _ = writeln!(text, "known there as    {form}");
             }
-            if let Some(reservation) = reservation {
+            if let Some(reservation) = &reservation {
                 let status = if reservation.status == reservation::Status::Confirmed {
                     "confirmed"
                 } else {
@@ -301,6 +307,12 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                     "status            {status}\nbooking id        {}",
                     printable(&reservation.booking_id)
                 );
+            }
+            if let KeyTrace::Key(key) = &found
+                && key.key_state() == KeyState::OutcomeUnknown
+                && !operator.keys.is_waiting(key).await?
+            {
+                text += &format_question(key, reservation.as_ref());
             }
             Ok(text + &format_history(&history))
         }
@@ -392,7 +404,7 @@ fn describe_lookup(result: &Lookup) -> String {
             "rejected or cancelled by the booking system".into()
         }
         Lookup::Unknown(why) => {
-            format!("the booking system gave no clear answer: {}", why.operator_message())
+            format!("the booking system gave no clear answer: {why}")
         }
     }
 }
@@ -406,16 +418,19 @@ async fn resolve(
 ) -> Result<String, Box<dyn Error>> {
     let key = operator.find_key(&name.into()).await?;
     let has_202 = operator.keys.marks(&key).await?.is_accepted;
+    let before = reservation::find_any(operator.keys.db(), &key.reservation_id).await?;
     let said = (!action.dry_run).then(|| action.audit_action(&finding.said(key.operation)));
     let state = match operator.settle(&key, finding, said.as_ref(), force).await {
         Ok(state) => state,
         Err(why) if matches!(why.error, OperatorError::Taken) => {
-            return Err(format!("{why}; check the id, or use --force if you are sure").into());
+            let harm = "with a wrong id, --force lets a DELETE cancel another guest's booking";
+            return Err(format!("{why}; check the id; {harm}").into());
         }
         Err(why) => return Err(why.error.into()),
     };
     let is = if action.dry_run { "would become" } else { "is" };
     let mut text = format!("{} {is} {state}\n", key.reference);
+    text += &format_meaning(&key, finding, before.as_ref(), action.dry_run);
     if has_202 && state == KeyState::Released {
         text += "its caller had a 202 and may never ask again; see `attention list`\n";
     }

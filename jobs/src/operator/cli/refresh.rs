@@ -129,8 +129,7 @@ impl RefreshCounts {
                 (&mut self.busy, Some("skipped: its caller is changing it".into()))
             }
             RefreshOutcome::Unanswered(why) => {
-                let why =
-                    found.fault.map_or_else(|| why.to_string(), |fault| fault.operator_message());
+                let why = found.fault.map_or_else(|| why.to_string(), |fault| fault.to_string());
                 (&mut self.unanswered, Some(format!("no clear answer: {why}")))
             }
         };

@@ -24,17 +24,12 @@ use tokio_util::sync::CancellationToken;
 use crate::booking::identity::IdentityCheck;
 use crate::config::ServerSettingsReader;
 use crate::process::boot_clock::BootInstant;
-pub use crate::process::schedule::check_schedule;
+pub use crate::process::schedule::{CLEANUP, RELEASE, WEBHOOKS, check_schedule};
 use crate::process::schedule::{parse, until_next};
 use crate::scheduled::delete_expired_keys::DeleteExpiredKeys;
 use crate::scheduled::deliver_webhooks::DeliverWebhooks;
 use crate::scheduled::release_stale_leases::ReleaseStaleLeases;
 use crate::webhooks::CALL_TIMEOUT;
-
-/// Names of the jobs in logs, metrics and the database.
-pub const RELEASE: &str = "release-stale-leases";
-pub const CLEANUP: &str = "delete-expired-keys";
-pub const WEBHOOKS: &str = "deliver-webhooks";
 
 /// Schedules have a resolution of one second. Two ticks closer than this come from the library
 /// catching up.

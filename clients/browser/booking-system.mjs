@@ -1,0 +1,27 @@
+/** A booking system with our protocol that does not deduplicate, and whose writes fail on demand. */
+import { createServer } from "node:http";
+import { text } from "node:stream/consumers";
+
+/** `fault` is "before" or "after" for a 500 before or after the effect, and "hang" for an effect without a response. */
+export async function startBookingSystem({ hasLookups }) {
+    const system = { bookings: [], fault: undefined };
+    let lastId = 0;
+    const server = createServer(async (request, response) => {
+        const sent = JSON.parse((await text(request)) || "{}");
+        const respond = (status, body) => response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(body));
+        let booking = system.bookings.find(({ reference }) => request.url.endsWith(reference));
+        if (request.method === "GET") return hasLookups && booking ? respond(200, booking) : respond(404, {});
+        if (system.fault === "before") return respond(500, {});
+        if (request.method === "POST") system.bookings.push(booking = { ...sent, booking_id: `BK-${lastId += 1}` });
+        if (request.method === "PATCH") Object.assign(booking, sent);
+        if (request.method === "DELETE") system.bookings = system.bookings.filter((other) => other !== booking);
+        if (system.fault === "hang") return undefined;
+        if (system.fault === "after") return respond(500, {});
+        return request.method === "DELETE" ? respond(204) : respond(200, booking);
+    });
+    await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
+    return Object.assign(system, {
+        settings: { BOOKING_URL: `http://127.0.0.1:${server.address().port}`, BOOKING_IDEMPOTENT: "false", BOOKING_LOOKUP: `${hasLookups}` },
+        stop: () => (server.closeAllConnections(), server.close()),
+    });
+}
