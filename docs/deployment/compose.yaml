@@ -1,4 +1,4 @@
-# POSTGRES_PASSWORD=... TOKEN=... docker compose -f docs/deployment/compose.yaml up --build
+# POSTGRES_PASSWORD='...' TOKEN='...' docker compose -f docs/deployment/compose.yaml up --build
 # It books in the sandbox. For a real booking system, also set BOOKING_URL and the settings without a value below.
 # The containers see the folder MAPPINGS as /mappings:
 #   MAPPINGS=/srv/mappings BOOKING_PROTOCOL=rest BOOKING_MAPPING=/mappings/pretix.toml

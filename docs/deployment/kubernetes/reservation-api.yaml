@@ -1,7 +1,7 @@
 # The secret holds the settings of every process. Callers of account `shop` send the token after the colon.
 #
 #   kubectl create secret generic reservation-api --from-literal=API_TOKENS=shop:$(openssl rand -hex 32) \
-#     --from-literal=DATABASE_URL=... --from-literal=BOOKING_URL=... --from-literal=BOOKING_TOKEN=...
+#     --from-literal=DATABASE_URL='...' --from-literal=BOOKING_URL='...' --from-literal=BOOKING_TOKEN='...'
 #   kubectl apply -f reservation-api.yaml
 #
 # Put your registry before both images, and give each build a tag of its own: only a new tag replaces the pods.
