@@ -3,7 +3,7 @@ openapi: "3.0.0"
 info:
   contact:
     name: "The maintainers of the Reservation API"
-  description: "Reservations that can be retried safely. To create or change one, send an `Idempotency-Key`. Create one key for each operation that you intend, before its first attempt. Send the same request with the same key until you get a final response. The operation is carried out once, and every retry gets the same bytes.\n\nIf you have order numbers, `POST /reservations/ensure` is simpler: it books each `client_reference` once, with no time limit, and needs no key.\n\nErrors are `application/problem+json` (RFC 9457). Their `retry` field says what to do:\n\n- `same_key`: wait for the seconds in `Retry-After`, then send the same request again.\n- `corrected`: correct the request. Its key is not used up.\n- `new_key`: this key belongs to another request.\n- `never`: the refusal is final.\n- `ask`: the outcome is unknown. Ask again with this key, and do not create a new one.\n\nTimes in responses are RFC 3339 in UTC. They have a fraction of a second only if it is not zero, so one response may have both `15:00:00Z` and `20:02:13.667Z`.\n\nEvery response has a `Request-Id`. Quote it when you report a problem."
+  description: "Reservations that can be retried safely. To create or change one, send an `Idempotency-Key`. Create one key for each operation that you intend, before its first attempt. Send the same request with the same key until you get a final response. The operation is carried out once, and every retry gets the same bytes.\n\nIf you have order numbers, `POST /reservations/ensure` is simpler: it books each `client_reference` once, with no time limit, and needs no key.\n\nErrors are `application/problem+json` (RFC 9457). Their `retry` field says what to do:\n\n- `same_key`: wait for the seconds in `Retry-After`, then send the same request again.\n- `corrected`: correct the request, and keep its key. An earlier attempt may have taken effect.\n- `new_key`: this key belongs to an earlier request, which may have taken effect. Read the key first: a new key on a `POST` can book twice.\n- `never`: the response is final.\n- `ask`: the outcome is unknown. Ask again with this key, and do not create a new one.\n\nTimes in responses are RFC 3339 in UTC. They have a fraction of a second only if it is not zero, so one response may have both `15:00:00Z` and `20:02:13.667Z`.\n\nEvery response has a `Request-Id`. Quote it when you report a problem."
   license:
     name: "MIT"
     url: "https://opensource.org/license/mit"
@@ -567,7 +567,7 @@ paths:
                   "$ref": "#/components/examples/request-invalid"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`key-missing`, `key-malformed`, `request-invalid`: correct the request. Its key is not used up."
+          description: "`key-missing`, `key-malformed`, `request-invalid`: correct the request, and keep its key. An earlier attempt may have taken effect."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -699,7 +699,7 @@ paths:
                   "$ref": "#/components/examples/key-reused"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`key-reused`: this key belongs to another request. `booking-rejected`: the booking system refused; stored and replayed."
+          description: "`key-reused`: this key belongs to an earlier request, which may have taken effect. Read the key first: a new key on a `POST` can book twice. `booking-rejected`: the booking system refused; stored and replayed."
           headers:
             Idempotent-Replayed:
               description: "`true` if this response was stored for an earlier request; absent from the first response."
@@ -1544,7 +1544,7 @@ paths:
                   "$ref": "#/components/examples/booking-system-misconfigured"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`booking-system-misconfigured`: nothing was cancelled."
+          description: "`booking-system-misconfigured`: this attempt cancelled nothing."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -1568,7 +1568,7 @@ paths:
                   "$ref": "#/components/examples/storage-unavailable"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: nothing was cancelled. `outcome-pending`: retry."
+          description: "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: this attempt cancelled nothing. `outcome-pending`: retry."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -1883,7 +1883,7 @@ paths:
                   "$ref": "#/components/examples/request-invalid"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`key-missing`, `key-malformed`, `request-invalid`: correct the request. Its key is not used up."
+          description: "`key-missing`, `key-malformed`, `request-invalid`: correct the request, and keep its key. An earlier attempt may have taken effect."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -2045,7 +2045,7 @@ paths:
                   "$ref": "#/components/examples/key-reused"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`key-reused`: this key belongs to another request. `booking-rejected`: the booking system refused the change, or the reservation can no longer be changed."
+          description: "`key-reused`: this key belongs to an earlier request, which may have taken effect. Read the key first: a new key on a `POST` can book twice. `booking-rejected`: the booking system refused the change, or the reservation can no longer be changed."
           headers:
             Idempotent-Replayed:
               description: "`true` if this response was stored for an earlier request; absent from the first response."
@@ -2117,7 +2117,7 @@ paths:
                   "$ref": "#/components/examples/booking-system-misconfigured"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`booking-system-misconfigured`: nothing was changed."
+          description: "`booking-system-misconfigured`: this attempt changed nothing."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -2141,7 +2141,7 @@ paths:
                   "$ref": "#/components/examples/storage-unavailable"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: nothing was changed. `outcome-pending`: retry."
+          description: "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: this attempt changed nothing. `outcome-pending`: retry."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -2611,7 +2611,7 @@ components:
     body-too-large:
       value:
         code: "body-too-large"
-        detail: "The body is larger than 65536 bytes. Nothing was done."
+        detail: "The body is larger than 65536 bytes. This attempt did nothing."
         retry: "corrected"
         status: 413
         title: "Body too large"
@@ -2628,7 +2628,7 @@ components:
     booking-system-busy:
       value:
         code: "booking-system-busy"
-        detail: "The booking system is too busy. Nothing was booked. You can retry with the same key."
+        detail: "The booking system is too busy. This attempt booked nothing. You can retry with the same key."
         retry: "same_key"
         status: 503
         title: "Booking system busy"
@@ -2636,7 +2636,7 @@ components:
     booking-system-misconfigured:
       value:
         code: "booking-system-misconfigured"
-        detail: "The booking system does not accept this service's calls. Nothing was booked. You can retry with the same key."
+        detail: "The booking system does not accept this service's calls. This attempt booked nothing. You can retry with the same key."
         retry: "same_key"
         status: 502
         title: "Booking system misconfigured"
@@ -2644,7 +2644,7 @@ components:
     booking-system-unavailable:
       value:
         code: "booking-system-unavailable"
-        detail: "The request did not reach the booking system. Nothing was booked. You can retry with the same key."
+        detail: "The request did not reach the booking system. This attempt booked nothing. You can retry with the same key."
         retry: "same_key"
         status: 503
         title: "Booking system unavailable"
@@ -2750,7 +2750,7 @@ components:
     forbidden:
       value:
         code: "forbidden"
-        detail: "A server without tokens accepts only requests to localhost or a loopback address. Nothing was done."
+        detail: "A server without tokens accepts only requests to localhost or a loopback address. This attempt did nothing."
         retry: "corrected"
         status: 403
         title: "Forbidden"
@@ -2861,7 +2861,7 @@ components:
     key-reused:
       value:
         code: "key-reused"
-        detail: "This key belongs to another request. Nothing was done. Use a new key for a new request."
+        detail: "This key belongs to an earlier request, which may have taken effect. Read the key at GET /idempotency-keys/{key}?operation=createReservation, and change its reservation if that is confirmed. A new key on a POST can book twice."
         mismatch:
           - "/quantity"
         retry: "new_key"
@@ -2901,7 +2901,7 @@ components:
     media-type-unsupported:
       value:
         code: "media-type-unsupported"
-        detail: "Send the body with Content-Type: application/json in UTF-8. Nothing was done."
+        detail: "Send the body with Content-Type: application/json in UTF-8. This attempt did nothing."
         retry: "corrected"
         status: 415
         title: "Media type not supported"
@@ -2933,7 +2933,7 @@ components:
     reference-reused:
       value:
         code: "reference-reused"
-        detail: "This order already has a reservation with other values. Nothing was done. Change or cancel that reservation."
+        detail: "This order already has a reservation with other values. This attempt did nothing. Change or cancel that reservation."
         instance: "/reservations/01a2353c-9c63-727a-835f-6f36fd3e6a8c"
         mismatch:
           - "/quantity"
@@ -2975,7 +2975,7 @@ components:
     request-invalid:
       value:
         code: "request-invalid"
-        detail: "The request does not match the API description. Nothing was done."
+        detail: "The request does not match the API description. This attempt did nothing."
         errors:
           -
             detail: "must be an integer from 1 to 2147483647, written without a fraction or an exponent"
@@ -2990,7 +2990,7 @@ components:
     request-timeout:
       value:
         code: "request-timeout"
-        detail: "The body did not arrive completely within 10s. Nothing was done."
+        detail: "The body did not arrive completely within 10s. This attempt did nothing."
         retry: "same_key"
         status: 408
         title: "Request took too long to arrive"
@@ -2998,7 +2998,7 @@ components:
     reservation-busy:
       value:
         code: "reservation-busy"
-        detail: "This reservation, or another change of it, is not settled yet. Nothing was done."
+        detail: "This reservation, or another change of it, is not settled yet. This attempt did nothing."
         retry: "same_key"
         status: 409
         title: "Reservation busy with another request"
@@ -3014,7 +3014,7 @@ components:
     too-many-requests:
       value:
         code: "too-many-requests"
-        detail: "This account makes more new keys than it may. Nothing was done; replays are not counted."
+        detail: "This account makes more new keys than it may. This attempt did nothing; replays are not counted."
         retry: "same_key"
         status: 429
         title: "Too many requests"
@@ -3708,7 +3708,7 @@ components:
         - "cancelled"
       type: "string"
     RetryAdvice:
-      description: "Advice for the caller.\n\n- `same_key`: wait for the seconds in `Retry-After`, then send the same request again.\n- `corrected`: correct the request. Its key is not used up.\n- `new_key`: this key belongs to another request.\n- `never`: the refusal is final.\n- `ask`: the outcome is unknown. Ask again under this key, and do not create a new one."
+      description: "Advice for the caller.\n\n- `same_key`: wait for the seconds in `Retry-After`, then send the same request again.\n- `corrected`: correct the request, and keep its key. An earlier attempt may have taken effect.\n- `new_key`: this key belongs to an earlier request, which may have taken effect. Read the key first: a new key on a `POST` can book twice.\n- `never`: the response is final.\n- `ask`: the outcome is unknown. Ask again under this key, and do not create a new one."
       enum:
         - "same_key"
         - "corrected"
@@ -3755,7 +3755,7 @@ components:
         - "key_id"
       type: "object"
     WebhookEventType:
-      description: "What happened. A later version may add values.\n\n- `reservation.confirmed`: it is booked.\n- `reservation.changed`: the change took effect.\n- `reservation.cancelled`: the cancellation took effect.\n- `reservation.rejected`: the booking system refused what `operation` names.\n- `reservation.not_booked`: nothing was booked, and you may send the request again.\n- `reservation.outcome_unknown`: the outcome is not known yet. Wait for the next event.\n- `webhook.test`: somebody tests the webhook."
+      description: "What happened. A later version may add values.\n\n- `reservation.confirmed`: it is booked.\n- `reservation.changed`: the change took effect.\n- `reservation.cancelled`: the cancellation took effect.\n- `reservation.rejected`: the booking system refused what `operation` names.\n- `reservation.not_booked`: this request booked nothing, but a retry may have booked since, under another id. If the order used `ensure`, repeat that. Repeat a key only within `KEY_RETENTION` of its first attempt, because an expired key can book twice. Later, search by `client_reference` or ask the operator.\n- `reservation.outcome_unknown`: the outcome is not known yet. Wait for the next event.\n- `webhook.test`: somebody tests the webhook."
       enum:
         - "reservation.confirmed"
         - "reservation.changed"
