@@ -50,6 +50,19 @@ time_t time(time_t *now) {
 }
 "#;
 
+/// Compiles C code for `LD_PRELOAD`, and returns the library's path.
+pub fn compile_library(folder: &Path, name: &str, code: &str) -> PathBuf {
+    let (source, library) = (folder.join(format!("{name}.c")), folder.join(format!("{name}.so")));
+    std::fs::write(&source, code).unwrap();
+    let built = Command::new("cc")
+        .args(["-w", "-shared", "-fPIC", "-o"])
+        .args([&library, &source])
+        .arg("-ldl")
+        .status();
+    assert!(built.expect("a C compiler, which Rust needs too").success());
+    library
+}
+
 pub struct Clock {
     library: PathBuf,
     file: PathBuf,
@@ -59,15 +72,7 @@ pub struct Clock {
 impl Clock {
     /// Its files begin with this name.
     pub fn new(folder: &Path, name: &str) -> Self {
-        let (source, library) =
-            (folder.join(format!("{name}.c")), folder.join(format!("{name}.so")));
-        std::fs::write(&source, LIBRARY).unwrap();
-        let built = Command::new("cc")
-            .args(["-w", "-shared", "-fPIC", "-o"])
-            .args([&library, &source])
-            .arg("-ldl")
-            .status();
-        assert!(built.expect("a C compiler, which Rust needs too").success());
+        let library = compile_library(folder, name, LIBRARY);
         let clock = Self { library, file: folder.join(name), offset_ms: AtomicI64::new(0) };
         clock.set(0);
         clock

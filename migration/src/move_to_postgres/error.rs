@@ -20,6 +20,14 @@ pub enum MoveError {
     Source(String),
     #[error("{} was changed during the move; run the command again", .0.display())]
     SourceChanged(PathBuf),
+    #[error(
+        "cannot create the hard link {} ({}), so nothing was moved. If its file system has no hard \
+         links, move the whole folder to one that has, set DATABASE_URL to it, and repeat this \
+         command. Leave no copy behind, because a process that opens it can book twice",
+        .0.display(),
+        .1
+    )]
+    NoHardLink(PathBuf, std::io::Error),
     #[error("{database} is of a newer release (migration {migration}); move it with that release")]
     NewerRelease { database: String, migration: String },
     #[error(
@@ -64,7 +72,9 @@ pub enum MoveError {
     Unfinished(Box<Self>),
     #[error(
         "{0}; the SQLite database is retired, and its data is not there. Stop every process that \
-         uses the target, save any reservations that it has, create it anew, and repeat this command"
+         uses the target, save any reservations that it has, create it anew, and repeat this command. \
+         The keys that it has now are then lost, so their retries book again: go on with \"After a \
+         restore\" in docs/operate/backups.md"
     )]
     TargetUsedMeanwhile(Box<Self>),
     #[error(

@@ -126,6 +126,9 @@ impl Move<'_> {
             self.step("checking the source");
             let file = if notice.is_some() { &retired_file } else { path };
             let source = Source::lock_and_check(file, &tables).await?;
+            if plan == Plan::Copy {
+                retire::try_link(&source, &retired_file)?;
+            }
             check_clocks(&source, &mut target).await?;
             self.step("migrating the target");
             target.migrate().await?;

@@ -29,17 +29,44 @@ pub(super) fn lock_notice(path: &Path) -> Result<File, BackupError> {
     try_lock_exclusive(&file, path).map(|()| file)
 }
 
+/// Some file systems have no hard links, and the operator should learn that before the copy. A
+/// crash may leave the link, which the next run uses.
+pub(super) fn try_link(source: &Source, retired: &Path) -> Result<(), MoveError> {
+    link(source, retired)?;
+    Ok(fs::remove_file(retired).map_err(at(retired))?)
+}
+
+fn link(source: &Source, retired: &Path) -> Result<(), MoveError> {
+    if identity(retired) == source.identity {
+        return Ok(());
+    }
+    let failed = |error| MoveError::NoHardLink(retired.to_owned(), error);
+    fs::hard_link(&source.file, retired).map_err(failed)
+}
+
 /// Returns the lock of the notice. After an error, the database is still in its place.
 pub(super) fn replace_by_notice(
     source: &Source,
     notice: &Notice,
     report: Report<'_>,
 ) -> Result<File, MoveError> {
+    let draft = side_file(&source.file, ".notice");
+    replace_by_draft(source, notice, &draft, report).inspect_err(|_| {
+        // The draft would call a live database retired. The first error is the one to report.
+        let _ = fs::remove_file(&draft);
+    })
+}
+
+fn replace_by_draft(
+    source: &Source,
+    notice: &Notice,
+    draft: &Path,
+    report: Report<'_>,
+) -> Result<File, MoveError> {
     let database = &source.file;
     report(Progress::Step("writing the notice"));
-    let draft = side_file(database, ".notice");
-    write_notice(&draft, notice, database).map_err(at(&draft))?;
-    let lock = lock_notice(&draft)?;
+    write_notice(draft, notice, database).map_err(at(draft))?;
+    let lock = lock_notice(draft)?;
 
     report(Progress::Step("linking the retired file"));
     // Beside a write-ahead log, SQLite would take the notice for a database.
@@ -50,15 +77,12 @@ pub(super) fn replace_by_notice(
     for file in SIDE_FILES.map(|suffix| side_file(database, suffix)) {
         remove_if_present(&file).map_err(at(&file))?;
     }
-    let retired = database.with_file_name(&notice.data_file);
-    if identity(&retired) != source.identity {
-        fs::hard_link(database, &retired).map_err(at(&retired))?;
-    }
+    link(source, &database.with_file_name(&notice.data_file))?;
     // The new name must be on the disk before the old one goes.
     sync_folder_of(database)?;
 
     report(Progress::Step("retiring the source"));
-    fs::rename(&draft, database).map_err(at(database))?;
+    fs::rename(draft, database).map_err(at(database))?;
     Ok(lock)
 }
 

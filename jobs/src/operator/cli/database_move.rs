@@ -62,8 +62,8 @@ fn summary(Moved { target, counts, retired_file, plan }: &Moved) -> String {
         ),
     });
     lines.push(
-        "next, set DATABASE_URL for every process and cron line, with all parameters of --to, and \
-         check it with `keys list`\nthen replace the backup's cron line, and start the service \
+        "next, set DATABASE_URL for every process and cron line, in single quotes and with all \
+         parameters of --to, and check it with `keys list`\nthen replace the backup's cron line, and start the service \
          (docs/operate/scaling.md#move-from-sqlite)"
             .into(),
     );

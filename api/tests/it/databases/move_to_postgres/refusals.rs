@@ -1,13 +1,14 @@
 //! A move that cannot be safe says why in one line, and changes nothing.
 
 use super::{Source, expect_refusal, has_keys, migrate};
-use crate::common::clock::Clock;
+use crate::common::clock::{Clock, compile_library};
 use crate::support::prelude::*;
 
 tests!(postgres [
     an_unfit_source_is_refused,
     an_altered_table_is_refused,
     an_unfit_target_is_refused,
+    a_folder_without_hard_links_is_refused_first,
     clocks_must_agree_while_keys_are_unsettled,
     a_retired_source_moves_nowhere_else,
 ]);
@@ -91,6 +92,34 @@ async fn an_unfit_target_is_refused(case: &Case) {
     let _running = case.start_service().await;
     expect_refusal(source.move_to(&case.database.url()), "is not empty").await;
     assert!(std::fs::read(source.file("")).unwrap() == before);
+}
+
+/// Makes hard links fail as on FAT, once `LINKS` of them have succeeded.
+const WITHOUT_LINKS: &str = "
+#define _GNU_SOURCE
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int linkat(int from_folder, const char *from, int to_folder, const char *to, int flags) {
+    static int made;
+    if (made++ < atoi(getenv(\"LINKS\"))) return syscall(SYS_linkat, from_folder, from, to_folder, to, flags);
+    errno = EPERM;
+    return -1;
+}";
+
+async fn a_folder_without_hard_links_is_refused_first(case: &Case) {
+    let library = compile_library(case.folder(), "links", WITHOUT_LINKS);
+    let source = Source::sample().await;
+    for links in [0, 1] {
+        let command = source.move_to(&case.database.url()).set("LD_PRELOAD", library.display());
+        expect_refusal(command.set("LINKS", links), "file system has no hard links").await;
+        let is_migrated = !case.database.columns().await.is_empty();
+        assert_eq!((is_migrated, has_keys(&case.database).await), (links == 1, false));
+        assert!(source.is_live().await);
+        assert!(!source.file(".notice").exists() && !source.file(".retired-1").exists());
+    }
+    source.expect_move(&case.database).await;
 }
 
 async fn clocks_must_agree_while_keys_are_unsettled(case: &Case) {
