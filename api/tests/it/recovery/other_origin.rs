@@ -15,7 +15,7 @@ tests!(both [
     a_forced_move_needs_parked_keys_and_is_audited,
 ] sqlite [
     the_scheduler_of_a_server_that_stayed_behind_touches_no_key,
-    a_server_with_unsettled_keys_starts_unless_its_bookings_are_denied,
+    unsettled_keys_stop_no_start_at_a_second_name_or_without_evidence,
     a_cancellation_does_not_stop_a_move_but_a_final_check_does,
     only_commands_that_act_on_the_booking_system_are_refused,
     a_failed_lookup_touches_no_key_and_a_scheduler_asks_again,
@@ -27,26 +27,26 @@ tests!(both [
     a_url_that_stops_the_start_of_the_release_job_stops_no_other_job,
 ]);
 
-const RELEASE: &str = "--once --job release";
+pub(super) const RELEASE: &str = "--once --job release";
 const DENIED: &str = "has none of our latest bookings";
 const WARNING: &str = "make sure that both are the same booking system";
-const MAY_MISS: &str = "DELETE may miss earlier bookings";
+pub(super) const MAY_MISS: &str = "DELETE may miss earlier bookings";
 
 /// No call of these tests may time out on a busy machine.
-fn patient(setup: Setup) -> Setup {
+pub(super) fn patient(setup: Setup) -> Setup {
     setup.set("BOOKING_TIMEOUT", "20s").set("BOOKING_CONNECT_TIMEOUT", "10s")
 }
 
-async fn start(server: Setup) -> Service {
+pub(super) async fn start(server: Setup) -> Service {
     patient(server).set("SCHEDULER", "off").start().await
 }
 
-async fn run(program: Setup, words: &str) -> Exit {
+pub(super) async fn run(program: Setup, words: &str) -> Exit {
     patient(program).arguments(words.split(' ')).run().await
 }
 
 /// Returns another URL of the booking system of the latest server.
-async fn second_name(case: &Case) -> (String, Proxy) {
+pub(super) async fn second_name(case: &Case) -> (String, Proxy) {
     let origins = case.database.texts("SELECT origin AS name FROM booking_system").await;
     let proxy = Proxy::to(origins[0].replace("http://", "")).await;
     (format!("http://127.0.0.1:{}", proxy.port()), proxy)
@@ -54,7 +54,7 @@ async fn second_name(case: &Case) -> (String, Proxy) {
 
 /// Leaves a confirmed reservation, whose id it returns, and two booked keys with stale leases. One
 /// of them is an accepted request.
-async fn crash_after_one_booking(case: &Case, upstream: &Upstream) -> String {
+pub(super) async fn crash_after_one_booking(case: &Case, upstream: &Upstream) -> String {
     let service = start(case.api(upstream)).await;
     let id = service.settle(&case.key(), &case.body()).await.expect_reserved().id();
     let mut connections = Vec::new();
@@ -71,7 +71,7 @@ async fn crash_after_one_booking(case: &Case, upstream: &Upstream) -> String {
     id
 }
 
-async fn count_keys(case: &Case, condition: &str) -> i64 {
+pub(super) async fn count_keys(case: &Case, condition: &str) -> i64 {
     let count = format!("SELECT count(*) AS n FROM idempotency_key WHERE {condition}");
     case.database.number(&count).await
 }
@@ -80,7 +80,7 @@ async fn untouched_keys(case: &Case) -> i64 {
     count_keys(case, "state = 'in_progress' AND lease_until_ms < created_at_ms").await
 }
 
-async fn wait_for_log(process: &Service, text: &str) {
+pub(super) async fn wait_for_log(process: &Service, text: &str) {
     eventually(text, async || process.log().contains(text).then_some(())).await;
 }
 
@@ -243,7 +243,7 @@ async fn a_server_moves_to_another_system_only_with_parked_keys(case: &Case) {
     assert!(new.requests("POST").is_empty());
 }
 
-async fn a_server_with_unsettled_keys_starts_unless_its_bookings_are_denied(case: &Case) {
+async fn unsettled_keys_stop_no_start_at_a_second_name_or_without_evidence(case: &Case) {
     let ours = case.upstream().await;
     crash_after_one_booking(case, &ours).await;
     let (url, _proxy) = second_name(case).await;
@@ -252,10 +252,6 @@ async fn a_server_with_unsettled_keys_starts_unless_its_bookings_are_denied(case
     wait_for_log(&renamed, WARNING).await;
     assert!(!renamed.log().contains(MAY_MISS));
 
-    let failing = case.upstream().await;
-    failing.on_lookup([vec![Status(500)]]);
-    wait_for_log(&start(case.api(&failing)).await, MAY_MISS).await;
-    assert_eq!(failing.request_count(), 1, "an outage delays the start by one lookup");
     start(case.api(&case.upstream_with(true, false).await)).await;
     case.database.execute("UPDATE reservation SET status = 'cancelled'").await;
     start(case.api(&case.upstream().await)).await;
