@@ -10,7 +10,7 @@ use entity::tables::{job_run, webhook};
 use serde::Serialize;
 use tokio::sync::Mutex;
 
-use super::boot_clock::millis;
+use super::boot_clock::BootInstant;
 use super::schedule::{CLEANUP, RELEASE, WEBHOOKS};
 
 /// The result of a test write counts for this long, so readiness costs few writes however often it
@@ -28,7 +28,7 @@ pub struct Health(Arc<HealthInner>);
 #[derive(Debug)]
 struct HealthInner {
     keys: Keys,
-    started_at: Instant,
+    started_at: BootInstant,
     tested: Mutex<TestWrites>,
     /// An outcome or a test could not be stored since the last successful large test.
     suspect: AtomicBool,
@@ -70,7 +70,7 @@ impl Health {
     pub fn new(keys: Keys) -> Self {
         Self(Arc::new(HealthInner {
             keys,
-            started_at: Instant::now(),
+            started_at: BootInstant::now(),
             tested: Mutex::default(),
             suspect: AtomicBool::new(false),
         }))
@@ -86,7 +86,7 @@ impl Health {
     ) -> Result<Ready, StoreError> {
         self.check_writable().await?;
         let runs = job_run::all(self.0.keys.db()).await?;
-        let age_ms = millis(self.0.started_at.elapsed());
+        let age_ms = self.0.started_at.elapsed_ms();
         let mut never_succeeded = Vec::new();
         for job in [CLEANUP, WEBHOOKS, RELEASE] {
             if runs.iter().all(|run| run.job != job)

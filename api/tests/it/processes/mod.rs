@@ -5,6 +5,7 @@ mod config;
 mod draining;
 mod incidents;
 mod instruments;
+mod missing_jobs;
 mod monitoring;
 mod open_files;
 mod shutdown;
