@@ -480,7 +480,7 @@ test("an outage is explained, and an open outcome says who must act", async () =
         await search(page, "Sato");
         await page.locator("#notice", { hasText: "must look in the booking system" }).waitFor();
         await search(page, "ＯＲＤＥＲー１");
-        await page.getByText("it was not booked: there was no connection").waitFor();
+        await page.getByText("that attempt booked nothing: there was no connection").waitFor();
         // The only match is another guest's. If it opened, the desk would take it for the answer.
         await page.locator("#found tr", { hasText: "Sato" }).waitFor();
         assert.equal(await page.evaluate(() => location.hash), "");

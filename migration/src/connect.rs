@@ -35,7 +35,8 @@ pub enum ConnectError {
     #[error("DATABASE_URL opens the database read-only, so it cannot store keys; use mode=rwc")]
     ReadOnly,
     #[error(
-        "there is no database {file}; to create it, add ?mode=rwc to DATABASE_URL",
+        "there is no database {file}; check the path. Only for a new installation, add ?mode=rwc \
+         to DATABASE_URL: a new database knows no earlier keys, so retries book again",
         file = .0.display()
     )]
     NoFile(PathBuf),

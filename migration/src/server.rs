@@ -75,7 +75,7 @@ async fn find_problem(
         return unsuitable(format!(
             "the search path begins with the schema {first}, but the tables of this service are \
              in {found}: set search_path to {found} to use them, or to {first} alone to begin with \
-             empty ones"
+             empty ones, with which retries of earlier requests book again"
         ));
     }
     match sqlx::raw_sql("BEGIN").execute(&mut *one).await {

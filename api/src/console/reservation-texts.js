@@ -28,8 +28,8 @@ export const WORDS = {
         "見つかりません。氏名の一部、電話番号、注文番号でお試しください。拒否されたリクエストを検索できるのは{time}です。",
     ],
     unsent: [
-        "The shop ({account}) sent this order on {at}, but it was not booked: {why}. The shop can send it again.",
-        "この注文は {at} にショップ（{account}）から届きましたが、予約されていません（{why}）。ショップから再送できます。",
+        "The shop ({account}) sent this order on {at}, but that attempt booked nothing: {why}. Ask the shop whether it still retries, because a booking by hand could be a second one.",
+        "この注文は {at} にショップ（{account}）から届きましたが、その試行では予約されていません（{why}）。手動で予約すると二重予約になるおそれがあるため、再送中かどうかショップに確認してください。",
     ],
     aWhile: ["a limited time", "一定の期間"],
     closedIn: [
@@ -98,8 +98,8 @@ export const WORDS = {
     released: ["not booked", "予約なし"],
     is_rejected: ["This was not booked. {why}", "予約されていません。{why}"],
     is_released: [
-        "The booking system had no such booking. The shop may still send the request again.",
-        "予約システムにこの予約はありませんでした。ショップが再送する可能性があります。",
+        "The booking system had no such booking. The shop may still send the request again, so ask it before you book by hand.",
+        "予約システムにこの予約はありませんでした。ショップが再送する可能性があるため、手動で予約する前にショップに確認してください。",
     ],
     is_pending: [
         "We do not know yet whether this was booked. Do not book it again.",

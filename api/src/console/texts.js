@@ -55,7 +55,6 @@ export const TEXTS = {
     "予約システムは混雑していませんが、呼び出しが待機しています。余力があれば BOOKING_CONCURRENCY を設定してください",
   ],
   queue: ["{n} waiting, last wait {seconds} s", "順番待ち {n} 件、直近の待ち時間 {seconds} 秒"],
-  book: ["book", "予約"], "look up": ["look up", "照会"], change: ["change", "変更"],
   done: ["done", "成功"], refused: ["refused", "拒否"], "no connection": ["no connection", "接続できない"],
   no_connection: ["no connection", "接続できない"], not_accepted: ["not accepted", "受け付けない"], busy: ["busy", "混雑"], found: ["found", "予約あり"], not_found: ["not found", "予約なし"], on_hold: ["on hold", "仮予約"],
   hold_expired: ["hold expired", "仮予約の期限切れ"], hold_cancelled: ["hold cancelled", "仮予約を取り消し"], unclaimed: ["unclaimed", "キーを解除"],

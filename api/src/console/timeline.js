@@ -1,9 +1,11 @@
 // Draws the life of a key. Every step comes from the key or its call log, so a step without a stored time shows none.
 import { resultOf } from "./causes.js";
 import { duration, element, fill, t, time } from "./page.js";
+import { CREATION } from "./question.js";
 
 /**
  * @typedef {object} Key
+ * @property {string} operation
  * @property {string} state
  * @property {string} created_at
  * @property {string | null} next_at
@@ -44,6 +46,7 @@ const STEPS = {
     replays: ["Every retry gets the stored response.", "再送には、保存したレスポンスを返します。"],
     released: ["Released", "解放済み"],
     mayRetry: ["No booking is known. A retry with the same key may book.", "予約は確認されていません。同じキーで再送すると予約できます。"],
+    noEffect: ["No effect of this request is known.", "このリクエストの反映は確認されていません。"],
     unknown: ["Outcome unknown", "結果不明"],
     waiting: ["Waits for approval", "承認待ち"],
     needsPerson: ["A person must check the booking system.", "担当者が予約システムで確認する必要があります。"],
@@ -106,7 +109,7 @@ function loggedSteps(history) {
 }
 
 /** @type {(key: Key, isWaiting?: boolean) => Step | undefined} */
-function outcome({ state, response_status: status, completed_at: at, next_at: nextAt, expires_at: expiresAt }, isWaiting) {
+function outcome({ operation, state, response_status: status, completed_at: at, next_at: nextAt, expires_at: expiresAt }, isWaiting) {
     const isExpired = expiresAt && Date.parse(expiresAt) <= Date.now();
     switch (state) {
         case "completed": {
@@ -114,7 +117,7 @@ function outcome({ state, response_status: status, completed_at: at, next_at: ne
             return { title, at, lines: isExpired ? [] : [text("replays")], look: status && status < 300 ? "good" : undefined };
         }
         case "released":
-            return { title: text("released"), lines: isExpired ? [] : [text("mayRetry")] };
+            return { title: text("released"), lines: isExpired ? [] : [text(operation === CREATION ? "mayRetry" : "noEffect")] };
         case "outcome_unknown":
             if (isWaiting) return { title: text("waiting"), lines: [] };
             return { title: text("unknown"), lines: nextAt ? [] : [text("needsPerson")], look: "bad" };

@@ -516,7 +516,8 @@ fn problem(error: impl Into<DeclinedAction>) -> Problem {
              Nothing was done. Wait that long, and then check the booking system again."
         )),
         OperatorError::Changed => invalid_request(
-            "The key has changed, or the release job is working on it. Read it again.",
+            "The key has changed, or the release job is working on it. Read it again, and check \
+             the booking system again.",
         ),
         _ => invalid_request(format!("{words}. Nothing was done.")),
     };

@@ -15,6 +15,7 @@ mod common;
 #[macro_use]
 mod support;
 
+mod advice;
 mod booking_systems;
 mod databases;
 mod keys;

@@ -102,8 +102,8 @@ async fn open_for(
     let (db, due) = start.step("the database", Box::pin(connect)).await?;
     if purpose == OpenPurpose::Command && due == PendingMigrations::All {
         return Err(
-            "the database has no tables of this service; set DATABASE_URL as for the server, or \
-             run `reservation-ctl migration up`"
+            "the database has no tables of this service; set DATABASE_URL as for the server. Only \
+             for a new installation, run `reservation-ctl migration up`"
                 .into(),
         );
     }

@@ -2,6 +2,7 @@
 //! shows that a creation took effect, that a cancellation did not, and nothing about a change.
 
 use entity::key::{KeyState, Operation, Record};
+use entity::tables::change_history::CHANGEABLE;
 use entity::tables::reservation::{Details, Reservation};
 use serde_json::{Value, json};
 
@@ -23,18 +24,14 @@ pub fn changed_fields(key: &Record, reservation: &Reservation) -> Option<Vec<Cha
     if (key.operation, key.key_state()) != (Operation::Change, KeyState::OutcomeUnknown) {
         return None;
     }
-    let values = |details: &Details| {
-        [
-            ("quantity", json!(details.quantity)),
-            ("starts_at", json!(details.starts_at)),
-            ("ends_at", json!(details.ends_at)),
-            ("note", json!(details.note)),
-        ]
+    let values = |Details { quantity, starts_at, ends_at, note, .. }: &Details| {
+        let in_order: [Value; CHANGEABLE.len()] =
+            [json!(quantity), json!(starts_at), json!(ends_at), json!(note)];
+        in_order
     };
     let requested = values(&representation::stored_details(key).ok()?);
-    let pairs = values(&reservation.details).into_iter().zip(requested);
-    let fields =
-        pairs.map(|((name, before), (_, requested))| ChangedField { name, before, requested });
+    let pairs = CHANGEABLE.into_iter().zip(values(&reservation.details)).zip(requested);
+    let fields = pairs.map(|((name, before), requested)| ChangedField { name, before, requested });
     Some(fields.filter(|field| field.before != field.requested).collect())
 }
 

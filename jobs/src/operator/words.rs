@@ -91,8 +91,8 @@ impl OperatorError {
             Self::Ambiguous => "add --account",
             Self::SeveralReservations => "name one by its id",
             Self::Unsettled(_) => {
-                "find them with `keys list`, settle those that `attention list` shows, wait for \
-                 the others, and then try again"
+                "settle those that `attention list` shows, because only a person can; wait for the \
+                 others, and then try again"
             }
             _ => return None,
         })

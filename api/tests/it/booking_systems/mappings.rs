@@ -459,7 +459,7 @@ async fn the_bookings_of_the_sandbox_do_not_pass_as_those_of_a_mapping(case: &Ca
             .await
             .expect_refusal()
             .stderr
-            .contains("another DATABASE_URL")
+            .contains("are trials, use a new database")
     );
 }
 

@@ -118,7 +118,7 @@ async fn a_database_that_was_used_with_a_booking_url_refuses_the_sandbox(case: &
             message.contains("BOOKING_URL is not set") && message.contains(&upstream.url()),
             "{ended:?}"
         );
-        assert_eq!(message.contains("run `api sandbox`"), program == "api", "{ended:?}");
+        assert_eq!(message.contains("send it no real orders"), program == "api", "{ended:?}");
     }
     a_separate_sandbox_serves_another_process(case).await;
 }

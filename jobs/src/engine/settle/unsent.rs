@@ -293,7 +293,8 @@ impl Attempt<'_> {
                 reference = %self.record.reference,
                 client_reference = details.and_then(|details| details.client_reference),
                 outcome = outcome.name(),
-                "gave up a request that got a 202; its caller must send it again"
+                "gave up a request that got a 202; read `reservation-ctl attention list` before \
+                 its caller sends it again, because a retry may have booked"
             );
         }
     }

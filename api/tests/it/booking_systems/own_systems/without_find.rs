@@ -4,6 +4,7 @@ use super::TutorialFile::{CancelById, Deduplication, Search};
 use super::{
     LISTED, OwnSystem, Trouble, end_in_flight_window, expect_failure, expect_log, request,
 };
+use crate::advice::offers_without_warning;
 use crate::support::client::Request;
 use crate::support::prelude::*;
 use crate::support::real_systems::Edits;
@@ -27,6 +28,7 @@ tests!(both [
     a_file_that_needs_a_lookup_is_refused,
     a_scheduler_that_started_first_notices_another_url,
     adding_or_removing_find_is_checked,
+    the_advice_after_adding_find_books_no_order_again,
     deduplication_cannot_begin_while_a_key_is_unsettled,
     the_sandbox_is_named_with_every_file,
     without_cancel_the_check_leaves_one_booking,
@@ -365,6 +367,25 @@ async fn a_new_search_must_find_the_oldest_reservation_that_has_not_ended(case: 
     system.program("api", &edits).start().await;
 }
 
+async fn the_advice_after_adding_find_books_no_order_again(case: &Case) {
+    let system = OwnSystem::start(case, CancelById).await;
+    let order = changed(&request(), json!({"client_reference": "17"}));
+    let ensure = |service: &Service| service.request("POST", "/reservations/ensure").json(&order);
+    ensure(&system.program("api", &[]).start().await).await.expect_created();
+    system.state().rows[0]["reference"] = json!("not sent by the earlier file");
+    let with_find = || Search.program(case, "api", system.port, &[]);
+    let advice = with_find().run().await.expect_refusal().stderr.clone();
+    assert!(advice.contains("Use the earlier settings"), "{advice}");
+    let next = if offers_without_warning(&advice, &["DATABASE_URL", "new database"], "book again") {
+        with_find().set("DATABASE_URL", case.database.sibling_url("another").await)
+    } else {
+        system.program("api", &[])
+    };
+    let service = next.start().await;
+    let retry = ensure(&service).await;
+    assert_eq!((retry.status, system.count()), (200, 1));
+}
+
 /// The first call had no `Idempotency-Key`, so its repetition would be a new request.
 async fn deduplication_cannot_begin_while_a_key_is_unsettled(case: &Case) {
     let system = OwnSystem::start(case, CancelById).await;
@@ -390,7 +411,7 @@ async fn the_sandbox_is_named_with_every_file(case: &Case) {
     sandboxed.kill_9();
     for file in [Search, Deduplication, CancelById] {
         let refused = OwnSystem::start(case, file).await.program("api", &[]).run().await;
-        let says = ["sandbox", "delete the folder data/", "--force"];
+        let says = ["sandbox", "are trials, use a new database", "--force"];
         let said = says.map(|text| refused.expect_refusal().stderr.contains(text));
         assert_eq!(said, [true, true, false], "{refused:?}");
     }

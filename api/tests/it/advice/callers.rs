@@ -1,0 +1,160 @@
+//! Callers obey problem details, problem pages and the description of an event.
+
+use super::{active_bookings, between, detail, expire_keys, offers_without_warning, patient};
+use crate::support::prelude::*;
+use crate::support::receiver::{Receiver, ReceiverAction};
+
+tests!(sqlite [
+    a_guest_who_edits_the_form_after_a_lost_response_gets_one_booking,
+    a_late_not_booked_event_books_nothing_again,
+    a_corrected_request_keeps_its_key,
+    a_queued_request_is_not_called_unused,
+    a_partly_cancelled_order_says_so,
+    a_cancelled_order_is_not_to_be_changed,
+    without_deduplication_no_repetition_is_taken_for_a_refusal,
+]);
+
+async fn start(case: &Case) -> (Upstream, Service) {
+    let upstream = case.upstream().await;
+    let service = patient(case.api(&upstream)).start().await;
+    (upstream, service)
+}
+
+fn order(case: &Case, number: &str) -> Value {
+    changed(&case.body(), json!({"client_reference": number}))
+}
+
+async fn a_guest_who_edits_the_form_after_a_lost_response_gets_one_booking(case: &Case) {
+    let (upstream, service) = start(case).await;
+    let (key, body) = (case.key(), case.body());
+    service.post(&key, &body).await.expect_created();
+    let edited = changed(&body, json!({"quantity": 2}));
+    let advice = detail(service.post(&key, &edited).await.expect_problem(422, "key-reused"));
+    if offers_without_warning(&advice, &["new key"], "book twice") {
+        service.post(&case.key(), &edited).await.expect_created();
+    } else {
+        let route = between(&advice, "GET ", ",").replace("{key}", &key);
+        let record = service.get(&route).await.json();
+        let reservation = service.reservation(record["reservation_id"].as_str().unwrap()).await;
+        assert_eq!(reservation.json()["status"], "confirmed");
+        let change = json!({"quantity": 2});
+        service.patch(&reservation.id(), &case.key(), &reservation.etag(), &change).await;
+    }
+    let quantities = upstream.bookings().into_iter().map(|it| it.details["quantity"].clone());
+    assert_eq!(Vec::from_iter(quantities), [2]);
+}
+
+async fn a_late_not_booked_event_books_nothing_again(case: &Case) {
+    let (upstream, service) = start(case).await;
+    let receiver = Receiver::start(|_| ReceiverAction::Say("204 Fine")).await;
+    let create = ["webhook", "create", "--account", "local", &receiver.url()];
+    receiver.verify_with(case.program("api").arguments(create).run().await.stdout.trim());
+    let (key, keyed, ensured) = (case.key(), order(case, "keyed"), order(case, "ensured"));
+    let post = || service.post(&key, &keyed);
+    let ensure = || service.request("POST", "/reservations/ensure").json(&ensured);
+    for (body, request) in [(&keyed, post()), (&ensured, ensure())] {
+        upstream.on_post(body, [vec![Status(401)], vec![Answer]]);
+        request.clone().await.expect_problem(502, "booking-system-misconfigured");
+        request.until_final().await.expect_created();
+    }
+    let events = eventually("both events arrive", async || {
+        let mut events = receiver.accepted();
+        events.retain(|(_, event)| event["type"] == "reservation.not_booked");
+        (events.len() == 2).then_some(events)
+    })
+    .await;
+    // The shop reads them only after the retention.
+    expire_keys(case, &upstream).await;
+    case.ledger.new_life(&key);
+
+    let document = service.get("/openapi.json").await.json();
+    let types = document["components"]["schemas"]["WebhookEventType"]["description"].as_str();
+    let advice = between(types.unwrap(), "`reservation.not_booked`: ", "\n");
+    for (_, event) in events {
+        let number = event["data"]["client_reference"].as_str().unwrap();
+        if number == "ensured" {
+            assert_eq!(ensure().await.status, 200);
+        } else if advice.contains("Later, search by `client_reference`") {
+            let found = service.get(&format!("/reservations?client_reference={number}")).await;
+            assert_eq!(found.json()["items"][0]["status"], "confirmed");
+        } else {
+            post().await.expect_created();
+        }
+    }
+    assert_eq!(active_bookings(&upstream), 2);
+}
+
+async fn a_corrected_request_keeps_its_key(case: &Case) {
+    let (upstream, service) = start(case).await;
+    let (key, body) = (case.key(), case.body());
+    let first = service.post(&key, &body).await.expect_reserved();
+    let refused = service.post(&key, &changed(&body, json!({"quantity": "1"}))).await;
+    let problem = refused.expect_problem(400, "request-invalid").json();
+    let page = service.get(problem["type"].as_str().unwrap()).unchecked().await.text();
+    let next_key = if page.contains("Keep its key") { key } else { case.key() };
+    assert_eq!(service.post(&next_key, &body).await.id(), first.id());
+    assert_eq!(active_bookings(&upstream), 1);
+}
+
+async fn a_queued_request_is_not_called_unused(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = patient(case.api(&upstream)).set("BOOKING_CONCURRENCY", 1).start().await;
+    let (ahead, key, body) = (case.body(), case.key(), case.body());
+    upstream.on_post(&ahead, [vec![Barrier("slot")]]);
+    let _ahead = service.post(&case.key(), &ahead).in_flight();
+    upstream.wait_for_post(&ahead).await;
+    let queued = service.post(&key, &body).in_flight();
+    eventually("the request is queued", async || {
+        service.get("/metrics").await.text().contains("booking_gate_waiting 1\n").then_some(())
+    })
+    .await;
+    let unknown = service.get(&format!("/idempotency-keys/{key}")).await;
+    let advice = detail(unknown.expect_problem(404, "not-found"));
+    upstream.open_barrier("slot");
+    let next_key = if advice.contains("again with the same key") { key } else { case.key() };
+    service.settle(&next_key, &body).await.expect_reserved();
+    queued.await.unwrap();
+    assert_eq!(upstream.bookings_of(&body).len(), 1);
+}
+
+async fn a_partly_cancelled_order_says_so(case: &Case) {
+    let (upstream, service) = start(case).await;
+    for _ in 0..2 {
+        service.post(&case.key(), &order(case, "17")).await.expect_created();
+    }
+    upstream.on_change([vec![Answer], vec![Refuse(422, "Too late")]]);
+    let number = json!({"client_reference": "17"});
+    let refused = service.request("POST", "/reservations/cancel").json(&number).until_final().await;
+    let advice = detail(refused.expect_problem(422, "booking-rejected"));
+    assert!(advice.ends_with("List its reservations by client_reference."), "{advice}");
+    assert!(!advice.contains("Nothing was changed"), "{advice}");
+    let listed = service.get("/reservations?client_reference=17&status=confirmed").await.json();
+    assert_eq!((listed["items"].as_array().unwrap().len(), active_bookings(&upstream)), (1, 1));
+}
+
+async fn a_cancelled_order_is_not_to_be_changed(case: &Case) {
+    let (_upstream, service) = start(case).await;
+    let ensure = |body: &Value| service.request("POST", "/reservations/ensure").json(body);
+    let body = order(case, "17");
+    let id = ensure(&body).await.id();
+    let advises_a_change = async || {
+        let reused = ensure(&changed(&body, json!({"quantity": 2}))).await;
+        detail(reused.expect_problem(422, "reference-reused")).contains("Change or cancel")
+    };
+    assert!(advises_a_change().await);
+    service.delete(&id).await.expect_no_content();
+    assert!(!advises_a_change().await);
+}
+
+/// `docs/connect/protocol.md` advises this setting for a system that validates a repetition before
+/// it recognises the key.
+async fn without_deduplication_no_repetition_is_taken_for_a_refusal(case: &Case) {
+    let upstream = case.upstream_with(true, false).await;
+    let service = patient(case.api(&upstream)).set("BOOKING_IDEMPOTENT", false).start().await;
+    let (key, body) = (case.key(), case.body());
+    upstream.on_post(&body, [vec![Book, Status(504)], vec![Refuse(422, "The time has passed")]]);
+    service.post(&key, &body).await.expect_problem(503, "outcome-pending");
+    service.wait_for_state(&key, "outcome_unknown").await;
+    service.post(&key, &body).await.expect_problem(409, "outcome-unknown");
+    assert_eq!((upstream.posts(&body).len(), active_bookings(&upstream)), (1, 1));
+}
