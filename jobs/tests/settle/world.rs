@@ -259,7 +259,7 @@ pub fn http_settings(url: &str) -> HttpSettings {
         url: url.parse().unwrap(),
         token: None,
         timeout: Duration::from_millis(BOOKING_TIMEOUT_MS.unsigned_abs()),
-        connect_timeout: Duration::from_secs(1),
+        connect_timeout: Duration::from_millis(BOOKING_TIMEOUT_MS.unsigned_abs() / 2),
         keep_connections: false,
     }
 }

@@ -197,6 +197,7 @@ async fn expect_one_booking_each(
 }
 
 pub async fn books_once_whatever_breaks(case: &Case, supplier: &impl SystemUnderTest) {
+    case.use_short_timeouts();
     let service = supplier.service(case).start().await;
     let guests = guests(case, supplier);
     expect_one_booking_each(supplier, &service, &guests).await;
@@ -205,6 +206,7 @@ pub async fn books_once_whatever_breaks(case: &Case, supplier: &impl SystemUnder
 
 /// The process is killed while all calls are in flight, several times at another moment.
 pub async fn books_once_after_a_crash(case: &Case, supplier: &impl SystemUnderTest) {
+    case.use_short_timeouts();
     let guests = guests(case, supplier);
     for pause_ms in [30, 120, 400] {
         let service = supplier.service(case).set("LEASE", "1s").start().await;
@@ -227,6 +229,7 @@ pub async fn books_once_after_a_crash(case: &Case, supplier: &impl SystemUnderTe
 /// Up to four random calls break for each guest, while two processes that share the database are
 /// killed at random.
 pub async fn survives_a_chaos_run(case: &Case, supplier: &impl SystemUnderTest, chaos_run: u64) {
+    case.use_short_timeouts();
     let mut rng = SeededRng::of(chaos_run, &supplier.name());
     let mut guests = BTreeMap::new();
     for number in 0..20 {

@@ -17,6 +17,7 @@ tests!(sqlite [
 const CODINGS: [&str; 7] = ["gzip", "x-gzip", "deflate", "Deflate", "br", "zstd", "gzip, br"];
 
 async fn a_compressed_response_is_read_for_every_operation(case: &Case) {
+    case.use_short_timeouts();
     let (upstream, service) = case.start_service().await;
     for coding in CODINGS {
         let (key, body) = (case.key(), case.body());
@@ -57,7 +58,7 @@ async fn a_compressed_response_is_read_for_every_operation(case: &Case) {
 async fn an_unknown_content_coding_is_logged_and_recovered_from(case: &Case) {
     let upstream = case.upstream().await;
     let service =
-        case.api(&upstream).set("ANSWER_WITHIN", "1s").set("BOOKING_TIMEOUT", "1s").start().await;
+        case.api(&upstream).set("ANSWER_WITHIN", "3s").set("BOOKING_TIMEOUT", "1s").start().await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Coded("compress-x")]]);
     upstream.on_lookup([vec![Coded("compress-y")]]);

@@ -59,6 +59,7 @@ async fn time_zones_do_not_matter(case: &Case) {
 /// The test covers both clock changes in New York and the same night in Tokyo, which has none. One
 /// hour passes in six seconds.
 async fn clock_changes_neither_skip_nor_repeat_a_run(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream().await;
     let nights = [
         ("America/New_York", "2026-03-08T00:40:00-05:00", "spring"),

@@ -91,12 +91,14 @@ async fn run_three_processes(case: &Case, url: &str) {
 }
 
 async fn three_processes_share_a_pooler_in_session_mode(case: &Case) {
+    case.use_short_timeouts();
     let pooler = PgBouncer::start(case.database.server(), "session", 60).await;
     run_three_processes(case, &pooler.url(case.database.name(), "")).await;
 }
 
 /// There are fewer sessions than connections, so the processes share them.
 async fn three_processes_share_a_pooler_in_transaction_mode(case: &Case) {
+    case.use_short_timeouts();
     let pooler = PgBouncer::start(case.database.server(), "transaction", 4).await;
     run_three_processes(case, &pooler.url(case.database.name(), SHARED)).await;
 }

@@ -11,6 +11,7 @@ async fn ctl(case: &Case, words: &str) -> String {
 }
 
 async fn the_copy_reaches_nothing_live(case: &Case) {
+    case.use_short_timeouts();
     let (upstream, receiver) =
         (case.upstream().await, Receiver::start(|_| ReceiverAction::Say("200")).await);
     let live = case.api(&upstream).set("SCHEDULER", "off").start().await;

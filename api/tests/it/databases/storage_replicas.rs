@@ -187,8 +187,7 @@ async fn a_key_claimed_by_one_process_is_in_progress_for_the_other(case: &Case) 
     upstream.wait_for_post(&body).await;
     two.post(&key, &body).await.expect_problem(409, "key-in-progress");
     two.post(&key, &changed(&body, json!({"quantity": 2}))).await.expect_problem(422, "key-reused");
-    let waiting = two.post(&key, &body).prefer("wait=10").in_flight();
-    sleep_ms(300).await;
+    let waiting = two.post(&key, &body).waiting_in_flight().await;
     upstream.open_barrier("go on");
     let first = first.await.unwrap();
     first.expect_created();

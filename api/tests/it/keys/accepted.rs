@@ -332,6 +332,7 @@ async fn a_blocked_item_does_not_keep_the_release_job_from_others(case: &Case) {
 }
 
 async fn a_202_is_sent_again_after_a_5xx_and_no_other_request_is(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream_with(false, true).await;
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     let mut requests = Vec::new();
@@ -485,6 +486,7 @@ async fn a_202_whose_order_is_closed_during_a_call_is_not_sent_again(case: &Case
 }
 
 async fn a_202_that_fails_for_too_long_is_released_and_reported(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream_with(false, true).await;
     let service = case.api(&upstream).set("RETRY_ACCEPTED_FOR", "3s").start().await;
     let (key, body) = (case.key(), case.body());
@@ -510,6 +512,7 @@ async fn fail_once(case: &Case, upstream: &Upstream, key: &str, body: &Value) ->
 }
 
 async fn the_202_of_a_closed_order_is_not_sent_again(case: &Case) {
+    case.use_short_timeouts();
     let (upstream, order) =
         (case.upstream_with(false, true).await, json!({"client_reference": "17"}));
     let body = changed(&case.body(), order.clone());

@@ -2,7 +2,7 @@
 
 use crate::common::wire::HttpConnection;
 use crate::support::prelude::*;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
@@ -22,14 +22,17 @@ async fn work_continues_when_the_caller_hangs_up(case: &Case) {
         let (key, body) = (case.key(), case.body());
         let barrier = if reset { "after the reset" } else { "after the close" };
         upstream.on_post(&body, [vec![Barrier(barrier), Answer]]);
-        let wire = service.post(&key, &body).send().await.unwrap();
+        let mut wire = service.post(&key, &body).send().await.unwrap();
         upstream.wait_for_post(&body).await;
         if reset {
             end_by_reset(wire);
         } else {
-            drop(wire);
+            // The service closes its half of the connection when it drops the request.
+            wire.stream.shutdown().await.unwrap();
+            let _ = wire.stream.read_to_end(&mut Vec::new()).await;
         }
-        sleep_ms(200).await;
+        // The service has got the reset before this request, and the work still has the key.
+        service.post(&key, &body).await.expect_problem(409, "key-in-progress");
         upstream.open_barrier(barrier);
         let reply = service.settle(&key, &body).await;
         assert_eq!((reply.status, reply.is_replay()), (201, true), "{reply:?}");
@@ -63,8 +66,7 @@ async fn a_proxy_timeout_does_not_stop_the_work(case: &Case) {
     // Retries do not start a running key again.
     let busy = request.clone().await;
     assert!((1..=60).contains(&busy.expect_problem(409, "key-in-progress").retry_after()));
-    let waiting = request.clone().prefer("wait=30").unchecked().in_flight();
-    sleep_ms(500).await;
+    let waiting = request.clone().unchecked().waiting_in_flight().await;
     impatient.send_replace(true);
     assert_eq!(waiting.await.unwrap().status, 504);
     impatient.send_replace(false);

@@ -35,6 +35,7 @@ async fn during_the_last_send(case: &Case) -> (Upstream, Service) {
 }
 
 async fn a_202_is_reported_if_its_order_was_closed_before_it(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream_with(false, true).await;
     let service = case.api(&upstream).set("RETRY_ACCEPTED_FOR", "0s").start().await;
     assert_eq!(service.request("POST", "/reservations/cancel").json(&order()).await.status, 204);

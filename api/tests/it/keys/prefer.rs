@@ -180,8 +180,7 @@ async fn a_waiter_runs_the_request_when_the_key_is_unclaimed(case: &Case) {
     upstream.on_post(&body, [vec![Barrier("go on"), Busy(429, "1")], vec![Answer]]);
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
-    let waiting = service.post(&key, &body).prefer("wait=60").in_flight();
-    sleep_ms(300).await;
+    let waiting = service.post(&key, &body).waiting_in_flight().await;
     upstream.open_barrier("go on");
     first.await.unwrap().expect_problem(503, "booking-system-busy");
     waiting.await.unwrap().expect_created();

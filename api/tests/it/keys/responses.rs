@@ -136,6 +136,7 @@ async fn the_next_retry_takes_over_a_stale_key(case: &Case) {
 }
 
 async fn a_released_request_runs_again_under_its_reference(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream_with(false, true).await;
     let service = case.api(&upstream).start().await;
     let (key, body) = (case.key(), case.body());

@@ -122,18 +122,16 @@ async fn ten_keys_make_ten_reservations(case: &Case) {
 
 async fn an_expired_key_counts_as_new_before_its_deletion(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case
-        .api(&upstream)
-        .set("KEY_RETENTION", "7s")
-        .set("LEASE", "6s")
-        .set("SCHEDULER", "off")
-        .start()
-        .await;
+    let service =
+        case.api(&upstream).set("KEY_RETENTION", "1h").set("SCHEDULER", "off").start().await;
     let (key, body) = (case.key(), case.body());
     let first = service.post(&key, &body).await;
     first.expect_created();
-    eventually("the key expires", async || service.key_state(&key).await.is_none().then_some(()))
+    // An hour passes. A retention that is short enough to wait for needs a short lease and timeout.
+    case.database
+        .execute("UPDATE idempotency_key SET expires_at_ms = expires_at_ms - 3600000")
         .await;
+    assert_eq!(service.key_state(&key).await, None);
     case.ledger.new_life(&key);
     // Two requests with another body arrive at the same time. Exactly one of them books.
     let other = changed(&body, json!({"quantity": 3}));

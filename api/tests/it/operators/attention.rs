@@ -234,7 +234,7 @@ async fn an_unknown_outcome_is_listed_once_only_a_person_can_settle_it(case: &Ca
 
 async fn a_cancellation_that_gets_a_stored_500_is_listed_and_has_a_way_out(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("ANSWER_WITHIN", "1s").start().await;
+    let service = case.api(&upstream).set("ANSWER_WITHIN", "3s").start().await;
     let id = book(case, &service, "order-1").await;
     upstream.on_change([vec![Status(500)]]);
     service.delete(&id).await.expect_problem(503, "outcome-pending");

@@ -240,8 +240,7 @@ async fn an_operator_cancels_once_with_an_audit_row_and_an_event(case: &Case) {
 }
 
 async fn a_cancellation_that_fails_says_why_and_an_unknown_one_is_finished(case: &Case) {
-    let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("ANSWER_WITHIN", "3s").start().await;
+    let (upstream, service) = case.start_service().await;
     let desk = OperatorClient::at(&service).await;
     let id = service.post(&case.key(), &case.body()).await.id();
     for (status, cause) in [(422, "cancellation_refused"), (401, "call_not_accepted")] {
@@ -252,6 +251,9 @@ async fn a_cancellation_that_fails_says_why_and_an_unknown_one_is_finished(case:
     assert_eq!(desk.history(&id).await[1..], [asked, "cancel refused", asked, "cancel failed"]);
     let last = desk.show(&id).await["history"][4].clone();
     assert_eq!((&last["cause"]["value"], &last["booking_stands"]), (&json!("401"), &json!(true)));
+    service.kill_9();
+    let service = case.api(&upstream).set("ANSWER_WITHIN", "3s").start().await;
+    let desk = OperatorClient::at(&service).await;
     upstream.on_change([vec![Status(500)]]);
     assert_eq!(desk.cancel(&id, json!({})).await.json()["state"], "pending");
     for here_only in [false, true] {

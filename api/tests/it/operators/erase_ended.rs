@@ -16,6 +16,7 @@ async fn erase(case: &Case, words: &str) -> Exit {
 }
 
 async fn only_what_has_ended_and_is_settled_is_erased(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("ANSWER_CACHE", "off").start().await;
     let at = |time: &str| format!("2020-05-{time}:00+09:00");

@@ -32,6 +32,7 @@ fn guest(case: &Case, name: &str) -> Value {
 }
 
 async fn neither_file_keeps_an_erased_name(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream().await;
     let service = case.api(&upstream).start().await;
     let id = service.post(&case.key(), &guest(case, "Hopper")).await.id();

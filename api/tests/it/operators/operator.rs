@@ -32,7 +32,7 @@ pub(crate) async fn key_without_an_answer(
         .api(upstream)
         .set("SCHEDULER", "off")
         .set("BOOKING_TIMEOUT", "1s")
-        .set("ANSWER_WITHIN", "1s")
+        .set("ANSWER_WITHIN", "3s")
         .start()
         .await;
     let (key, body) = (case.key(), case.body());
@@ -45,6 +45,7 @@ pub(crate) async fn key_without_an_answer(
 }
 
 async fn an_operator_can_report_that_it_was_booked(case: &Case) {
+    case.use_short_timeouts();
     let (upstream, service, key, body) = unknown_key(case).await;
     let booking = upstream.bookings().remove(0);
     let keys = |arguments: Vec<&str>| case.jobs(&upstream).arguments(arguments).run();
@@ -115,6 +116,7 @@ async fn an_operator_can_report_that_it_was_booked(case: &Case) {
 }
 
 async fn an_operator_can_report_that_it_was_not_booked(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream_with(false, false).await;
     let service = case.api(&upstream).start().await;
     let (key, body) = (case.key(), case.body());

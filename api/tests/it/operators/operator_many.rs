@@ -61,9 +61,10 @@ async fn once_nothing_arrives(command: impl AsyncFn() -> Exit) -> Exit {
 }
 
 async fn a_lookup_of_a_cancellation_counts_the_other_way_round(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream().await;
     let service =
-        case.api(&upstream).set("SCHEDULER", "off").set("ANSWER_WITHIN", "1s").start().await;
+        case.api(&upstream).set("SCHEDULER", "off").set("ANSWER_WITHIN", "3s").start().await;
     for carried_out in [true, false] {
         let id = service.settle(&case.key(), &case.body()).await.id();
         upstream.on_change([if carried_out { vec![Book, Status(500)] } else { vec![Status(500)] }]);
@@ -84,9 +85,10 @@ async fn a_lookup_of_a_cancellation_counts_the_other_way_round(case: &Case) {
 }
 
 async fn a_change_is_settled_as_its_booking_shows_it(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream().await;
     let service =
-        case.api(&upstream).set("SCHEDULER", "off").set("ANSWER_WITHIN", "1s").start().await;
+        case.api(&upstream).set("SCHEDULER", "off").set("ANSWER_WITHIN", "3s").start().await;
     let first = service.settle(&case.key(), &case.body()).await;
     upstream.on_change([vec![Book, Status(500)]]);
     service
@@ -128,6 +130,7 @@ async fn a_recheck_that_died_counts_as_a_call(case: &Case) {
 }
 
 async fn a_list_settles_many_keys(case: &Case) {
+    case.use_short_timeouts();
     let (upstream, service) = start(case).await;
     let known = service.post(&case.key(), &case.body()).await;
     let (booked, booked_reference) = lose(case, &upstream, &service, vec![Book, Status(500)]).await;
@@ -209,6 +212,7 @@ async fn settle_by(case: &Case, upstream: &Upstream, list: &str, more: &[&str]) 
 }
 
 async fn a_list_that_leaves_a_doubt_settles_nothing(case: &Case) {
+    case.use_short_timeouts();
     let (upstream, service) = start(case).await;
     let known = service.post(&case.key(), &case.body()).await.id();
     let (key, reference) = lose(case, &upstream, &service, vec![Status(500)]).await;
@@ -290,6 +294,7 @@ async fn a_list_that_leaves_a_doubt_settles_nothing(case: &Case) {
 }
 
 async fn the_export_of_another_day_is_not_complete(case: &Case) {
+    case.use_short_timeouts();
     let (upstream, service) = start(case).await;
     service.post(&case.key(), &case.body()).await.expect_created();
     let (_, reference) = lose(case, &upstream, &service, vec![Status(500)]).await;
@@ -310,9 +315,10 @@ async fn the_export_of_another_day_is_not_complete(case: &Case) {
 }
 
 async fn the_release_job_looks_at_all_keys_again(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream().await;
     let service =
-        case.api(&upstream).set("SCHEDULER", "off").set("ANSWER_WITHIN", "1s").start().await;
+        case.api(&upstream).set("SCHEDULER", "off").set("ANSWER_WITHIN", "3s").start().await;
     upstream.on_lookup([vec![Status(500)]]);
     let requests =
         [(case.key(), case.body()), (case.key(), case.body()), (case.key(), case.body())];

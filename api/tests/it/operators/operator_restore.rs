@@ -51,6 +51,7 @@ async fn the_booking_system_is_asked_before_an_operator_is_trusted(case: &Case) 
 
 /// The service may not ask, but a booking system that shows the booking leaves no doubt.
 async fn a_booking_that_is_shown_counts_even_without_lookups(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream().await;
     let service = case
         .api(&upstream)

@@ -53,6 +53,7 @@ async fn stalled(case: &Case, setup: Setup, first: &Value) -> (Service, Reply) {
 }
 
 async fn a_restored_202_that_was_booked_again_is_not_sent(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream_with(true, false).await;
     let (key, body) = (case.key(), changed(&case.body(), json!({"client_reference": "17"})));
     let (service, _) = stalled(case, case.api(&upstream), &case.body()).await;
@@ -203,8 +204,9 @@ fn export(case: &Case, made: &Reply, status: &str, quantity: u8) {
 }
 
 async fn a_list_does_not_end_a_restored_cancellation(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream().await;
-    let setup = case.api(&upstream).set("SCHEDULER", "off").set("ANSWER_WITHIN", "1s");
+    let setup = case.api(&upstream).set("SCHEDULER", "off").set("ANSWER_WITHIN", "3s");
     let service = setup.start().await;
     let made = service.post(&case.key(), &case.body()).await.expect_reserved();
     upstream.on_change([vec![Status(502)]]);

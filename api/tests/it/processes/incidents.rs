@@ -162,6 +162,7 @@ async fn the_booking_system_rejects_us(case: &Case) {
 }
 
 async fn a_202_is_at_risk_and_then_given_up(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream_with(false, true).await;
     let (service, key, body) = (case.api(&upstream).start().await, case.key(), case.body());
     let age_by = async |seconds: u32| {
@@ -245,6 +246,7 @@ async fn the_database_is_away(case: &Case) {
 
 /// The worker gives up, and there is no release job.
 async fn keys_are_stuck(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream().await;
     let service =
         case.api(&upstream).set("SCHEDULER", "off").set("ANSWER_WITHIN", "1s").start().await;
@@ -270,6 +272,7 @@ async fn keys_are_stuck(case: &Case) {
 }
 
 async fn outcomes_stay_unknown(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream().await;
     let service =
         case.api(&upstream).set("SCHEDULER", "off").set("ANSWER_WITHIN", "1s").start().await;

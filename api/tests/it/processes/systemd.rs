@@ -8,9 +8,13 @@ tests!(
     sqlite [
         systemd_learns_when_a_program_is_ready,
         the_journal_learns_the_severity_of_each_line: "needs Linux",
+        a_slow_start_is_a_warning_in_the_journal: "needs Linux",
         a_person_runs_commands_as_the_service
     ]
 );
+
+const TO_THE_JOURNAL: &str =
+    r#"export JOURNAL_STREAM="$(stat -L -c %d:%i /proc/self/fd/2)"; exec "$@""#;
 
 /// So `systemctl start` returns when requests are served, and fails if a setting is wrong.
 async fn systemd_learns_when_a_program_is_ready(case: &Case) {
@@ -35,8 +39,6 @@ async fn systemd_learns_when_a_program_is_ready(case: &Case) {
 
 /// `journalctl -p err` shows errors only.
 async fn the_journal_learns_the_severity_of_each_line(case: &Case) {
-    const TO_THE_JOURNAL: &str =
-        r#"export JOURNAL_STREAM="$(stat -L -c %d:%i /proc/self/fd/2)"; exec "$@""#;
     let upstream = case.upstream().await;
     let failed = case.api(&upstream).set("LEASE", "soon").wrapped_by(TO_THE_JOURNAL).run().await;
     assert!(failed.expect_refusal().stderr.starts_with("<3>api: "), "{failed:?}");
@@ -56,6 +58,20 @@ async fn the_journal_learns_the_severity_of_each_line(case: &Case) {
             "{log}"
         );
     }
+}
+
+async fn a_slow_start_is_a_warning_in_the_journal(case: &Case) {
+    let (upstream, first) = case.start_service().await;
+    drop(first);
+    let lock = case.database.block_writes().await;
+    let service = case.api(&upstream).wrapped_by(TO_THE_JOURNAL).spawn();
+    let line = eventually("the start says what it waits for", async || {
+        service.log().lines().find(|line| line.contains("still waiting")).map(str::to_owned)
+    })
+    .await;
+    assert!(line.starts_with("<4>api: still waiting for "), "{line}");
+    lock.release().await;
+    service.wait_until_ready().await;
 }
 
 /// The service's user may not read the person's files, and the audit log must name the person. The

@@ -62,6 +62,7 @@ async fn a_run_fails_if_the_booking_system_does_not_answer(case: &Case) {
 }
 
 async fn cleanup_deletes_only_expired_keys(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream_with(false, false).await;
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     let expired = service.post(&case.key(), &case.body()).await;

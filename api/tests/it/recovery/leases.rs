@@ -95,20 +95,19 @@ async fn retries_refused_during_a_lease(case: &Case, booked: bool, lease_ms: i64
 /// renews the lease instead of refusing the caller.
 async fn a_slow_claim_is_renewed_before_the_call(case: &Case) {
     let upstream = case.upstream().await;
-    let setup = case
-        .api(&upstream)
-        .set("LEASE", "6s")
-        .set("BOOKING_CONNECT_TIMEOUT", "3s")
-        .set("BOOKING_TIMEOUT", "20s");
+    let setup = case.api(&upstream).set("LEASE", "9s").set("BOOKING_CONNECT_TIMEOUT", "4500ms");
     // The release job of a slow machine would take the key over.
     let service = setup.set("SCHEDULER", "off").start().await;
     let (key, body) = (case.key(), case.body());
     let blocked = case.database.block_writes().await;
-    let first = service.post(&key, &body).in_flight();
-    sleep_ms(4000).await;
+    let request = service.post(&key, &body);
+    let wire = request.send().await.unwrap();
+    // The delay begins when the service reads requests. The other half of the lease is left for the
+    // claim and its renewal.
+    service.get("/health/live").await;
+    sleep_ms(4700).await;
     blocked.release().await;
-    let first = first.await.unwrap();
-    first.expect_created();
+    request.receive(wire).await.unwrap().expect_created();
     assert_eq!(service.key_record(&key).await.unwrap()["attempt"], 1);
     assert_eq!(upstream.posts(&body).len(), 1);
 }

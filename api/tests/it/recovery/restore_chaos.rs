@@ -9,6 +9,7 @@ use crate::support::prelude::*;
 tests!(sqlite[after_a_restore_by_the_manual_every_202_is_booked_once_or_listed: "slow"]);
 
 async fn after_a_restore_by_the_manual_every_202_is_booked_once_or_listed(case: &Case) {
+    case.use_short_timeouts();
     let (upstream, mut rng) = (case.upstream().await, SeededRng::of(seed(), "restore"));
     let try_ctl = async |words: &str| case.jobs(&upstream).arguments(words.split(' ')).run().await;
     let ctl = async |words: &str| try_ctl(words).await.expect_success().stdout.clone();

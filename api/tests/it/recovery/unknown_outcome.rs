@@ -83,12 +83,14 @@ async fn expect_all_booked(
 }
 
 async fn faults_with_deduplication_and_lookup(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream().await;
     let service = server(case, &upstream).await;
     expect_all_booked(case, &upstream, &service, &requests(case, &upstream)).await;
 }
 
 async fn faults_with_lookup_only(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream_with(false, true).await;
     let service = server(case, &upstream).await;
     let requests = requests(case, &upstream);
@@ -103,6 +105,7 @@ async fn faults_with_lookup_only(case: &Case) {
 }
 
 async fn faults_with_deduplication_only(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream_with(true, false).await;
     let service = server(case, &upstream).await;
     expect_all_booked(case, &upstream, &service, &requests(case, &upstream)).await;
@@ -113,6 +116,7 @@ async fn faults_with_deduplication_only(case: &Case) {
 }
 
 async fn faults_without_deduplication_or_lookup(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream_with(false, false).await;
     let service = server(case, &upstream).await;
     let requests = requests(case, &upstream);

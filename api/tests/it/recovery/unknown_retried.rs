@@ -14,17 +14,19 @@ tests!(both [
 const FAULTS: [Step; 4] = [Silence, Status(500), Status(504), Half];
 
 async fn retries_find_the_booking_with_deduplication_only(case: &Case) {
+    case.use_short_timeouts();
     retry_until_booked(case, &case.upstream_with(true, false).await).await;
 }
 
 async fn retries_find_the_booking_with_lookup_only(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream_with(false, true).await;
     upstream.on_lookup([vec![Status(503)]]);
     retry_until_booked(case, &upstream).await;
 }
 
 async fn retry_until_booked(case: &Case, upstream: &Upstream) {
-    let service = case.api(upstream).set("LEASE", "1s").set("ANSWER_WITHIN", "1s").start().await;
+    let service = case.api(upstream).set("ANSWER_WITHIN", "1s").start().await;
     let requests: Vec<_> =
         FAULTS.into_iter().map(|fault| (fault, case.key(), case.body())).collect();
     for (fault, key, body) in &requests {
@@ -36,6 +38,7 @@ async fn retry_until_booked(case: &Case, upstream: &Upstream) {
     for round in 0..5 {
         if round == 2 {
             service.kill_9();
+            case.expire_leases().await;
             service.restart().await;
         }
         for (fault, key, body) in &requests {
@@ -45,8 +48,7 @@ async fn retry_until_booked(case: &Case, upstream: &Upstream) {
                 "{fault:?}: {reply:?}"
             );
         }
-        // The rounds take much longer than the lease, so the release job works on the key between
-        // them.
+        // The release job runs every second, so it works on the keys between the rounds.
         sleep_ms(700).await;
     }
     for (fault, key, body) in &requests {

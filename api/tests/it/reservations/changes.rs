@@ -183,7 +183,7 @@ async fn a_refusal_names_its_reservation_in_the_language_of_the_caller(case: &Ca
 
 async fn a_message_about_no_effect_names_the_operation(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("ANSWER_WITHIN", "1s").start().await;
+    let service = case.api(&upstream).start().await;
     let first = reserve(case, &service).await;
     let (change, cancellation) = (
         service.patch(&first.id(), &case.key(), "*", &json!({"quantity": 2})),
@@ -201,6 +201,8 @@ async fn a_message_about_no_effect_names_the_operation(case: &Case) {
         }
     }
     // A cancellation has no key, so its message must not mention one.
+    service.kill_9();
+    let service = case.api(&upstream).set("ANSWER_WITHIN", "3s").start().await;
     upstream.on_change([vec![Status(500)]]);
     let pending = service.delete(&first.id()).await;
     pending.expect_problem(503, "outcome-pending");

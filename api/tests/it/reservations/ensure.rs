@@ -167,8 +167,7 @@ async fn a_request_in_flight_answers_as_for_a_key(case: &Case) {
         ),
         Value::Null
     );
-    let waiting = ensure(&service, &body).prefer("wait=25").in_flight();
-    sleep_ms(200).await;
+    let waiting = ensure(&service, &body).waiting_in_flight().await;
     upstream.open_barrier("book");
     let first = first.await.unwrap();
     assert_eq!(first.expect_created()["id"], accepted.json()["id"]);
@@ -298,7 +297,7 @@ async fn a_refusal_is_replayed_and_is_replaced_by_a_corrected_body(case: &Case) 
 /// away.
 async fn released(case: &Case, upstream: &Upstream) -> (Service, Value) {
     let service =
-        case.api(upstream).set("ABSENT_AFTER", "1h").set("ANSWER_WITHIN", "1s").start().await;
+        case.api(upstream).set("ABSENT_AFTER", "1h").set("ANSWER_WITHIN", "3s").start().await;
     let body = order(case);
     upstream.on_post(&body, [vec![Close]]);
     ensure(&service, &body).await.expect_problem(503, "outcome-pending");

@@ -22,9 +22,10 @@ async fn reserve(case: &Case, service: &Service) -> Reply {
 }
 
 async fn start_with_short_timeouts(case: &Case, upstream: &Upstream) -> Service {
-    let setup =
-        case.api(upstream).set("BOOKING_TIMEOUT", "500ms").set("BOOKING_CONNECT_TIMEOUT", "200ms");
-    setup.set("ABSENT_AFTER", "500ms").set("ANSWER_WITHIN", "5s").start().await
+    // The tests wait for the in-flight window. A call gets nearly all of it.
+    case.use_short_timeouts();
+    let setup = case.api(upstream);
+    setup.set("ABSENT_AFTER", "100ms").set("ANSWER_WITHIN", "5s").start().await
 }
 
 async fn a_refusal_of_a_duplicated_change_is_not_believed(case: &Case) {

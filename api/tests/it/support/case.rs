@@ -12,7 +12,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::{Value, json};
 use std::panic::AssertUnwindSafe;
 use std::path::Path;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tempfile::TempDir;
@@ -34,6 +34,7 @@ pub struct Case {
     folder: TempDir,
     upstreams: Mutex<Vec<Upstream>>,
     items: AtomicU32,
+    has_short_timeouts: AtomicBool,
 }
 
 /// The tests share one process, and some open hundreds of connections. A shell of macOS allows 256.
@@ -111,6 +112,7 @@ impl Case {
             folder,
             upstreams: Mutex::default(),
             items: AtomicU32::new(0),
+            has_short_timeouts: AtomicBool::new(false),
         }
     }
 
@@ -122,6 +124,13 @@ impl Case {
 
     pub fn folder(&self) -> &Path {
         self.folder.path()
+    }
+
+    /// Gives each process that the test starts from now on a `BOOKING_TIMEOUT` of a second, so the
+    /// in-flight window is short too. Only a test that waits for the end of either calls this: on
+    /// a busy machine, any of its calls may time out.
+    pub fn use_short_timeouts(&self) {
+        self.has_short_timeouts.store(true, Ordering::Relaxed);
     }
 
     /// A booking system that deduplicates by key and answers lookups.
@@ -146,11 +155,14 @@ impl Case {
     }
 
     fn process(&self, program: &'static str, upstream: &Upstream) -> Setup {
+        let mut setup = self.program(program);
         // Without these, nobody finds out what became of a call that a slow machine could not
         // answer in time.
         let can_ask = upstream.deduplicates() || upstream.looks_up();
-        self.program(program)
-            .set("BOOKING_TIMEOUT", if can_ask { "1s" } else { "3s" })
+        if !can_ask && self.has_short_timeouts.load(Ordering::Relaxed) {
+            setup = setup.set("BOOKING_TIMEOUT", "3s");
+        }
+        setup
             .set("BOOKING_URL", upstream.url())
             .set("BOOKING_IDEMPOTENT", upstream.deduplicates())
             .set("BOOKING_LOOKUP", upstream.looks_up())
@@ -158,7 +170,12 @@ impl Case {
 
     /// Any of our programs, with the database but without a booking system.
     pub fn program(&self, program: &'static str) -> Setup {
-        Setup::new(program, self.folder(), &self.ledger).set("DATABASE_URL", self.database.url())
+        let setup = Setup::new(program, self.folder(), &self.ledger)
+            .set("DATABASE_URL", self.database.url());
+        match self.has_short_timeouts.load(Ordering::Relaxed) {
+            true => setup.with_short_timeouts(),
+            false => setup,
+        }
     }
 
     /// A booking system and a server with the usual settings.

@@ -174,6 +174,15 @@ impl Request {
         tokio::spawn(self.into_future())
     }
 
+    /// Sends a duplicate of a running request that waits for up to a minute. Returns when the
+    /// service has found the key in progress for a second duplicate, which arrived later.
+    pub async fn waiting_in_flight(self) -> JoinHandle<Reply> {
+        let waiter = self.clone().prefer("wait=60");
+        let wire = waiter.send().await.expect("a connection");
+        self.await.expect_problem(409, "key-in-progress");
+        tokio::spawn(async move { waiter.receive(wire).await.expect("a response") })
+    }
+
     /// The bytes of the request.
     pub fn encoded(&self) -> Vec<u8> {
         let has = |name: &str| self.headers.iter().any(|(n, _)| n.eq_ignore_ascii_case(name));
@@ -225,10 +234,17 @@ impl Request {
 
     /// The response, or the error that broke the connection.
     pub async fn attempt(self) -> Result<Reply> {
+        let wire = tokio::time::timeout(2 * TIMEOUT, self.send())
+            .await
+            .map_err(|_| Error::new(ErrorKind::TimedOut, "the request was not read"))??;
+        self.receive(wire).await
+    }
+
+    /// Reads the response from the connection that [`Request::send`] has returned.
+    pub async fn receive(self, mut wire: HttpConnection) -> Result<Reply> {
         let unframed =
             if self.method == "HEAD" { UnframedBody::NeverAny } else { UnframedBody::UntilClose };
-        let exchange = async { self.send().await?.read(unframed).await };
-        let message = tokio::time::timeout(2 * TIMEOUT, exchange)
+        let message = tokio::time::timeout(2 * TIMEOUT, wire.read(unframed))
             .await
             .map_err(|_| Error::new(ErrorKind::TimedOut, "no response"))??;
         let reply = Reply::new(message);

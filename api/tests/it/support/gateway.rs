@@ -49,7 +49,7 @@ pub const FAULTS: [Fault; 8] = [
 #[derive(Clone)]
 pub struct Gateway {
     pub port: u16,
-    /// Longer than `BOOKING_TIMEOUT`, which is 1 s in most tests.
+    /// Longer than `BOOKING_TIMEOUT`, which is 1 s after `Case::use_short_timeouts`.
     late: Duration,
     to: u16,
     faults: Arc<Mutex<Vec<(String, Call, Fault)>>>,

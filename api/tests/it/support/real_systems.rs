@@ -66,7 +66,9 @@ pub struct JsonServer {
 }
 
 impl JsonServer {
+    /// Its tests break calls, and wait for the in-flight window.
     pub async fn start(case: &Case) -> Self {
+        case.use_short_timeouts();
         let path = root().join("target/json-server/node_modules/.bin/json-server");
         assert!(path.exists(), "json-server is missing: run `make tools`");
         let (port, data) = (free_port(), format!("{}.json", case.key()));

@@ -6,24 +6,30 @@ use super::wait::eventually;
 use crate::common::clock::Clock;
 use crate::common::ports::free_port;
 use crate::common::process::{Process, Program, binary};
+use humantime::parse_duration;
 use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Short timeouts keep the tests fast. The lease and the patience with the database are long, so
-/// that a slow machine does not look like a dead worker or an outage. Tests that need an end of
-/// either set a short one.
+/// The timeouts are long, so that a busy machine does not look like a dead worker, a silent booking
+/// system or an outage. A test that waits for the end of one sets a short one, or calls
+/// [`Case::use_short_timeouts`](super::case::Case::use_short_timeouts).
 const SETTINGS: &[(&str, &str)] = &[
     ("LEASE", "60s"),
     ("DATABASE_ACQUIRE_TIMEOUT", "30s"),
-    ("BOOKING_TIMEOUT", "1s"),
-    ("BOOKING_CONNECT_TIMEOUT", "300ms"),
+    ("BOOKING_TIMEOUT", LONG_TIMEOUT),
+    ("BOOKING_CONNECT_TIMEOUT", LONG_CONNECT_TIMEOUT),
     ("ABSENT_AFTER", "500ms"),
     ("KEY_RETENTION", "1h"),
     ("RELEASE_SCHEDULE", "* * * * * *"),
     ("CLEANUP_SCHEDULE", "* * * * * *"),
     ("SHUTDOWN_GRACE", "5s"),
 ];
+
+const LONG_TIMEOUT: &str = "20s";
+const LONG_CONNECT_TIMEOUT: &str = "4s";
+const SHORT_TIMEOUT: &str = "1s";
+const SHORT_CONNECT_TIMEOUT: &str = "300ms";
 
 /// A process to start.
 pub struct Setup {
@@ -55,7 +61,31 @@ impl Setup {
         self
     }
 
-    /// Removes the settings that make tests fast.
+    pub(super) fn with_short_timeouts(self) -> Self {
+        self.set("BOOKING_TIMEOUT", SHORT_TIMEOUT)
+    }
+
+    /// Shortens a long timeout that does not fit into the test's `ANSWER_WITHIN` or `LEASE`, with
+    /// which the program would refuse to start.
+    fn with_fitting_timeouts(mut self) -> Self {
+        // A worker calls only while its lease outlasts the connect timeout, so leave it much room.
+        for (timeout, long, short, limit, factor) in [
+            ("BOOKING_TIMEOUT", LONG_TIMEOUT, SHORT_TIMEOUT, "ANSWER_WITHIN", 1),
+            ("BOOKING_CONNECT_TIMEOUT", LONG_CONNECT_TIMEOUT, SHORT_CONNECT_TIMEOUT, "LEASE", 5),
+        ] {
+            let settings = &self.program.settings;
+            let needed = parse_duration(long).expect("a duration") * factor;
+            let limit = settings.get(limit).and_then(|limit| parse_duration(limit).ok());
+            if settings.get(timeout).is_some_and(|value| value == long)
+                && limit.is_some_and(|limit| limit < needed)
+            {
+                self = self.set(timeout, short);
+            }
+        }
+        self
+    }
+
+    /// Removes the settings that all tests share.
     pub fn with_default_settings(self) -> Self {
         SETTINGS.iter().fold(self, |setup, (name, _)| setup.unset(name))
     }
@@ -95,6 +125,7 @@ impl Setup {
 
     /// Starts the process without waiting until it is ready.
     pub fn spawn(mut self) -> Service {
+        self = self.with_fitting_timeouts();
         let (port, program) = (free_port(), &mut self.program);
         if self.name == "api" {
             program

@@ -65,6 +65,15 @@ impl Server {
     async fn connect(&self) -> TcpStream {
         TcpStream::connect(self.address).await.unwrap()
     }
+
+    /// Connects and writes without yielding to the server, which runs on the same thread. So no
+    /// pause of the machine can fall between the server's `accept` and the first bytes.
+    fn connect_and_write(&self, bytes: &[u8]) -> TcpStream {
+        let mut stream = std::net::TcpStream::connect(self.address).unwrap();
+        std::io::Write::write_all(&mut stream, bytes).unwrap();
+        stream.set_nonblocking(true).unwrap();
+        TcpStream::from_std(stream).unwrap()
+    }
 }
 
 async fn send(stream: &mut TcpStream, path: &str) {
@@ -128,8 +137,7 @@ async fn a_connection_without_a_whole_head_is_closed() {
 #[tokio::test]
 async fn a_kept_connection_outlives_the_time_for_a_head() {
     let server = start(Limits { head_timeout: SHORT, ..endless() }, NEVER).await;
-    let mut kept = server.connect().await;
-    send(&mut kept, "/quick").await;
+    let mut kept = server.connect_and_write(b"GET /quick HTTP/1.1\r\nHost: localhost\r\n\r\n");
     read_until(&mut kept, "quick").await;
     assert!(!closed_within(&mut kept, SHORT * 3).await);
     send(&mut kept, "/quick").await;
@@ -143,10 +151,8 @@ async fn a_kept_connection_outlives_the_time_for_a_head() {
 #[tokio::test]
 async fn a_body_that_arrives_after_the_response_leaves_the_connection_open() {
     let server = start(Limits { head_timeout: SHORT, ..endless() }, NEVER).await;
-    let mut kept = server.connect().await;
-    kept.write_all(b"GET /quick HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\n")
-        .await
-        .unwrap();
+    let mut kept = server
+        .connect_and_write(b"GET /quick HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\n");
     read_until(&mut kept, "quick").await;
     kept.write_all(b"abcde").await.unwrap();
     assert!(!closed_within(&mut kept, SHORT * 3).await);

@@ -105,6 +105,7 @@ async fn blocked_move(source: &Source, case: &Case, statement: &str) -> (Service
 }
 
 async fn a_job_that_starts_during_the_move_sends_nothing(case: &Case) {
+    case.use_short_timeouts();
     let source = Source::of_release("0.7.0").await;
     source.case.expire_leases().await;
     let (moving, lock) = blocked_move(&source, case, "TABLE webhook").await;
