@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::database::StoreError;
-use crate::lifecycle::{ClaimMode, ClaimResult, CommitDecision, Keys, NewKey};
+use crate::lifecycle::{ClaimMode, ClaimResult, CommitDecision, Keys, Lease, NewKey, Transition};
 pub use crate::tables::{
     api_token, api_token_use, attempt_journal, booking_reference, daily_count, idempotency_key,
     job_run, operator_action, reservation, webhook,
@@ -38,6 +38,30 @@ impl Keys {
     ) -> Result<ClaimResult, StoreError> {
         let order = new.digest.order(&new.account, &new.request);
         self.claim_key(new, order.as_deref(), mode, decision).await
+    }
+
+    /// Deletes the key of a claim that had no effect. It also gives up an accepted request (202),
+    /// which `try_unclaim` protects.
+    ///
+    /// # Errors
+    /// [`StoreError`]: the key may or may not be gone.
+    pub async fn unclaim(&self, lease: &Lease) -> Result<Transition, StoreError> {
+        self.try_unclaim(lease, true).await
+    }
+
+    /// Marks the key `released`. It also gives up an accepted request (202), which `try_release`
+    /// protects. That function explains the arguments.
+    ///
+    /// # Errors
+    /// [`StoreError`]: the lease expires, and the release job takes the key again.
+    pub async fn release(
+        &self,
+        lease: &Lease,
+        last_sent_ms_ago: Option<i64>,
+        final_check_in_ms: Option<i64>,
+        retention_ms: i64,
+    ) -> Result<Transition, StoreError> {
+        self.try_release(lease, last_sent_ms_ago, final_check_in_ms, retention_ms, true).await
     }
 }
 

@@ -4,10 +4,14 @@ use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
+use entity::database::StoreError;
 use entity::key::{KeyState, Record};
 use entity::lifecycle::{Keys, LeasedKey};
 use entity::tables::operator_action::OperatorAction;
+use entity::tables::reservation::Reservation;
+use entity::timestamp::Timestamp;
 use reqwest::Url;
+use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::booking::adapter::{self, Fault, Lookup, WriteReply};
@@ -17,6 +21,7 @@ use crate::booking::{BookingSystem, LookupResult, SendResult, Standing, ThirdPar
 use crate::config::{
     BookingArgs, BuiltInAdapter, RETRY_ACCEPTED_FOR, built_in_adapter, check_adapter,
 };
+use crate::engine::representation::{Representation, ReservationListBody};
 use crate::engine::settle::journal::CallLog;
 use crate::engine::settle::policy::{KeySituation, Timing, Trigger};
 use crate::engine::settle::{AttemptSetup, Outcome, SettleSettings, Settler};
@@ -25,12 +30,15 @@ use crate::gate::{
     Priority, QueuePlace, Slot, Ticket,
 };
 use crate::operator::booking_list::{
-    Export, ExportError, ExportFormat, ReferenceForms, examine_with,
+    BookingList, Export, ExportError, ExportFormat, ReferenceForms, examine_with,
 };
 use crate::operator::many::{Decision, Evidence};
-use crate::operator::refresh::Refresher;
+use crate::operator::refresh::{RefreshOptions, RefreshOutcome, Refresher};
 use crate::operator::{Cause, Contradiction, Finding, Operator, OperatorError};
 use crate::process::boot_clock::BootInstant;
+use crate::scheduled::RELEASE_TIME_LIMIT;
+use crate::scheduled::release_stale_leases::ReleaseStaleLeases;
+use crate::scheduled::scheduler::ScheduledJob;
 
 /// Prepares the booking system at `url`. `default_items` stand in for `OCTO_ITEMS`.
 ///
@@ -90,6 +98,31 @@ impl Refresher {
     #[must_use]
     pub fn new(keys: Keys, booking: Arc<dyn BookingSystem>) -> Self {
         Self::with_adapter(keys, adapter::of(booking))
+    }
+
+    /// Asks the booking system, and changes nothing.
+    ///
+    /// # Errors
+    /// [`StoreError`]: nothing is known.
+    pub async fn compare(&self, reservation: &Reservation) -> Result<RefreshOutcome, StoreError> {
+        Ok(self
+            .run(reservation, RefreshOptions { follows_changes: false, asked_by: None })
+            .await?
+            .result)
+    }
+
+    /// Like [`Refresher::compare`], and stores a cancellation. The audit log names the one who
+    /// `asked`.
+    ///
+    /// # Errors
+    /// [`StoreError`]: the reservation may have been cancelled. Another refresh does no harm.
+    pub async fn refresh(
+        &self,
+        reservation: &Reservation,
+        asked: &str,
+    ) -> Result<RefreshOutcome, StoreError> {
+        let options = RefreshOptions { follows_changes: false, asked_by: Some(asked) };
+        Ok(self.run(reservation, options).await?.result)
     }
 }
 
@@ -233,6 +266,18 @@ impl Settler {
 }
 
 impl Operator {
+    /// Like [`Operator::evidence_of`], for a list of which every row could be read.
+    ///
+    /// # Errors
+    /// [`OperatorError::Incomplete`]: the list lacks a booking that we know.
+    pub async fn evidence(
+        &self,
+        list: &BookingList,
+        complete_at: Option<Timestamp>,
+    ) -> Result<Evidence, OperatorError> {
+        self.evidence_of(&Export { list: list.clone(), ..Export::default() }, complete_at).await
+    }
+
     /// Makes the release job look up an `outcome_unknown` key on its next run. Without an `action`
     /// it only checks whether that would work.
     pub async fn look_again(
@@ -315,4 +360,36 @@ impl From<&OperatorError> for Cause {
 /// Like [`examine_with`], for a list that has our references as they are.
 pub fn examine(bytes: &[u8], format: &ExportFormat, complete: bool) -> Result<Export, ExportError> {
     examine_with(bytes, format, complete, &ReferenceForms::default())
+}
+
+/// The release job. `calls` is `RECOVERY_CALLS`; `worker` names this process.
+#[must_use]
+pub fn release_job(
+    settler: Settler,
+    calls: usize,
+    worker: String,
+    stop: CancellationToken,
+) -> ScheduledJob {
+    let db = settler.keys().db().clone();
+    ScheduledJob::release(
+        ReleaseStaleLeases { settler, calls, time_limit: RELEASE_TIME_LIMIT },
+        db,
+        worker,
+        stop,
+    )
+}
+
+/// Represents one page of a list of reservations.
+#[must_use]
+pub fn page(reservations: &[Reservation], next_cursor: Option<&str>) -> Representation {
+    Representation::of(&ReservationListBody::new(reservations, next_cursor))
+}
+
+impl Mapping {
+    /// The text that the table `booking_system` stores of this mapping. It changes with
+    /// `[reference]`, and without `[find]` also with `BOOKING_URL`.
+    #[must_use]
+    pub fn sample_reference(&self) -> String {
+        self.record().to_string()
+    }
 }

@@ -83,14 +83,11 @@ impl Keys {
     /// Undoes the claim: deletes the key. Only allowed if no request to the booking system can have
     /// had an effect. For a creation, the same commit writes the event `not_booked`.
     ///
+    /// Unless the worker `knows_202`, the key of an accepted request stays unchanged: a duplicate
+    /// may have got a 202 since the worker decided, and its caller may never ask again.
+    ///
     /// # Errors
     /// [`StoreError`]: the key may or may not be gone.
-    pub async fn unclaim(&self, lease: &Lease) -> Result<Transition, StoreError> {
-        self.try_unclaim(lease, true).await
-    }
-
-    /// Like [`Keys::unclaim`], but leaves an accepted request's key unchanged if the worker does
-    /// not know of its 202.
     #[doc(hidden)]
     pub async fn try_unclaim(
         &self,
@@ -111,22 +108,11 @@ impl Keys {
     ///
     /// With `final_check_in_ms` the release job looks once more at that time, and only then is the
     /// release final. Without it the release is final immediately. The retention of `retention_ms`
-    /// begins with the final release. `last_sent_ms_ago` is as in [`Keys::end_lease`].
+    /// begins with the final release. `last_sent_ms_ago` is as in [`Keys::end_lease`], and
+    /// `knows_202` as in [`Keys::try_unclaim`].
     ///
     /// # Errors
     /// [`StoreError`]: the lease expires, and the release job takes the key again.
-    pub async fn release(
-        &self,
-        lease: &Lease,
-        last_sent_ms_ago: Option<i64>,
-        final_check_in_ms: Option<i64>,
-        retention_ms: i64,
-    ) -> Result<Transition, StoreError> {
-        self.try_release(lease, last_sent_ms_ago, final_check_in_ms, retention_ms, true).await
-    }
-
-    /// Like [`Keys::release`], but leaves an accepted request's key unchanged if the worker does
-    /// not know of its 202.
     #[doc(hidden)]
     pub async fn try_release(
         &self,

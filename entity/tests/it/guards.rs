@@ -51,7 +51,7 @@ crate::on_both_databases![
 /// A released key whose final check is due.
 async fn released(fresh: &TestDatabase, name: &str) -> Record {
     let leased = lease(&fresh.keys, &new_key(name)).await;
-    fresh.keys.release(&leased.lease, None, Some(0), LONG_MS).await.unwrap();
+    fresh.keys.try_release(&leased.lease, None, Some(0), LONG_MS, false).await.unwrap();
     record(fresh, &leased.record).await
 }
 
@@ -302,7 +302,7 @@ async fn a_final_check_moves_only_the_attempt_that_it_has_seen(fresh: TestDataba
     let keys = &fresh.keys;
     let seen = released(&fresh, "k").await;
     let retry = lease(keys, &new_key("k")).await;
-    keys.release(&retry.lease, None, Some(0), LONG_MS).await.unwrap();
+    keys.try_release(&retry.lease, None, Some(0), LONG_MS, false).await.unwrap();
     let now = record(&fresh, &seen).await;
     assert_eq!(
         (now.reference.as_str(), now.attempt, now.key_state()),
@@ -338,7 +338,7 @@ async fn only_one_process_runs_a_final_check_and_only_when_it_is_due(fresh: Test
     let keys = &fresh.keys;
     let due = released(&fresh, "due").await;
     let later = lease(keys, &new_key("later")).await;
-    keys.release(&later.lease, None, Some(LONG_MS), LONG_MS).await.unwrap();
+    keys.try_release(&later.lease, None, Some(LONG_MS), LONG_MS, false).await.unwrap();
     // An unknown key waits for a recheck, not for a final check.
     unknown(&fresh, "unknown").await;
     let taken: Vec<_> = keys

@@ -128,7 +128,7 @@ async fn key_in(fresh: &TestDatabase, state: KeyState, name: &str) -> LeasedKey 
             keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await.unwrap();
         }
         KeyState::Released => {
-            keys.release(&leased.lease, None, Some(0), LONG_MS).await.unwrap();
+            keys.try_release(&leased.lease, None, Some(0), LONG_MS, false).await.unwrap();
         }
         KeyState::OutcomeUnknown => {
             keys.mark_unknown(&leased.lease, None, Some(0)).await.unwrap();
@@ -186,9 +186,12 @@ async fn every_event_is_possible_exactly_where_the_rules_say(fresh: TestDatabase
                     keys.finalize(held, &response("y"), &booked(&leased), LONG_MS).await.unwrap()
                         == Transition::Applied
                 }
-                Event::Unclaim => keys.unclaim(held).await.unwrap() == Transition::Applied,
+                Event::Unclaim => {
+                    keys.try_unclaim(held, false).await.unwrap() == Transition::Applied
+                }
                 Event::Release => {
-                    keys.release(held, None, None, LONG_MS).await.unwrap() == Transition::Applied
+                    keys.try_release(held, None, None, LONG_MS, false).await.unwrap()
+                        == Transition::Applied
                 }
                 Event::MarkUnknown => {
                     keys.mark_unknown(held, None, None).await.unwrap() == Transition::Applied
@@ -233,9 +236,12 @@ async fn a_worker_that_lost_its_lease_moves_nothing(fresh: TestDatabase) {
     assert_eq!(new.record.reference, old.record.reference);
     assert_eq!(keys.renew(&old.lease, 9 * LONG_MS).await.unwrap(), Transition::NotApplied);
     assert_eq!(keys.find(&new.lease.digest).await.unwrap().unwrap().state, new.record.state);
-    assert_eq!(keys.unclaim(&old.lease).await.unwrap(), Transition::NotApplied);
+    assert_eq!(keys.try_unclaim(&old.lease, false).await.unwrap(), Transition::NotApplied);
     assert_eq!(keys.end_lease(&old.lease, None).await.unwrap(), Transition::NotApplied);
-    assert_eq!(keys.release(&old.lease, None, None, 1).await.unwrap(), Transition::NotApplied);
+    assert_eq!(
+        keys.try_release(&old.lease, None, None, 1, false).await.unwrap(),
+        Transition::NotApplied
+    );
     assert_eq!(keys.mark_unknown(&old.lease, None, None).await.unwrap(), Transition::NotApplied);
     let finalize = async |leased: &LeasedKey, body| {
         keys.finalize(&leased.lease, &response(body), &booked(leased), LONG_MS).await.unwrap()
@@ -374,7 +380,7 @@ async fn a_check_of_an_earlier_life_moves_nothing_in_the_next(fresh: TestDatabas
     let keys = &fresh.keys;
     let released = async || {
         let leased = lease(keys, &new_key("k")).await;
-        keys.release(&leased.lease, None, Some(0), 0).await.unwrap();
+        keys.try_release(&leased.lease, None, Some(0), 0, false).await.unwrap();
         (keys.find(&leased.lease.digest).await.unwrap().unwrap(), leased)
     };
     let (seen, old) = released().await;

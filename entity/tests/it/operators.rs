@@ -203,7 +203,7 @@ async fn reservations_are_restored_without_a_search_path() {
 async fn nothing_is_adopted_if_the_key_was_claimed_meanwhile(fresh: TestDatabase) {
     use crate::support::{LONG_MS, booked, lease, new_key, record, response};
     let first = lease(&fresh.keys, &new_key("k")).await;
-    fresh.keys.release(&first.lease, None, None, LONG_MS).await.unwrap();
+    fresh.keys.try_release(&first.lease, None, None, LONG_MS, false).await.unwrap();
     let seen = record(&fresh, &first.record).await;
     lease(&fresh.keys, &new_key("k")).await;
     let entity::lifecycle::ReservationEffect::Create(new) = booked(&first) else { unreachable!() };

@@ -98,7 +98,7 @@ async fn a_key_that_is_booked_and_deleted_during_a_claim_is_not_claimed_anew() {
 async fn a_key_that_was_claimed_again_does_not_give_way() {
     let fresh = TestDatabase::postgres().await;
     let leased = lease(&fresh.keys, &order("o")).await;
-    fresh.keys.release(&leased.lease, None, None, LONG_MS).await.unwrap();
+    fresh.keys.try_release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
     let again = "UPDATE idempotency_key SET attempt = 2, next_look_at_ms = expires_at_ms, expires_at_ms = NULL";
     let other_body =
         NewKey { fingerprints: vec![Fingerprint { version: 1, sha256: [8; 32] }], ..order("o") };

@@ -105,7 +105,7 @@ async fn a_refresh_sees_the_claim_that_it_has_waited_for() {
         )
         .await
         .unwrap();
-    fresh.keys.unclaim(&change.lease).await.unwrap();
+    fresh.keys.try_unclaim(&change.lease, false).await.unwrap();
     let claim = fresh.raw.begin().await.unwrap();
     claim
         .execute_unprepared(

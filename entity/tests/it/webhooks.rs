@@ -135,7 +135,7 @@ async fn every_settled_key_has_its_event(fresh: TestDatabase) {
     let released = keys.take_final_checks(LONG_MS, 10).await.unwrap().remove(0);
     assert_eq!(types(&fresh).await.len(), 5);
     keys.confirm_absence(&released, LONG_MS).await.unwrap();
-    keys.release(&lease(keys, &new_key("released")).await.lease, None, None, LONG_MS)
+    keys.try_release(&lease(keys, &new_key("released")).await.lease, None, None, LONG_MS, false)
         .await
         .unwrap();
     assert_eq!(types(&fresh).await[5..], ["not_booked", "not_booked"]);
@@ -156,19 +156,19 @@ async fn an_unclaimed_creation_is_not_booked_and_a_change_says_nothing(fresh: Te
         async |reference: &str| keys.find_by_reference(reference).await.unwrap().is_some();
     for precondition in [to_version(1), Precondition::Cancel { version: None }] {
         let change = lease(keys, &change_of(&reservation, "change", precondition)).await;
-        assert_eq!(keys.unclaim(&change.lease).await.unwrap(), Transition::Applied);
+        assert_eq!(keys.try_unclaim(&change.lease, false).await.unwrap(), Transition::Applied);
     }
     let request =
         serde_json::to_vec(&Details { client_reference: Some("order-17".into()), ..details() })
             .unwrap();
     let creation = lease(keys, &NewKey { request, ..new_key("creation") }).await;
     assert_eq!(
-        keys.unclaim(&crate::support::stolen(&creation.lease)).await.unwrap(),
+        keys.try_unclaim(&crate::support::stolen(&creation.lease), false).await.unwrap(),
         Transition::NotApplied
     );
     assert!(is_stored(&creation.record.reference).await && events(&fresh).await.is_empty());
 
-    assert_eq!(keys.unclaim(&creation.lease).await.unwrap(), Transition::Applied);
+    assert_eq!(keys.try_unclaim(&creation.lease, false).await.unwrap(), Transition::Applied);
     assert!(!is_stored(&creation.record.reference).await);
     assert_eq!(types(&fresh).await, ["not_booked"]);
     let event = events(&fresh).await.remove(0);
@@ -180,7 +180,7 @@ async fn an_unclaimed_creation_is_not_booked_and_a_change_says_nothing(fresh: Te
     // The worker still has its token, but the key is no longer its to undo.
     let unknown = lease(keys, &new_key("unknown")).await;
     keys.mark_unknown(&unknown.lease, None, None).await.unwrap();
-    assert_eq!(keys.unclaim(&unknown.lease).await.unwrap(), Transition::NotApplied);
+    assert_eq!(keys.try_unclaim(&unknown.lease, false).await.unwrap(), Transition::NotApplied);
 }
 
 async fn an_account_without_a_webhook_has_no_events(fresh: TestDatabase) {
@@ -232,7 +232,7 @@ async fn two_accounts_that_get_their_webhooks_concurrently_both_have_events() {
     for account in ["local", "other"] {
         let leased =
             lease(&fresh.keys, &NewKey { account: account.into(), ..new_key(account) }).await;
-        fresh.keys.release(&leased.lease, None, None, LONG_MS).await.unwrap();
+        fresh.keys.try_release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
     }
     assert_eq!(types(&fresh).await, ["not_booked", "not_booked"]);
 }
@@ -265,7 +265,7 @@ async fn a_webhook_that_is_made_while_the_last_one_is_deleted_has_events() {
     assert!(deleting.await.unwrap().unwrap());
     fresh
         .keys
-        .release(&lease(&fresh.keys, &new_key("k")).await.lease, None, None, LONG_MS)
+        .try_release(&lease(&fresh.keys, &new_key("k")).await.lease, None, None, LONG_MS, false)
         .await
         .unwrap();
     assert_eq!(types(&fresh).await, ["not_booked"]);
@@ -313,7 +313,7 @@ async fn webhooks_go_on_after_an_upgrade() {
     for account in ["local", "other"] {
         let leased =
             lease(&fresh.keys, &NewKey { account: account.into(), ..new_key(account) }).await;
-        fresh.keys.release(&leased.lease, None, None, LONG_MS).await.unwrap();
+        fresh.keys.try_release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
     }
     assert_eq!(types(&fresh).await, ["not_booked", "not_booked"]);
 }
@@ -367,7 +367,7 @@ async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: TestDatab
         .unwrap();
     fresh
         .keys
-        .release(&lease(&fresh.keys, &new_key("b")).await.lease, None, None, LONG_MS)
+        .try_release(&lease(&fresh.keys, &new_key("b")).await.lease, None, None, LONG_MS, false)
         .await
         .unwrap();
 
@@ -425,7 +425,7 @@ async fn events_of_one_order_are_sent_one_after_the_other(fresh: TestDatabase) {
         let new = NewKey { request: serde_json::to_vec(&details).unwrap(), ..new_key(key) };
         fresh
             .keys
-            .release(&lease(&fresh.keys, &new).await.lease, None, None, LONG_MS)
+            .try_release(&lease(&fresh.keys, &new).await.lease, None, None, LONG_MS, false)
             .await
             .unwrap();
     }
@@ -492,7 +492,7 @@ async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: TestDatabase) {
     let id = hook(&fresh, "local").await;
     let settle = async |name: &str| {
         let leased = lease(&fresh.keys, &new_key(name)).await;
-        fresh.keys.release(&leased.lease, None, None, LONG_MS).await.unwrap();
+        fresh.keys.try_release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
     };
     settle("a").await;
     let due = async || webhook::due(&fresh.db).await.unwrap().len();
@@ -559,7 +559,7 @@ async fn an_answer_that_comes_late_changes_nothing_that_was_decided_since(fresh:
     let id = hook(&fresh, "local").await;
     fresh
         .keys
-        .release(&lease(&fresh.keys, &new_key("a")).await.lease, None, None, LONG_MS)
+        .try_release(&lease(&fresh.keys, &new_key("a")).await.lease, None, None, LONG_MS, false)
         .await
         .unwrap();
     // The holds differ, because a test may take an event twice within a millisecond.
@@ -595,7 +595,13 @@ async fn events_are_locked_in_the_order_of_their_ids() {
     for name in ["a", "b"] {
         fresh
             .keys
-            .release(&lease(&fresh.keys, &new_key(name)).await.lease, None, None, LONG_MS)
+            .try_release(
+                &lease(&fresh.keys, &new_key(name)).await.lease,
+                None,
+                None,
+                LONG_MS,
+                false,
+            )
             .await
             .unwrap();
     }

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::booking::{Reason, Refusal};
+pub use crate::compat::page;
 
 pub const JSON: &str = "application/json";
 /// The media type of problem details (RFC 9457).
@@ -37,8 +38,8 @@ pub enum ShownStatus {
     Cancelled,
 }
 
-// The document shows the doc comments. The order of the fields is part of the bytes, and so of
-// every entity tag.
+// The doc comments of this struct appear in `openapi.yaml`. Do not reorder its fields: that would
+// change the bytes of every response, and so every `ETag`.
 /// A reservation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Object)]
 #[oai(rename = "Reservation")]
@@ -180,11 +181,6 @@ pub fn represent(reservation: &Reservation) -> Representation {
 /// This release did not write the record.
 pub fn represent_unsettled(record: &Record) -> Result<Representation, UnreadableRequest> {
     Ok(Representation::of(&ReservationBody::try_from(record)?))
-}
-
-#[must_use]
-pub fn page(reservations: &[Reservation], next_cursor: Option<&str>) -> Representation {
-    Representation::of(&ReservationListBody::new(reservations, next_cursor))
 }
 
 impl From<&Reservation> for ReservationBody {
@@ -433,7 +429,7 @@ mod tests {
             (Ok(earlier), "\"dd898b3a4ad3494d4bd0f3487d5e2e7d\"")
         );
         assert_eq!(
-            page(&[reservation], None).body,
+            Representation::of(&ReservationListBody::new(&[reservation], None)).body,
             format!(r#"{{"items":[{earlier}],"next_cursor":null}}"#).as_bytes()
         );
     }

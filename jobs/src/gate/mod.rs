@@ -10,6 +10,7 @@
 //! its slot *before* it claims a key and checks its lease.
 
 mod circuit_breaker;
+mod compat;
 mod counting;
 mod incident;
 mod lane;
@@ -361,12 +362,6 @@ impl Drop for QueuePlace {
 pub struct Slot(QueuePlace);
 
 impl Slot {
-    /// Whether this call probes an open circuit breaker, and so will probably fail.
-    #[must_use]
-    pub fn is_probe(&self) -> bool {
-        self.0.limiter.lock().schedule.is_probe(self.0.id)
-    }
-
     /// Makes the call, and learns from its result and its duration.
     pub async fn call<R: CallResult>(self, call: impl Future<Output = R>) -> R {
         self.run_call(call, true).await

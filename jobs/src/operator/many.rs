@@ -12,7 +12,7 @@ use entity::tables::operator_action::OperatorAction;
 use entity::timestamp::Timestamp;
 use futures_util::{StreamExt as _, stream};
 
-use super::booking_list::{BookingList, Export, PARTLY_CANCELLED};
+use super::booking_list::{Export, PARTLY_CANCELLED};
 use super::booking_owners::{Assignment, BookingOwners};
 use super::{Cause, DeclinedAction, Finding, Operator, OperatorError};
 
@@ -129,18 +129,6 @@ impl Operator {
     /// Turns the booking system's list into evidence for settling keys. Pass the time of the export
     /// as `complete_at` only if the list has every booking: a missing booking may then count as not
     /// booked.
-    ///
-    /// # Errors
-    /// [`OperatorError::Incomplete`]: the list lacks a booking that we know.
-    pub async fn evidence(
-        &self,
-        list: &BookingList,
-        complete_at: Option<Timestamp>,
-    ) -> Result<Evidence, OperatorError> {
-        self.evidence_of(&Export { list: list.clone(), ..Export::default() }, complete_at).await
-    }
-
-    /// Like [`Operator::evidence`], for a list with rows that could not be read.
     ///
     /// # Errors
     /// [`OperatorError::Incomplete`]: the list lacks a booking that we know.

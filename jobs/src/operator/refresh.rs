@@ -100,17 +100,6 @@ impl Refresher {
         Self { window_ms: timing.in_flight_window_ms(), ..self }
     }
 
-    /// Asks the booking system, and changes nothing.
-    ///
-    /// # Errors
-    /// [`StoreError`]: nothing is known.
-    pub async fn compare(&self, reservation: &Reservation) -> Result<RefreshOutcome, StoreError> {
-        Ok(self
-            .run(reservation, RefreshOptions { follows_changes: false, asked_by: None })
-            .await?
-            .result)
-    }
-
     /// Asks the booking system, and stores what the options allow.
     #[doc(hidden)]
     pub async fn run(
@@ -217,20 +206,6 @@ impl Refresher {
             || reservation::find_any(self.keys.db(), &seen.id)
                 .await?
                 .is_none_or(|now| now.version != seen.version))
-    }
-
-    /// Like [`Refresher::compare`], and stores a cancellation. The audit log names the one who
-    /// `asked`.
-    ///
-    /// # Errors
-    /// [`StoreError`]: the reservation may have been cancelled. Another refresh does no harm.
-    pub async fn refresh(
-        &self,
-        reservation: &Reservation,
-        asked: &str,
-    ) -> Result<RefreshOutcome, StoreError> {
-        let options = RefreshOptions { follows_changes: false, asked_by: Some(asked) };
-        Ok(self.run(reservation, options).await?.result)
     }
 }
 

@@ -13,13 +13,12 @@ use entity::lifecycle::Keys;
 use tokio_cron_scheduler::JobSchedulerError;
 use tokio_util::sync::CancellationToken;
 
+pub use crate::compat::release_job;
 use crate::config::ScheduleArgs;
-use crate::engine::settle::Settler;
 use crate::process::metrics::Metrics;
 pub use crate::process::schedule::JobDeadlines;
 use delete_expired_keys::DeleteExpiredKeys;
 use deliver_webhooks::DeliverWebhooks;
-use release_stale_leases::ReleaseStaleLeases;
 use scheduler::{ScheduledJob, Scheduler};
 
 // Programs written for earlier releases use this name.
@@ -46,23 +45,6 @@ impl JobDeadlines {
             (scheduler::CLEANUP, cleanup.clone(), LONGEST_CLEANUP),
         ])
     }
-}
-
-/// The release job. `calls` is `RECOVERY_CALLS`; `worker` names this process.
-#[must_use]
-pub fn release_job(
-    settler: Settler,
-    calls: usize,
-    worker: String,
-    stop: CancellationToken,
-) -> ScheduledJob {
-    let db = settler.keys().db().clone();
-    ScheduledJob::release(
-        ReleaseStaleLeases { settler, calls, time_limit: RELEASE_TIME_LIMIT },
-        db,
-        worker,
-        stop,
-    )
 }
 
 /// The cleanup job. `retention` is `KEY_RETENTION`; `worker` names this process.

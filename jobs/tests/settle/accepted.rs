@@ -260,7 +260,7 @@ async fn a_broken_item_leaves_slots_to_others() {
             match kind {
                 "takeover" => keys.end_lease(lease, Some(0)).await,
                 "recheck" => keys.mark_unknown(lease, Some(0), Some(0)).await,
-                _ => keys.release(lease, Some(0), Some(0), 60_000).await,
+                _ => keys.try_release(lease, Some(0), Some(0), 60_000, false).await,
             }
             .unwrap();
             last = Some(leased);

@@ -593,7 +593,7 @@ async fn a_hold_that_the_supplier_cancelled_is_a_refusal_once_nothing_can_revive
 async fn the_final_check_cancels_a_late_hold() {
     let world = World::new().await;
     let leased = world.claim().await;
-    world.keys.release(&leased.lease, Some(0), Some(0), 60_000).await.unwrap();
+    world.keys.try_release(&leased.lease, Some(0), Some(0), 60_000, false).await.unwrap();
     let cancelled = ScriptedCall::Cancel(SendResult::Done { status: 200, result: () });
     let supplier = Supplier::new([ScriptedCall::LookUp(LookupResult::Held), cancelled]);
     let job = ReleaseStaleLeases {
@@ -615,7 +615,7 @@ async fn a_retry_never_uses_a_hold_that_the_final_check_cancels() {
     let leased = world.claim().await;
     world
         .keys
-        .release(&leased.lease, Some(SETTLES_AFTER_MS + 1000), Some(0), 60_000)
+        .try_release(&leased.lease, Some(SETTLES_AFTER_MS + 1000), Some(0), 60_000, false)
         .await
         .unwrap();
     let released = world.record(&leased).await.unwrap();

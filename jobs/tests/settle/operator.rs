@@ -5,7 +5,7 @@ use entity::lifecycle::{LeasedKey, ReservationEffect};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{Details, Reservation};
 use jobs::engine::representation;
-use jobs::operator::booking_list::{self, ListFormat};
+use jobs::operator::booking_list::{self, Export, ListFormat};
 use jobs::operator::{Finding, KeyName, KeyTrace, Operator, OperatorError};
 
 use super::world::{NEITHER, World, details, new_key};
@@ -98,8 +98,9 @@ async fn a_list_with_a_hold_that_was_never_confirmed_does_not_say_booked() {
         ("rejected by staff", false),
     ] {
         let list = format!("reference,booking_id,status\n{},BK-1,{status}\n", seen.reference);
-        let list = booking_list::read(list.as_bytes(), &ListFormat::default()).unwrap();
-        let evidence = operator.evidence(&list, None).await.unwrap();
+        let mut export = Export::default();
+        export.list = booking_list::read(list.as_bytes(), &ListFormat::default()).unwrap();
+        let evidence = operator.evidence_of(&export, None).await.unwrap();
         let (_, finding) = operator.settle_by(&evidence, vec![seen.clone()], None).await.remove(0);
         assert_eq!(finding.is_ok(), is_booked, "{status}: {finding:?}");
     }

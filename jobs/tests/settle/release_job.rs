@@ -30,7 +30,7 @@ async fn a_run_settles_all_due_keys_and_counts_them() {
     let unknown = world.claim_key(new_key("unknown")).await;
     world.keys.mark_unknown(&unknown.lease, Some(0), Some(0)).await.unwrap();
     let released = world.claim_key(new_key("released")).await;
-    world.keys.release(&released.lease, Some(0), Some(0), 60_000).await.unwrap();
+    world.keys.try_release(&released.lease, Some(0), Some(0), 60_000, false).await.unwrap();
     let in_progress = world.claim_key(new_key("in progress")).await;
     let run = tokio::spawn({
         let job = job(world.settler(LOOKUP), 1);
@@ -80,7 +80,7 @@ async fn a_run_makes_no_more_calls_concurrently_than_configured() {
         if n < 4 {
             keys.mark_unknown(&lease, sent, Some(0)).await
         } else {
-            keys.release(&lease, sent, Some(0), 60_000).await
+            keys.try_release(&lease, sent, Some(0), 60_000, false).await
         }
         .unwrap();
     }
@@ -164,7 +164,7 @@ async fn a_final_check_makes_the_release_final_unless_it_is_inconclusive() {
     {
         let mut world = World::new().await;
         let leased = world.claim_key(new_key("k")).await;
-        world.keys.release(&leased.lease, Some(0), Some(0), 60_000).await.unwrap();
+        world.keys.try_release(&leased.lease, Some(0), Some(0), 60_000, false).await.unwrap();
         let run = tokio::spawn({
             let job = job(world.settler(capabilities), 1);
             async move { job.run_once(&CancellationToken::new()).await }

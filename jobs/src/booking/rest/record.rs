@@ -21,13 +21,6 @@ impl Mapping {
         }
     }
 
-    /// The text that the table `booking_system` stores of this mapping. It changes with
-    /// `[reference]`, and without `[find]` also with `BOOKING_URL`.
-    #[must_use]
-    pub fn sample_reference(&self) -> String {
-        self.record().to_string()
-    }
-
     /// Adds `BOOKING_URL` for the record. It is hashed, because its path may hold a secret.
     pub(super) fn with_url_hash(self, url: &Url) -> Self {
         let hash = Sha256::digest(url.as_str().trim_end_matches('/'));
