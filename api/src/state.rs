@@ -59,7 +59,7 @@ pub struct Service {
     rate_limiter: Option<RateLimiter>,
     /// Keys that the rate limiter has counted. Ten requests at the same time with one key count
     /// once.
-    admitted: Cache<[u8; 32], ()>,
+    rate_counted_keys: Cache<[u8; 32], ()>,
     storage_faults: LogLimiter<10_000>,
 }
 
@@ -100,7 +100,7 @@ impl Service {
             stopping: CancellationToken::new(),
             waiting_room: Arc::new(WaitingRoom::new(http.request_memory)),
             rate_limiter: http.rate_limit.0.map(|(count, period)| RateLimiter::new(count, period)),
-            admitted: recent_keys(),
+            rate_counted_keys: recent_keys(),
             storage_faults: LogLimiter::default(),
             settler,
         }
@@ -168,7 +168,7 @@ impl Service {
             // as a new request.
             Outcome::Completed(_) if is_order => {
                 self.known.insert(*record.digest.as_bytes(), ());
-                self.admitted.invalidate(record.digest.as_bytes());
+                self.rate_counted_keys.invalidate(record.digest.as_bytes());
             }
             Outcome::Completed(response) => {
                 let content = ResponseContent::new(response, &self.public_base);
@@ -182,7 +182,7 @@ impl Service {
                     expires_in_ms,
                 );
             }
-            Outcome::Unclaimed(_) => self.admitted.invalidate(record.digest.as_bytes()),
+            Outcome::Unclaimed(_) => self.rate_counted_keys.invalidate(record.digest.as_bytes()),
             Outcome::CancellationRefused(_)
             | Outcome::Released
             | Outcome::Pending
@@ -222,7 +222,7 @@ impl Service {
     /// `too-many-requests`
     pub fn admit(&self, account: &str, key: KeyDigest) -> Result<(), Problem> {
         let Some(limiter) = &self.rate_limiter else { return Ok(()) };
-        let admission = self.admitted.try_get_with(*key.as_bytes(), || {
+        let admission = self.rate_counted_keys.try_get_with(*key.as_bytes(), || {
             limiter.count(account, Instant::now()).map_err(|wait| {
                 let detail =
                     "Rate limit for new keys exceeded. This attempt did nothing. Replays do not \

@@ -178,7 +178,7 @@ impl Keys {
         limit: u64,
         blocked_items: &[String],
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        let paused = Some(serde_json::Value::from(blocked_items).to_string());
+        let blocked = Some(serde_json::Value::from(blocked_items).to_string());
         let mut taken = Self::lease_keys(
             &self.db,
             &TAKE_OVER_UNSENT,
@@ -186,7 +186,7 @@ impl Keys {
             token,
             lease_ms,
             limit,
-            paused,
+            blocked,
         )
         .await?;
         taken.sort_by_key(|leased| leased.record.created_at_ms);

@@ -156,7 +156,8 @@ pub async fn all(db: &Database) -> Result<Vec<Model>, StoreError> {
     db.select_as("list tokens", &query).await
 }
 
-/// Whether there is a token, revoked or not. Without one the server is open to its own machine.
+/// Whether there is a token, revoked or not. Without one, the server asks for no token and listens
+/// only on loopback.
 ///
 /// # Errors
 /// [`StoreError`]

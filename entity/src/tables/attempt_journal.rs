@@ -53,7 +53,8 @@ pub struct Entry {
     pub result: String,
     pub status: Option<u16>,
     pub duration_ms: i64,
-    /// How long ago it ended when it is written. The database's clock turns this into `at_ms`.
+    /// The time between the end of the call or attempt and the write of this entry. The statement
+    /// subtracts it from the database's clock to get `at_ms`.
     pub ended_ms_ago: i64,
     pub request_id: Option<String>,
     pub unclaimed: Option<KeyDigest>,
@@ -158,12 +159,12 @@ pub async fn find(
     request_id: Option<&str>,
     keys: &[KeyDigest],
 ) -> Result<Option<String>, StoreError> {
-    Ok(latest(db, request_id, keys).await?.map(|entry| entry.reference))
+    Ok(find_last_entry(db, request_id, keys).await?.map(|entry| entry.reference))
 }
 
 /// Like [`find`], but returns the whole entry.
 #[doc(hidden)]
-pub async fn latest(
+pub async fn find_last_entry(
     db: &Database,
     request_id: Option<&str>,
     keys: &[KeyDigest],

@@ -29,8 +29,8 @@ pub enum Relation {}
 
 impl ActiveModelBehavior for ActiveModel {}
 
-/// The booking ids of the two sandboxes, as patterns of `LIKE`. Each `_` is a hexadecimal digit in
-/// small letters.
+/// The booking ids of the two sandboxes, as patterns of `LIKE`. Each `_` is a lowercase hexadecimal
+/// digit.
 const SANDBOX_IDS: [&str; 2] = ["BK-____________", "OC-____________"];
 
 /// Records that a server books at `origin`. A usual restart writes nothing.
@@ -101,8 +101,9 @@ pub async fn store_move(
 /// Names the booking system that this database was used with. `None`: it has seen the built-in
 /// sandbox at most.
 ///
-/// Releases before 0.4.0 recorded nothing, so a booking id that no sandbox makes counts too. Only a
-/// database of the sandbox is read to its end.
+/// Releases before 0.4.0 recorded nothing, so without a record this searches the reservations for a
+/// booking id that no sandbox makes. The search has no index but stops at the first match, so it
+/// reads the whole table only in a database that has seen nothing but the sandbox.
 pub async fn used(db: &Database) -> Result<Option<String>, StoreError> {
     if let Some(Model { origin, .. }) = noted(db).await? {
         return Ok(Some(format!("the booking system at {origin}")));

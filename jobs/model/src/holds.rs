@@ -189,7 +189,7 @@ impl HoldsModel {
             Step::LookUp => match state.holds[state.reference] {
                 HoldState::None => {
                     worker.absent = before.absence_is_certain(&TIMING);
-                    Some(before.after_not_found_or_suspect(
+                    Some(before.after_not_found_or_doubted(
                         state.is_doubted,
                         Trigger::Request,
                         &TIMING,

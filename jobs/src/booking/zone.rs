@@ -93,8 +93,8 @@ impl Zone {
         self.to_utc_lenient(day.and_time(NaiveTime::MIN))
     }
 
-    /// Like [`Zone::earliest_instant`], but a time that the clocks skip moves on by the skipped
-    /// time.
+    /// Like [`Zone::earliest_instant`], but a time in a DST gap moves forward by the length of the
+    /// gap: 02:30 becomes 03:30.
     pub(super) fn to_utc_lenient(&self, local: NaiveDateTime) -> Option<DateTime<Utc>> {
         let civil = TimeZone::UTC.to_datetime(to_jiff_timestamp(local.and_utc()));
         let (AmbiguousOffset::Unambiguous { offset }

@@ -28,7 +28,8 @@ pub enum CancelError {
     NotFound,
     #[error(transparent)]
     Because(#[from] Cause),
-    /// A cancellation may have been claimed. Then the release job carries it out.
+    /// The database failed, perhaps after it had committed the claim of the cancellation. Nobody
+    /// renews that lease, so the release job takes the key over and carries the cancellation out.
     #[error(transparent)]
     Store(#[from] StoreError),
 }

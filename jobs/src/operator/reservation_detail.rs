@@ -77,8 +77,8 @@ pub struct ReservationDetail {
     /// known, and only if it took effect.
     pub history: Vec<ReservationEvent>,
     /// Present if the values of some version were not kept, such as by a release before 0.6.0.
-    #[oai(skip_serializing_if_is_none)]
-    pub values_missing: Option<bool>,
+    #[oai(rename = "values_missing", skip_serializing_if_is_none)]
+    pub history_lacks_values: Option<bool>,
     /// Present if the booking system has no lookups, so the service cannot ask it.
     #[oai(skip_serializing_if_is_none)]
     pub without_lookups: Option<bool>,
@@ -262,7 +262,8 @@ impl Operator {
             }
         }
         let digests = Vec::from_iter(accounts.keys().copied());
-        let Some(last) = attempt_journal::latest(self.keys.db(), None, &digests).await? else {
+        let Some(last) = attempt_journal::find_last_entry(self.keys.db(), None, &digests).await?
+        else {
             return Ok(None);
         };
         let is_last = |digest: &KeyDigest| last.unclaimed.as_deref() == Some(digest.as_bytes());
@@ -329,12 +330,12 @@ impl Operator {
         let later = keys.iter().filter(|key| key.operation != Operation::Create && !is_noted(key));
         history.extend(later.map(ReservationEvent::of_key));
         let is_confirmed = reservation.as_ref().is_some_and(|one| one.status == Status::Confirmed);
-        let mut values_missing = None;
+        let mut history_lacks_values = None;
         if let Some(reservation) = &reservation {
             let kept = reservation_versions::of(db, reservation).await?;
             let lacks_some =
                 versions::backfill_history(reservation, &kept, &mut first, &mut history);
-            values_missing = lacks_some.then_some(true);
+            history_lacks_values = lacks_some.then_some(true);
         }
         history.extend(
             reservation.and_then(|reservation| infer_missing_last_event(&reservation, &history)),
@@ -357,7 +358,7 @@ impl Operator {
             ReservationEvent { at: now.reservation.created_at, what: "create".into(), ..first },
         );
         let without_lookups = (!self.settings.capabilities.lookup).then_some(true);
-        Ok(Some(ReservationDetail { now, history, values_missing, without_lookups }))
+        Ok(Some(ReservationDetail { now, history, history_lacks_values, without_lookups }))
     }
 
     async fn operator_events(&self, reference: &str) -> Result<Vec<ReservationEvent>, StoreError> {

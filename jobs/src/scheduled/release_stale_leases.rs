@@ -301,16 +301,16 @@ impl ReleaseStaleLeases {
     ) -> Result<u64, StoreError> {
         let keys = self.settler.keys();
         let lease_ms = millis(self.settler.settings().lease);
-        let paused = limits.keys.items_to_skip();
+        let blocked_items = limits.keys.items_to_skip();
         // A list helps only in a backlog.
         if !found.has_filled_batch {
             let token = new_lease_token();
-            let take = keys.take_over_unsent(&token, lease_ms, wanted, &paused);
+            let take = keys.take_over_unsent(&token, lease_ms, wanted, &blocked_items);
             return self.start_attempts(take, limits, running).await;
         }
-        let listed = found.unsent_without(&paused);
+        let listed = found.unsent_without(&blocked_items);
         if listed.is_empty() {
-            *listed = keys.oldest_unsent(UNSENT_PER_SEARCH, &paused).await?;
+            *listed = keys.oldest_unsent(UNSENT_PER_SEARCH, &blocked_items).await?;
         }
         // Other processes may have taken some of the listed keys.
         let mut taken = 0;

@@ -5,8 +5,8 @@ use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime};
 use crate::booking::zone::Zone;
 
 /// Reads a time such as `2031-07-01T10:00:00+01:00`. Its seconds and the colon or the minutes of
-/// its offset may be missing. A time without an offset is one in the `zone`, and a date is its
-/// beginning there.
+/// its offset may be missing. A time without an offset is local time in the `zone`, and a date
+/// means local midnight.
 pub(super) fn read(text: &str, zone: Option<&Zone>) -> Option<DateTime<FixedOffset>> {
     const WITH_OFFSET: [&str; 2] = ["%Y-%m-%dT%H:%M:%S%.f%#z", "%Y-%m-%dT%H:%M%#z"];
     const LOCAL: [&str; 2] = ["%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%dT%H:%M"];

@@ -140,7 +140,7 @@ fn int(value: &Value) -> Result<i64, Error> {
     number(value)?;
     let text = text_of(value)?;
     if text.contains('.') {
-        remarks::record_cut_number(&text);
+        remarks::record_truncated_number(&text);
     }
     let whole = text.trim().split('.').next().filter(|_| !text.contains(['e', 'E']));
     whole

@@ -308,7 +308,7 @@ impl RestBookingSystem {
             return Err(refused(why.into()));
         }
         // Refuse only a new booking. An existing one must stay findable where it was made.
-        if remarks.cuts_unlisted_code && matches!(purpose, CallPurpose::Book) {
+        if remarks.truncates_unlisted_code && matches!(purpose, CallPurpose::Book) {
             return Err(refused("The booking system needs a whole number as `item_code`.".into()));
         }
         let request =

@@ -14,9 +14,9 @@ pub(super) struct EvaluationNotes {
     /// Why the system cannot be told what the caller asked for.
     pub(super) unfit: Option<&'static str>,
     /// `int` has dropped a part of an `item_code` that the caller chose, so `2.14` names room 2.
-    pub(super) cuts_unlisted_code: bool,
+    pub(super) truncates_unlisted_code: bool,
     /// The numbers whose fraction `int` has dropped in the current expression.
-    cut_numbers: Vec<String>,
+    truncated_numbers: Vec<String>,
 }
 
 tokio::task_local! {
@@ -37,16 +37,18 @@ pub(super) fn record_invalid_input(why: &'static str) {
     let _ = REMARKS.try_with(|remarks| remarks.borrow_mut().unfit = Some(why));
 }
 
-pub(super) fn record_cut_number(number: &str) {
-    let _ = REMARKS.try_with(|remarks| remarks.borrow_mut().cut_numbers.push(number.to_owned()));
+pub(super) fn record_truncated_number(number: &str) {
+    let _ =
+        REMARKS.try_with(|remarks| remarks.borrow_mut().truncated_numbers.push(number.to_owned()));
 }
 
 /// Call it after each expression. Only the expression knows where its numbers came from.
-pub(super) fn classify_cut_numbers(is_from_unlisted_code: impl Fn(&str) -> bool) {
+pub(super) fn classify_truncated_numbers(is_from_unlisted_code: impl Fn(&str) -> bool) {
     let _ = REMARKS.try_with(|remarks| {
         let mut remarks = remarks.borrow_mut();
-        let numbers = std::mem::take(&mut remarks.cut_numbers);
-        remarks.cuts_unlisted_code |= numbers.iter().any(|number| is_from_unlisted_code(number));
+        let numbers = std::mem::take(&mut remarks.truncated_numbers);
+        remarks.truncates_unlisted_code |=
+            numbers.iter().any(|number| is_from_unlisted_code(number));
     });
 }
 

@@ -205,7 +205,7 @@ fn owner_unless_ours(
     Ok(Some(if named.is_empty() { RowOwner::Nobody } else { RowOwner::Other }))
 }
 
-/// Whether any text in the value contains this one, which is in small letters.
+/// Whether any text in the value contains the `reference`, which must be lowercase.
 pub(super) fn mentions(value: &Value, reference: &str) -> bool {
     match value {
         Value::String(text) => {

@@ -244,7 +244,7 @@ impl Template {
                     }
                     language::redacted_cause(&error)
                 });
-                super::remarks::classify_cut_numbers(is_from_code);
+                super::remarks::classify_truncated_numbers(is_from_code);
                 let value = value
                     .and_then(|value| json(&value, &mut { VALUE_LIMIT }).map_err(str::to_owned));
                 let Some(value) =

@@ -114,12 +114,12 @@ impl Attempt<'_> {
         mut reply: WriteReply<T>,
     ) -> (WriteReply<T>, FinishedWrite) {
         report::record_call(self, kind, entry_for_write(&reply), began);
-        let is_late = before.refusal_is_trusted(self.timing());
+        let refusal_is_trusted = before.refusal_is_trusted(self.timing());
         // Treat this as a refusal, which a lookup then verifies. The booking still does not show
         // our change, and the in-flight window of the earlier call is over.
         if matches!(reply, WriteReply::Unknown(Fault::NotShown))
             && self.record.operation != Operation::Create
-            && (before.capabilities.lookup && is_late && !before.no_call_in_doubt())
+            && (before.capabilities.lookup && refusal_is_trusted && !before.no_call_in_doubt())
         {
             reply = WriteReply::Refused(Refusal::not_made());
         }
@@ -128,7 +128,7 @@ impl Attempt<'_> {
         }
         let asks_first = self.settler.raw_adapter().properties().asks_first;
         let latest_start = Some(if asks_first { BootInstant::now() } else { began });
-        let reading = ReplyCertainty::of(&reply, is_late, before.no_call_in_doubt());
+        let reading = ReplyCertainty::of(&reply, refusal_is_trusted, before.no_call_in_doubt());
         if reading == ReplyCertainty::InDoubt {
             self.record_call_in_doubt(latest_start);
         }

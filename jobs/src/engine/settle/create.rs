@@ -142,7 +142,7 @@ impl CreationWorker<'_, '_> {
             Lookup::NotFound => {
                 self.attempt.accepted.is_looked_up = true;
                 self.absent = began.absence_is_certain(self.timing);
-                Continue(began.after_not_found_or_suspect(
+                Continue(began.after_not_found_or_doubted(
                     self.is_doubted,
                     self.trigger_if_wanted,
                     self.timing,
@@ -289,7 +289,7 @@ impl CreationWorker<'_, '_> {
                 // The supplier may be rejecting a reference that it knows: it responded to a reuse
                 // with 5xx, or only a cached lookup says that the hold is gone.
                 if (used_before && is_5xx) || why == Fault::Outdated {
-                    self.mark_reference_suspect().await;
+                    self.mark_reference_doubted().await;
                 }
                 self.back_off_or_stop().await
             }
@@ -298,7 +298,7 @@ impl CreationWorker<'_, '_> {
 
     /// In a system with holds and lookups, marks the current reference as doubted, so that no
     /// worker books under it again.
-    async fn mark_reference_suspect(&mut self) {
+    async fn mark_reference_doubted(&mut self) {
         let attempt = &*self.attempt;
         if may_reject_used_reference(attempt) {
             self.is_doubted = true;

@@ -274,7 +274,7 @@ impl KeySituation {
     /// That call may also have booked, so the replacement waits for the in-flight window.
     #[doc(hidden)]
     #[must_use]
-    pub fn after_not_found_or_suspect(
+    pub fn after_not_found_or_doubted(
         &self,
         is_doubted: bool,
         trigger: Trigger,

@@ -56,7 +56,7 @@ enum Arguments {
         #[arg(long, conflicts_with_all = ["reserved_by", "reservation"])]
         undated_by_creation: bool,
         #[command(flatten)]
-        action: Action,
+        reason_and_dry_run: Action,
     },
 }
 
@@ -76,11 +76,11 @@ impl FromArgMatches for PersonCommand {
             ended_before,
             older_than,
             undated_by_creation,
-            action,
+            reason_and_dry_run,
         } = Arguments::from_arg_matches(matches)?;
         let when = ended_before.map(EndCutoff::By).or(older_than.map(EndCutoff::Ago));
         let ended = when.map(|when| ErasureByAge { when, undated_by_creation });
-        Ok(Self::Erase { reserved_by, reservation, action: Action { ended, ..action } })
+        Ok(Self::Erase { reserved_by, reservation, action: Action { ended, ..reason_and_dry_run } })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {

@@ -271,7 +271,7 @@ fn format_detail(
     ReservationDetail {
         now: AccountReservation { account, reservation: one, .. },
         history,
-        values_missing,
+        history_lacks_values,
         ..
     }: &ReservationDetail,
 ) -> String {
@@ -305,7 +305,7 @@ fn format_detail(
         let more = more.collect::<Vec<_>>().join("; ");
         vec![format_time(step.at), step.what.clone(), step.result.clone(), more]
     });
-    let missing = values_missing.map_or("", |_| "\nsome earlier values were not kept\n");
+    let missing = history_lacks_values.map_or("", |_| "\nsome earlier values were not kept\n");
     format!("{}\n{}{missing}", align_columns(facts.collect()), align_columns(steps.collect()))
 }
 
