@@ -72,6 +72,43 @@ tests:
         alertname: ReservationReleaseJobFails
         exp_alerts: [{ exp_labels: { severity: page }, exp_annotations: { summary: No run of the release job succeeds } }]
 
+  - name: only the cleanup has run
+    interval: 15s
+    input_series:
+      - { series: 'reservation_api_database_reading_age_seconds', values: "1x80" }
+      - { series: 'reservation_api_job_last_success_age_seconds{job="reservation-api",exported_job="delete-expired-keys",scheduled_job="delete-expired-keys"}', values: "5x80" }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: ReservationReleaseJobFails
+        exp_alerts: [{ exp_labels: { severity: page }, exp_annotations: { summary: No run of the release job succeeds } }]
+
+  - name: only the release job has run
+    interval: 15s
+    input_series:
+      - { series: 'reservation_api_database_reading_age_seconds', values: "1x80" }
+      - { series: 'reservation_api_job_last_success_age_seconds{job="reservation-api",exported_job="release-stale-leases",scheduled_job="release-stale-leases"}', values: "5x80" }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: ReservationReleaseJobFails }
+
+  - name: the first requests that cannot be stored begin a series
+    interval: 15s
+    input_series:
+      - { series: 'reservation_api_replays_from_memory_total{instance="a"}', values: "0x80" }
+      - { series: 'reservation_api_http_answers_total{instance="a",code="storage-unavailable"}', values: "_x40 30x40" }
+    alert_rule_test:
+      - eval_time: 11m30s
+        alertname: ReservationRequestsNotStored
+        exp_alerts: [{ exp_labels: { severity: page }, exp_annotations: { summary: Requests are refused because they cannot be stored } }]
+      - { eval_time: 13m, alertname: ReservationRequestsNotStored }
+
+  - name: a new Prometheus finds old refusals
+    interval: 15s
+    input_series:
+      - { series: 'reservation_api_replays_from_memory_total{instance="a"}', values: "_x40 0x40" }
+      - { series: 'reservation_api_http_answers_total{instance="a",code="storage-unavailable"}', values: "_x40 30x40" }
+    alert_rule_test:
+      - { eval_time: 11m30s, alertname: ReservationRequestsNotStored }
+
   - name: an outage outlasts the promise of a 202
     interval: 15s
     input_series:

@@ -53,7 +53,13 @@ groups:
         annotations: { summary: "{{ $labels.instance }} cannot read its database" }
 
       - alert: ReservationRequestsNotStored
-        expr: sum(rate(reservation_api_http_answers_total{code="storage-unavailable"}[2m])) > 0
+        # Such a series begins with its first refusal, which `rate` misses. So a new series of a known process counts too.
+        expr: >
+          sum(rate(reservation_api_http_answers_total{code="storage-unavailable"}[2m])) > 0
+          or count(
+            (reservation_api_http_answers_total{code="storage-unavailable"} unless reservation_api_http_answers_total offset 2m)
+            and on (job, instance) reservation_api_replays_from_memory_total offset 2m
+          )
         for: 1m
         labels: { severity: page }
         annotations: { summary: Requests are refused because they cannot be stored }
@@ -90,10 +96,11 @@ groups:
         annotations: { summary: "Keys wait for a worker, so the release job does not run or does not keep up" }
 
       - alert: ReservationReleaseJobFails
-        # Absent if the job has never run.
+        # The series is absent until the job first succeeds. `count` drops the label that `absent` adds.
         expr: >
           min(reservation_api_job_last_success_age_seconds{scheduled_job="release-stale-leases"}) > 60
-          or absent(reservation_api_job_last_success_age_seconds) and on() count(reservation_api_database_reading_age_seconds) > 0
+          or count(absent(reservation_api_job_last_success_age_seconds{scheduled_job="release-stale-leases"}))
+          and on() count(reservation_api_database_reading_age_seconds) > 0
         for: 2m
         labels: { severity: page }
         annotations: { summary: No run of the release job succeeds }
@@ -111,6 +118,7 @@ groups:
         annotations: { summary: "A shop has cancelled an order, but its booking stands" }
 
       - alert: ReservationWebhookFailing
+        # It cannot fire if cron runs the webhook job, because nothing scrapes that process. The next rule still works.
         expr: >
           sum(rate(reservation_api_webhook_calls_total{result="failed"}[5m]))
           / sum(rate(reservation_api_webhook_calls_total[5m])) > 0.5

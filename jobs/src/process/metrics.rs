@@ -7,6 +7,7 @@ use std::time::Duration;
 use entity::database::StoreError;
 use entity::key::Operation;
 use entity::lifecycle::{Backlog, Keys};
+use entity::tables::call_log_words::EntryKind;
 use entity::tables::job_run::{self, LastSuccess};
 use entity::tables::{broken_promise, standing_booking, webhook};
 use prometheus_client::encoding::EncodeLabelSet;
@@ -29,6 +30,17 @@ pub use self::DurationHistograms as Seconds;
 const DATABASE_READ_TIMEOUT: Duration = Duration::from_secs(1);
 /// A request that has not reported its pause for this long waits no more.
 const BLOCKED_REPORT_TTL_MS: i64 = 3000;
+
+const USUAL_WRITE_RESULTS: &[&str] =
+    &["done", "refused", "no connection", "not accepted", "busy", "unknown"];
+/// Each kind of call with its usual results, which include every result that an alert selects.
+const USUAL_CALL_RESULTS: [(EntryKind, &[&str]); 5] = [
+    (EntryKind::Book, USUAL_WRITE_RESULTS),
+    (EntryKind::Confirm, USUAL_WRITE_RESULTS),
+    (EntryKind::Change, USUAL_WRITE_RESULTS),
+    (EntryKind::Cancel, USUAL_WRITE_RESULTS),
+    (EntryKind::LookUp, &["found", "not found", "unknown"]),
+];
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct AttemptLabels {
@@ -94,7 +106,8 @@ impl Default for Metrics {
             blocked_accepted: Arc::default(),
             limiter: None,
         };
-        // A rate needs a value before the first event.
+        // Prometheus sees no increase in a series that begins at 1. So these series begin at 0, or
+        // an alert would miss its first event.
         for outcome in ["completed", "pending"] {
             drop(metrics.attempts.get_or_create(&AttemptLabels {
                 operation: Operation::Create.as_str(),
@@ -102,10 +115,13 @@ impl Default for Metrics {
                 trigger: "request",
             }));
         }
-        for result in ["done", "refused", "no connection", "not accepted", "busy", "unknown"] {
-            drop(metrics.calls.get_or_create(&CallLabels { call: "book", result }));
+        for (kind, results) in USUAL_CALL_RESULTS {
+            let call = kind.as_str();
+            for &result in results {
+                drop(metrics.calls.get_or_create(&CallLabels { call, result }));
+            }
+            drop(metrics.call_seconds.get_or_create(&CallLabel { call }));
         }
-        drop(metrics.call_seconds.get_or_create(&CallLabel { call: "book" }));
         for result in ["booked", "not booked", "inconclusive"] {
             drop(metrics.final_checks.get_or_create(&[("result", result.to_owned())]));
         }
@@ -194,9 +210,9 @@ pub struct Exposition {
     /// The last reading, for scrapes while the database is away.
     last: Arc<Mutex<Option<(BootInstant, DatabaseGauges)>>>,
     started: BootInstant,
-    /// By how much the database's clock was ahead of the time since the start, at the first
-    /// reading.
-    first_lead_ms: Arc<OnceLock<i64>>,
+    /// The clock offset between the database and this process's steady clock, at the first
+    /// reading. A later change of the offset is a jump of the database's clock.
+    first_offset_ms: Arc<OnceLock<i64>>,
 }
 
 impl Exposition {
@@ -207,7 +223,7 @@ impl Exposition {
             metrics,
             last: Arc::default(),
             started: BootInstant::now(),
-            first_lead_ms: Arc::default(),
+            first_offset_ms: Arc::default(),
         }
     }
 
@@ -247,8 +263,8 @@ impl Exposition {
         let began = BootInstant::now();
         if let Ok(Ok(Ok(mut reading))) = tokio::time::timeout(DATABASE_READ_TIMEOUT, reading).await
         {
-            let lead_ms = reading.backlog.now_ms - self.started.elapsed_ms();
-            reading.clock_jump_ms = lead_ms - self.first_lead_ms.get_or_init(|| lead_ms);
+            let offset_ms = reading.backlog.now_ms - self.started.elapsed_ms();
+            reading.clock_jump_ms = offset_ms - self.first_offset_ms.get_or_init(|| offset_ms);
             *self.last.lock().unwrap_or_else(PoisonError::into_inner) = Some((began, reading));
         }
     }

@@ -16,6 +16,9 @@ tests!("needs promtool": both [
     a_receiver_of_events_fails,
     the_booking_system_is_down,
     the_booking_system_rejects_us,
+    the_first_cancellation_is_rejected,
+    a_receiver_of_events_fails_under_cron,
+    only_the_cleanup_runs,
     a_202_is_at_risk_and_then_given_up,
     a_spike_of_202s_risks_no_accepted_request,
 ] postgres [
@@ -161,6 +164,22 @@ async fn the_booking_system_rejects_us(case: &Case) {
         .expect_alert(case, "ReservationBookingSystemRejectsUs");
 }
 
+/// One call is enough, although the process has never sent a cancellation before.
+async fn the_first_cancellation_is_rejected(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let order = json!({"client_reference": "order-1"});
+    service.post(&case.key(), &changed(&case.body(), order.clone())).await.expect_created();
+    let mut scrapes = Scrapes::new();
+    for _ in 0..HEALTHY {
+        scrapes.take(&service).await;
+    }
+    upstream.on_change([vec![Status(403)]]);
+    let refused = service.request("POST", "/reservations/cancel").json(&order).await;
+    refused.expect_problem(502, "booking-system-misconfigured");
+    scrapes.take(&service).await;
+    scrapes.expect_alert(case, "ReservationBookingSystemRejectsUs");
+}
+
 async fn a_202_is_at_risk_and_then_given_up(case: &Case) {
     case.use_short_timeouts();
     let upstream = case.upstream_with(false, true).await;
@@ -271,6 +290,15 @@ async fn keys_are_stuck(case: &Case) {
     scrapes.expect_alert(case, "ReservationReleaseJobFails");
 }
 
+/// The line of the release job is missing in the crontab.
+async fn only_the_cleanup_runs(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    case.jobs(&upstream).arguments(["--once", "--job", "cleanup"]).run().await.expect_success();
+    let scrapes = play(case, &service, async || {}, async || {}).await;
+    scrapes.expect_alert(case, "ReservationReleaseJobFails");
+}
+
 async fn outcomes_stay_unknown(case: &Case) {
     case.use_short_timeouts();
     let upstream = case.upstream().await;
@@ -327,6 +355,26 @@ async fn a_receiver_of_events_fails(case: &Case) {
         eventually("the event has failed", async || (failed().await > before).then_some(())).await;
     };
     play(case, &service, begin, step).await.expect_alert(case, "ReservationWebhookFailing");
+}
+
+/// Nothing scrapes the process that calls the receiver, so only the database shows the failure.
+async fn a_receiver_of_events_fails_under_cron(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let nobody = format!("http://127.0.0.1:{}/", free_port());
+    let begin = async || {
+        let create = ["webhook", "create", "--account", "local", &nobody];
+        case.program("api").arguments(create).run().await.expect_success();
+        service.post(&case.key(), &case.body()).await.expect_created();
+        case.jobs(&upstream).arguments(["--once", "--job", "webhooks"]).run().await;
+        let attempts = "SELECT max(attempts) AS n FROM webhook_event";
+        assert_eq!(case.database.number(attempts).await, 1);
+        let aged = "UPDATE webhook_event SET created_at_ms = created_at_ms - 3700000";
+        case.database.execute(aged).await;
+    };
+    let scrapes = play(case, &service, begin, async || {}).await;
+    scrapes.expect_at_the_end(case, "ReservationWebhookFailing", 0);
+    scrapes.expect_alert(case, "ReservationWebhookLate");
 }
 
 /// A function of our own takes the place of PostgreSQL's clock.

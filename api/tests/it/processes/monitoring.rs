@@ -8,6 +8,7 @@ use std::path::Path;
 tests!(
     both [a_scrape_answers_while_the_database_is_away] sqlite [
         every_metric_is_explained_and_every_name_exists: "needs Linux",
+        failures_of_every_call_are_counted_from_zero,
         prometheus_finds_what_the_rules_need: "needs Prometheus",
     ]
 );
@@ -86,6 +87,22 @@ fn expect_labels(query: &str, legend: &str, samples: &str) {
         .any(|word| query.contains(&format!("{word}(")) || query.contains(&format!("{word} by")));
     let kept = if is_aggregated { grouped } else { served };
     assert!(labels(legend, "{{", '}').is_subset(&kept), "{query} has no label for {legend}");
+}
+
+/// Prometheus sees no increase in a series that begins at 1.
+async fn failures_of_every_call_are_counted_from_zero(case: &Case) {
+    let (_, service) = case.start_service().await;
+    let text = service.get("/metrics").await.text();
+    let expect_zero =
+        |series: &str| assert!(text.contains(&format!("{PREFIX}{series} 0\n")), "{series}");
+    for call in ["book", "confirm", "change", "cancel"] {
+        for result in ["not accepted", "unknown", "no connection", "busy"] {
+            expect_zero(&format!("booking_calls_total{{call=\"{call}\",result=\"{result}\"}}"));
+        }
+        expect_zero(&format!("booking_call_seconds_count{{call=\"{call}\"}}"));
+    }
+    expect_zero("booking_calls_total{call=\"look up\",result=\"unknown\"}");
+    expect_zero("webhook_calls_total{result=\"failed\"}");
 }
 
 async fn a_scrape_answers_while_the_database_is_away(case: &Case) {
