@@ -203,6 +203,15 @@ def text_502_after(x: Exchange) -> None:
     text_502(x)
 
 
+def text_404(x: Exchange) -> None:
+    x.respond(404, {"Content-Type": TEXT}, b"404 page not found\n")
+
+
+def json_404(x: Exchange) -> None:
+    """A gateway's error, with a field that our problems have too."""
+    x.respond(404, {"Content-Type": "application/json"}, b'{"code": 404, "message": "no route matched"}')
+
+
 def html_503_with_date(x: Exchange) -> None:
     after = formatdate(time.time() + x.server.ahead + 2, usegmt=True)
     x.respond(503, {"Content-Type": "text/html", "Retry-After": after}, b"<h1>Maintenance</h1>")

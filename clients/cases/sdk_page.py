@@ -29,20 +29,35 @@ def follow(language: str, service: Service, folder: Path) -> None:
     done = shell(generate.replace(PRINTED_URL, service.url), folder)
     assert done.returncode == 0, done
 
-    def run(*faults: p.Fault) -> tuple[subprocess.CompletedProcess[str], list[p.Seen]]:
+    *compile_, _, _, start = run_twice.splitlines()
+
+    def run(*faults: p.Fault, script: str = run_twice) -> tuple[subprocess.CompletedProcess[str], list[p.Seen]]:
         with p.Proxy(service.port, list(faults)) as proxy:
             (folder / name).write_text(program.replace(PRINTED_URL, proxy.url))
-            return shell(run_twice, folder), proxy.seen
+            return shell(script, folder), proxy.seen
 
     running = p.problem(409, "key-in-progress", "same_key", RETRY_AFTER)
-    done, seen = run(running, p.cut_after, p.problem(409, "outcome-unknown", "ask"), p.text_502, p.html_200, p.empty_201)
+    unknown = p.problem(409, "outcome-unknown", "ask")
+    done, seen = run(running, p.cut_after, unknown, p.text_502, p.text_404, p.json_404, p.html_200, p.empty_201)
     booked = [event["booking"]["reference"] for event in service.events("booked")]
     assert len(booked) == 1 and done.stdout == f"confirmed {booked[0]}\n" * 2, (booked, done)
     assert seen[1].at - seen[0].at >= RETRY_AFTER, f"{language} ignores Retry-After"
 
     done, seen = run(p.problem(422, "booking-rejected", "never"))
     assert done.returncode != 0 and "booking-rejected" in done.stderr and len(seen) == 1, done
-    print(f"{language}: the page's program waits, books once, and stops at a refusal", flush=True)
+
+    # Without its argument, every run would share one key, and so one booking.
+    done, seen = run(script="\n".join([*compile_, start.removesuffix(' "$key"')]))
+    assert done.returncode != 0 and "usage" in done.stderr and not seen, ([each.key for each in seen], done)
+
+    # The request books, but the program gives up. Its advice must name the limit, and lead to that booking.
+    with_key = "\n".join([*compile_, "key=a-key-that-was-saved", start])
+    done, _ = run(p.then(p.forward_only, p.problem(503, "outcome-pending", "same_key", 181)), script=with_key)
+    assert done.returncode != 0 and "KEY_RETENTION" in done.stderr and "book twice" in done.stderr, done
+    done, _ = run(script=with_key)
+    booked = [event["booking"]["reference"] for event in service.events("booked")]
+    assert len(booked) == 2 and done.stdout == f"confirmed {booked[1]}\n", (booked, done)
+    print(f"{language}: the page's program needs a key, waits, books once, and stops at a refusal or its deadline", flush=True)
 
 
 def generate_with_pipx(folder: Path) -> None:

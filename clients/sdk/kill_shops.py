@@ -96,6 +96,7 @@ class Shop:
         self.order(number, ".cancel")
 
     def is_idle(self) -> bool:
+        assert all(worker.poll() is None for worker in self._workers), f"a worker of {self._language} ended by itself"
         return not any(self._orders.iterdir())
 
     def outcomes(self) -> list[list[str]]:

@@ -13,8 +13,10 @@ import sys
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from pathlib import Path
 
+import httpx
 from run import BUILD, CLIENTS, DOCUMENT, HERE, TOKEN, openapi_generator, run
 
 sys.path.insert(0, str(CLIENTS / "cases"))
@@ -25,6 +27,8 @@ from service import Service, target  # noqa: E402
 Command = list[str | Path]
 #: Longer than any pause of a loop that has no Retry-After.
 RETRY_AFTER = 3
+#: What a loop says if it does not report a booking.
+CANCELLED, REFUSED, OPEN = "the order is cancelled", "the order was refused", "the order may be booked"
 ORVAL = "orval@7.13.2"
 
 
@@ -84,16 +88,41 @@ LOOPS: dict[str, tuple[Path, Callable[[Path], Command]]] = {
 }
 
 
-def check(name: str, service: Service) -> None:
-    source, prepare = LOOPS[name]
-    command = prepare(source)
+@dataclass(frozen=True)
+class Loop:
+    """A loop with an order of its own."""
 
-    def book(number: str, *faults: p.Fault, seconds: int = 100) -> tuple[subprocess.CompletedProcess[str], int]:
-        with p.Proxy(service.port, list(faults)) as proxy:
-            arguments = [*command, proxy.url, TOKEN, number, str(seconds)]
+    command: Command
+    service: Service
+    number: str
+
+    def book(self, *faults: p.Fault, seconds: int = 100) -> tuple[subprocess.CompletedProcess[str], int]:
+        """Also returns the number of requests."""
+        with p.Proxy(self.service.port, list(faults)) as proxy:
+            arguments = [*self.command, proxy.url, TOKEN, self.number, str(seconds)]
             done = subprocess.run(arguments, capture_output=True, text=True, timeout=120)
             return done, len(proxy.seen)
 
+    def send(self, action: str, **fields: str | int) -> None:
+        """Books or cancels the order without the loop."""
+        url, headers = f"{self.service.url}/reservations/{action}", {"Authorization": f"Bearer {TOKEN}"}
+        httpx.post(url, json={"client_reference": self.number, **fields}, headers=headers, trust_env=False, timeout=60).raise_for_status()
+
+    def expect_booked(self, *faults: p.Fault) -> None:
+        """The loop must outlast every fault, and print the only booking."""
+        done, requests = self.book(*faults)
+        booked = [booking["reference"] for booking in self.service.bookings(self.number)]
+        assert (done.returncode, booked, requests) == (0, [done.stdout.strip()], len(faults) + 1), (booked, requests, done)
+
+    def expect_stop(self, outcome: str, *faults: p.Fault, requests: int = 1, bookings: int, seconds: int = 100) -> None:
+        """The loop must fail, and report this outcome alone."""
+        done, sent = self.book(*faults, seconds=seconds)
+        said = {each for each in [CANCELLED, REFUSED, OPEN] if each in done.stderr}
+        assert done.returncode != 0 and not done.stdout and said == {outcome}, (said, done)
+        assert (sent, len(self.service.bookings(self.number))) == (requests, bookings), (sent, done)
+
+
+def waits_and_books_once(loop: Loop) -> None:
     times: list[float] = []
 
     def timed(fault: p.Fault) -> p.Fault:
@@ -101,26 +130,83 @@ def check(name: str, service: Service) -> None:
 
     busy = timed(p.problem(503, "booking-system-busy", "same_key", RETRY_AFTER))
     running = timed(p.problem(409, "key-in-progress", "same_key", RETRY_AFTER))
-    done, _ = book(name, busy, running, timed(p.text_502), p.html_200, p.empty_201, p.cut_after)
-    booked = [booking["reference"] for booking in service.bookings(name)]
-    assert done.returncode == 0 and booked == [done.stdout.strip()], (name, booked, done)
-    assert min(times[1] - times[0], times[2] - times[1]) >= RETRY_AFTER, f"{name} did not wait"
+    loop.expect_booked(busy, running, timed(p.text_502), p.html_200, p.empty_201, p.cut_after)
+    assert min(times[1] - times[0], times[2] - times[1]) >= RETRY_AFTER, "it did not wait"
 
-    for status, code in [(400, "request-invalid"), (422, "booking-rejected")]:
-        done, requests = book("refused", p.problem(status, code, "never"))
-        assert done.returncode != 0 and requests == 1, f"{name} did not stop at {status}: {done}"
 
-    done, _ = book("late", *[busy] * 10, seconds=1)
-    assert done.returncode != 0 and "may be booked" in done.stderr, f"{name} has no deadline: {done}"
-    print(f"{name}: waits, books once, and stops at a refusal or its deadline", flush=True)
+def retries_after_a_gateways_404(loop: Loop) -> None:
+    loop.expect_booked(p.cut_after, p.text_404, p.json_404, p.respond_with(400, None))
+
+
+def retries_after_a_202(loop: Loop) -> None:
+    def accepted(x: p.Exchange) -> None:
+        _, headers, content = x.forward()
+        x.respond(202, headers, json.dumps(json.loads(content) | {"status": "pending"}).encode())
+
+    loop.expect_booked(accepted)
+
+
+def reports_a_cancelled_order(loop: Loop) -> None:
+    def cancel(_: p.Exchange) -> None:
+        loop.send("cancel")
+
+    loop.expect_stop(CANCELLED, p.then(p.forward_only, p.then(cancel, p.cut_before)), requests=2, bookings=1)
+    assert not loop.service.standing(loop.number)
+
+
+def reports_a_refusal(loop: Loop) -> None:
+    loop.send("cancel")
+    loop.expect_stop(REFUSED, bookings=0)
+
+
+def keeps_the_order_open_if_its_token_is_refused(loop: Loop) -> None:
+    loop.expect_stop(OPEN, p.cut_after, p.problem(401, "unauthenticated", "corrected"), requests=2, bookings=1)
+    loop.expect_booked()
+
+
+def keeps_the_order_open_if_it_has_other_values(loop: Loop) -> None:
+    loop.send("ensure", item_code="ROOM", quantity=2, reserved_by=loop.number)
+    loop.expect_stop(OPEN, bookings=1)
+
+
+def keeps_the_order_open_at_the_deadline(loop: Loop) -> None:
+    pending = p.then(p.forward_only, p.problem(503, "outcome-pending", "same_key", 2 * RETRY_AFTER))
+    loop.expect_stop(OPEN, pending, bookings=1, seconds=2 * RETRY_AFTER - 1)
+    loop.expect_booked()
+
+
+HISTORIES = [
+    waits_and_books_once,
+    retries_after_a_gateways_404,
+    retries_after_a_202,
+    reports_a_cancelled_order,
+    reports_a_refusal,
+    keeps_the_order_open_if_its_token_is_refused,
+    keeps_the_order_open_if_it_has_other_values,
+    keeps_the_order_open_at_the_deadline,
+]
+
+
+def check(name: str, service: Service) -> int:
+    """Returns the number of histories that failed."""
+    source, prepare = LOOPS[name]
+    command = prepare(source)
+    with ThreadPoolExecutor(3) as pool:  # the loops mostly wait
+        results = {each.__name__: pool.submit(each, Loop(command, service, f"{name} {each.__name__}")) for each in HISTORIES}
+    failures = {history: error for history, result in results.items() if (error := result.exception())}
+    for history, error in failures.items():
+        print(f"--- {history} [{name}]\n{error!r}", flush=True)
+    print(f"{name}: {len(HISTORIES) - len(failures)} of {len(HISTORIES)} histories", flush=True)
+    return len(failures)
 
 
 def main() -> None:
     os.environ["JAVA_TOOL_OPTIONS"] = "-XX:TieredStopAtLevel=1"
     chosen = sys.argv[1:] or list(LOOPS)
     with Service(API_TOKENS=f"acme:{TOKEN}") as service, ThreadPoolExecutor(4) as pool:
-        list(pool.map(lambda name: check(name, service), chosen))
-    print(f"{len(chosen)} passed, 0 failed")
+        failed = sum(pool.map(lambda name: check(name, service), chosen))
+    print(f"{len(chosen) * len(HISTORIES) - failed} passed, {failed} failed")
+    sys.exit(bool(failed))
 
 
 if __name__ == "__main__":

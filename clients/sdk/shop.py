@@ -13,6 +13,11 @@ from reservation_api_client.api.reservations import cancel_order, ensure_reserva
 from reservation_api_client.models import CancelOrder, EnsureReservation, Problem, Reservation
 
 client = AuthenticatedClient(base_url=sys.argv[1], token=sys.argv[2], timeout=httpx.Timeout(40))
+NO_READABLE_RESPONSE = (httpx.HTTPError, KeyError, TypeError, ValueError)
+
+
+def is_refusal(parsed: object) -> bool:
+    return isinstance(parsed, Problem) and parsed.code.value == "booking-rejected"
 
 
 def book(number: str, item: str) -> str | None:
@@ -23,20 +28,25 @@ def book(number: str, item: str) -> str | None:
     order = EnsureReservation(item_code=item, quantity=1, reserved_by=number, client_reference=number)
     try:
         response = ensure_reservation.sync_detailed(client=client, body=order)
-    except (httpx.HTTPError, ValueError):  # no response, or one that the SDK cannot read
+    except NO_READABLE_RESPONSE:
         return None
     if response.status_code in (200, 201) and isinstance(response.parsed, Reservation):
         return "200 cancelled" if response.parsed.status.value == "cancelled" else f"{response.status_code} {response.parsed.id}"
-    return "422 refused" if isinstance(response.parsed, Problem) and response.parsed.code.value == "booking-rejected" else None
+    return "422 refused" if is_refusal(response.parsed) else None
 
 
 def cancel(number: str) -> str | None:
-    """Returns nothing if the shop has to ask again."""
+    """Returns the response's status and the outcome: "cancelled", or "stays-booked" if the booking system refuses.
+
+    Returns nothing if the shop has to ask again.
+    """
     try:
         response = cancel_order.sync_detailed(client=client, body=CancelOrder(client_reference=number))
-    except (httpx.HTTPError, ValueError):
+    except NO_READABLE_RESPONSE:
         return None
-    return "204 cancelled" if response.status_code == 204 else None
+    if response.status_code == 204:
+        return "204 cancelled"
+    return "422 stays-booked" if is_refusal(response.parsed) else None
 
 
 while True:

@@ -26,21 +26,31 @@ func book(client *sdk.APIClient, number string, item string) string {
 		}
 		return fmt.Sprintf("%d %s", response.StatusCode, reservation.Id)
 	}
-	var failed *sdk.GenericOpenAPIError
-	if errors.As(err, &failed) {
-		if problem, ok := failed.Model().(sdk.Problem); ok && problem.Code == "booking-rejected" {
-			return "422 refused"
-		}
+	if isRefusal(err) {
+		return "422 refused"
 	}
 	return ""
 }
 
+func isRefusal(err error) bool {
+	var failed *sdk.GenericOpenAPIError
+	if !errors.As(err, &failed) {
+		return false
+	}
+	problem, ok := failed.Model().(sdk.Problem)
+	return ok && problem.Code == "booking-rejected"
+}
+
+// Returns the response's status and the outcome: "cancelled", or "stays-booked" if the booking system refuses.
 // Returns "" if the shop has to ask again.
 func cancel(client *sdk.APIClient, number string) string {
 	request := client.ReservationsAPI.CancelOrder(context.Background())
 	response, err := request.CancelOrder(sdk.CancelOrder{ClientReference: number}).Execute()
 	if err == nil && response.StatusCode == 204 {
 		return "204 cancelled"
+	}
+	if isRefusal(err) {
+		return "422 stays-booked"
 	}
 	return ""
 }

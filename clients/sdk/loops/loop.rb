@@ -1,4 +1,5 @@
 # The loop for `openapi-generator -g ruby`. ../loops.py runs it.
+require "json"
 require "openapi_client"
 
 url, token, number, seconds = ARGV
@@ -12,14 +13,43 @@ end
 
 def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
 
+# The order was booked and then cancelled. Its number never books again.
+class Cancelled < StandardError; end
+# The order was not booked. After any other error it stays open.
+class Refused < StandardError; end
+
+# Returns the reservation or the body of an error, the status and the headers.
+def attempt(order)
+  OpenapiClient::ReservationsApi.new.ensure_reservation_with_http_info(order)
+rescue OpenapiClient::ApiError => error
+  [error.response_body, error.code, error.response_headers]
+rescue StandardError # an unreadable response
+  []
+end
+
+# An error without our problem body comes from a gateway, and says nothing about the order.
+def stop_if_final(body)
+  case JSON.parse(body, symbolize_names: true)
+  in { code: "booking-rejected", detail: }
+    raise Refused, "the order was refused: #{detail}"
+  in { code:, detail:, retry: "never" | "corrected" | "new_key" }
+    raise "the order may be booked, so keep it open: #{code}: #{detail}"
+  else nil
+  end
+rescue JSON::ParserError
+  nil
+end
+
 def ensure_order(order, deadline)
-  found = OpenapiClient::ReservationsApi.new.ensure_reservation(order)
-  found or raise OpenapiClient::ApiError, "no reservation in the response"
-rescue StandardError => error # also no response, or an unreadable one
-  status, headers = error.code, error.response_headers if error.is_a?(OpenapiClient::ApiError)
-  raise if (400..499).cover?(status) && ![408, 409, 429].include?(status)
-  sleep [headers&.[]("Retry-After").to_i, 1].max * rand(1.0..1.5)
-  retry if now < deadline
+  while now < deadline
+    found, status, headers = attempt(order)
+    if found.is_a?(OpenapiClient::Reservation) && [200, 201].include?(status)
+      raise Cancelled, "the order is cancelled" if found.status == "cancelled"
+      return found
+    end
+    stop_if_final(found) if found.is_a?(String)
+    sleep [headers&.[]("Retry-After").to_i, 1].max * rand(1.0..1.5)
+  end
   raise "the order may be booked: send it again later, or cancel it"
 end
 

@@ -1,8 +1,10 @@
 """The loop for openapi-python-client. ../loops.py runs it."""
 
+import json
 import random
 import sys
 import time
+from contextlib import suppress
 
 import httpx
 from reservation_api_client import AuthenticatedClient
@@ -15,17 +17,38 @@ options = {"event_hooks": {"response": [httpx.Response.read, httpx.Response.rais
 client = AuthenticatedClient(url, token, timeout=httpx.Timeout(40), httpx_args=options)
 
 
+class Cancelled(Exception):
+    """The order was booked and then cancelled. Its number never books again."""
+
+
+class Refused(Exception):
+    """The order was not booked. After any other error it stays open."""
+
+
+def stop_if_final(body: bytes) -> None:
+    """An error without our problem body comes from a gateway, and says nothing about the order."""
+    match json.loads(body):
+        case {"code": "booking-rejected", "detail": detail}:
+            raise Refused(f"the order was refused: {detail}")
+        case {"code": code, "detail": detail, "retry": "never" | "corrected" | "new_key"}:
+            raise RuntimeError(f"the order may be booked, so keep it open: {code}: {detail}")
+
+
 def ensure(order: EnsureReservation, deadline: float) -> Reservation:
     while time.monotonic() < deadline:
         wait = ""
         try:
-            if isinstance(found := ensure_reservation.sync(client=client, body=order), Reservation):
-                return found
+            response = ensure_reservation.sync_detailed(client=client, body=order)
+            if response.status_code in (200, 201) and isinstance(response.parsed, Reservation):
+                if response.parsed.status.value == "cancelled":
+                    raise Cancelled("the order is cancelled")
+                return response.parsed
+            wait = response.headers.get("Retry-After", "")
         except httpx.HTTPStatusError as error:
-            if error.response.is_client_error and error.response.status_code not in (408, 409, 429):
-                raise
+            with suppress(ValueError):  # not JSON
+                stop_if_final(error.response.content)
             wait = error.response.headers.get("Retry-After", "")
-        except (httpx.RequestError, KeyError, ValueError):  # no response, or an unreadable one
+        except (httpx.RequestError, KeyError, TypeError, ValueError):  # no readable response
             pass
         time.sleep((int(wait) if wait.isdigit() else 1) * random.uniform(1, 1.5))
     raise TimeoutError("the order may be booked: send it again later, or cancel it")

@@ -1,8 +1,10 @@
 """The loop for `openapi-generator -g python`. ../loops.py runs it."""
 
+import json
 import random
 import sys
 import time
+from contextlib import suppress
 
 import urllib3
 from openapi_client import (
@@ -19,15 +21,36 @@ url, token, number, seconds = sys.argv[1:]
 api = ReservationsApi(ApiClient(Configuration(url, access_token=token, retries=0)))
 
 
+class Cancelled(Exception):
+    """The order was booked and then cancelled. Its number never books again."""
+
+
+class Refused(Exception):
+    """The order was not booked. After any other error it stays open."""
+
+
+def stop_if_final(body: str) -> None:
+    """An error without our problem body comes from a gateway, and says nothing about the order."""
+    match json.loads(body):
+        case {"code": "booking-rejected", "detail": detail}:
+            raise Refused(f"the order was refused: {detail}")
+        case {"code": code, "detail": detail, "retry": "never" | "corrected" | "new_key"}:
+            raise RuntimeError(f"the order may be booked, so keep it open: {code}: {detail}")
+
+
 def ensure(order: EnsureReservation, deadline: float) -> Reservation:
     while time.monotonic() < deadline:
         wait = ""
         try:
-            if found := api.ensure_reservation(order, _request_timeout=40):
-                return found
+            response = api.ensure_reservation_with_http_info(order, _request_timeout=40)
+            if response.status_code in (200, 201) and response.data:
+                if response.data.status == "cancelled":
+                    raise Cancelled("the order is cancelled")
+                return response.data
+            wait = (response.headers or {}).get("Retry-After", "")
         except ApiException as error:
-            if error.status in range(400, 500) and error.status not in (408, 409, 429):
-                raise
+            with suppress(ValueError):  # not JSON
+                stop_if_final(error.body or "")
             wait = (error.headers or {}).get("Retry-After", "")
         except (urllib3.exceptions.HTTPError, ValueError):  # no response, or an unreadable one
             pass

@@ -6,13 +6,29 @@ const [baseUrl = "", token = "", number = "", seconds = ""] = process.argv.slice
 
 const client = createClient<paths>({ baseUrl, headers: { Authorization: `Bearer ${token}` } });
 
+/** The order was booked and then cancelled. Its number never books again. */
+class Cancelled extends Error {}
+/** The order was not booked. After any other error it stays open. */
+class Refused extends Error {}
+
+/** An error without our problem body comes from a gateway, and says nothing about the order. */
+function stopIfFinal(body: unknown) {
+  const { code, detail, retry } = Object(body);
+  if (code === "booking-rejected") throw new Refused(`the order was refused: ${detail}`);
+  if (["never", "corrected", "new_key"].includes(retry)) {
+    throw new Error(`the order may be booked, so keep it open: ${code}: ${detail}`);
+  }
+}
+
 async function ensure(body: components["schemas"]["EnsureReservation"], deadline: number) {
   while (performance.now() < deadline) {
     const signal = AbortSignal.timeout(40_000);
     const result = await client.POST("/reservations/ensure", { body, signal }).catch(() => {});
-    if (result?.data?.id) return result.data;
-    const status = result?.response.status ?? 0;
-    if (status >= 400 && status < 500 && ![408, 409, 429].includes(status)) throw result?.error;
+    if (result?.data?.id && [200, 201].includes(result.response.status)) {
+      if (result.data.status === "cancelled") throw new Cancelled("the order is cancelled");
+      return result.data;
+    }
+    stopIfFinal(result?.error);
     const wait = Number(result?.response.headers.get("Retry-After")) || 1;
     await new Promise((wake) => setTimeout(wake, wait * (1000 + 500 * Math.random())));
   }

@@ -23,11 +23,15 @@ async function book(number: string, item_code: string): Promise<string | undefin
   return result?.error?.code === "booking-rejected" ? "422 refused" : undefined;
 }
 
-/** Returns nothing if the shop has to ask again. */
+/**
+ * Returns the response's status and the outcome: "cancelled", or "stays-booked" if the booking system refuses.
+ * Returns nothing if the shop has to ask again.
+ */
 async function cancel(client_reference: string): Promise<string | undefined> {
   const request = { body: { client_reference }, signal: AbortSignal.timeout(40_000) };
   const result = await client.POST("/reservations/cancel", request).catch(() => undefined);
-  return result?.response.status === 204 ? "204 cancelled" : undefined;
+  if (result?.response.status === 204) return "204 cancelled";
+  return result?.error?.code === "booking-rejected" ? "422 stays-booked" : undefined;
 }
 
 for (; ; await sleep(1000)) {

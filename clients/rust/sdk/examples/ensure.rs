@@ -2,27 +2,62 @@
 
 use std::time::Duration;
 
-use reservation_sdk::types::{EnsureReservation, Reservation};
+use futures_util::TryStreamExt as _;
+use reqwest::header::HeaderMap;
+use reservation_sdk::types::{
+    EnsureReservation, Problem, ProblemCode, Reservation, ReservationStatus, RetryAdvice,
+};
 use reservation_sdk::{ByteStream, Client, Error};
 
-async fn ensure(api: &Client, order: EnsureReservation) -> Result<Reservation, Error<ByteStream>> {
+enum Outcome {
+    Booked(Box<Reservation>),
+    /// The order was booked and then cancelled. Its number never books again.
+    Cancelled,
+    /// The order was not booked.
+    Refused(String),
+    /// The request or the token is wrong, but an earlier attempt may have booked.
+    Open(String),
+}
+
+async fn ensure(api: &Client, order: EnsureReservation) -> Outcome {
     loop {
-        let error = match api.ensure_reservation().body(order.clone()).send().await {
-            Ok(found) => return Ok(found.into_inner()),
-            Err(error) => error,
+        let (wait, body) = match api.ensure_reservation().body(order.clone()).send().await {
+            Ok(accepted) if accepted.status() == 202 => (retry_after(accepted.headers()), None),
+            Ok(found) => {
+                let reservation = found.into_inner();
+                return match reservation.status {
+                    ReservationStatus::Cancelled => Outcome::Cancelled,
+                    _ => Outcome::Booked(Box::new(reservation)),
+                };
+            }
+            Err(Error::ErrorResponse(it)) => (retry_after(it.headers()), Some(it.into_inner())),
+            Err(Error::UnexpectedResponse(it)) => {
+                (retry_after(it.headers()), Some(ByteStream::new(Box::pin(it.bytes_stream()))))
+            }
+            Err(Error::InvalidRequest(reason)) => return Outcome::Open(reason),
+            Err(_) => (Duration::from_secs(1), None), // no response, or an unreadable one
         };
-        let (status, after) = match &error {
-            Error::ErrorResponse(it) => (it.status().as_u16(), it.headers().get("retry-after")),
-            Error::UnexpectedResponse(it) => (it.status().into(), it.headers().get("retry-after")),
-            Error::InvalidRequest(_) => return Err(error),
-            _ => (0, None), // no response, or an unreadable one
-        };
-        if status / 100 == 4 && ![408, 409, 429].contains(&status) {
-            return Err(error);
+        if let Some(outcome) = final_outcome(body).await {
+            return outcome;
         }
-        let wait = after.and_then(|it| it.to_str().ok()?.parse().ok()).unwrap_or(1);
-        tokio::time::sleep(Duration::from_secs(wait).mul_f64(1.0 + fastrand::f64() / 2.0)).await;
+        tokio::time::sleep(wait.mul_f64(1.0 + fastrand::f64() / 2.0)).await;
     }
+}
+
+/// An error without our problem body comes from a gateway, and says nothing about the order.
+async fn final_outcome(body: Option<ByteStream>) -> Option<Outcome> {
+    let bytes = body?.into_inner().map_ok(|chunk| chunk.to_vec()).try_concat().await.ok()?;
+    let Problem { code, detail, retry, .. } = serde_json::from_slice(&bytes).ok()?;
+    match (code, retry) {
+        (ProblemCode::BookingRejected, _) => Some(Outcome::Refused(detail)),
+        (_, RetryAdvice::SameKey | RetryAdvice::Ask) => None,
+        _ => Some(Outcome::Open(format!("{code}: {detail}"))),
+    }
+}
+
+fn retry_after(headers: &HeaderMap) -> Duration {
+    let seconds = headers.get("retry-after").and_then(|it| it.to_str().ok()?.parse().ok());
+    Duration::from_secs(seconds.unwrap_or(1))
 }
 
 #[tokio::main(flavor = "current_thread")]
@@ -37,9 +72,16 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         "item_code": "ROOM", "quantity": 1, "reserved_by": number, "client_reference": number
     });
     let booking = ensure(&api, serde_json::from_value(order)?);
-    let found = tokio::time::timeout(Duration::from_secs(seconds.parse()?), booking).await;
-    let found = found.or(Err("the order may be booked: send it again later, or cancel it"))?;
-    let reservation = found.map_err(|error| format!("{:?}", error.status()))?;
-    println!("{}", reservation.id.as_str());
-    Ok(())
+    let outcome = tokio::time::timeout(Duration::from_secs(seconds.parse()?), booking).await;
+    let failure = match outcome {
+        Ok(Outcome::Booked(reservation)) => {
+            println!("{}", reservation.id.as_str());
+            return Ok(());
+        }
+        Ok(Outcome::Cancelled) => "the order is cancelled".to_owned(),
+        Ok(Outcome::Refused(detail)) => format!("the order was refused: {detail}"),
+        Ok(Outcome::Open(reason)) => format!("the order may be booked, so keep it open: {reason}"),
+        Err(_) => "the order may be booked: send it again later, or cancel it".to_owned(),
+    };
+    Err(failure.into())
 }

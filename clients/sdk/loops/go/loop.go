@@ -3,6 +3,8 @@ package main
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"log"
 	"math/rand"
@@ -14,18 +16,47 @@ import (
 	sdk "check/reservations"
 )
 
+// After any error but these two, the order stays open.
+var (
+	// The order was booked and then cancelled. Its number never books again.
+	errCancelled = errors.New("the order is cancelled")
+	// The order was not booked.
+	errRefused = errors.New("the order was refused")
+)
+
+// Returns nil if a retry may help. An error without our problem body comes from a gateway, and
+// says nothing about the order.
+func finalError(err error) error {
+	var failed *sdk.GenericOpenAPIError
+	var problem struct{ Code, Detail, Retry string }
+	if !errors.As(err, &failed) || json.Unmarshal(failed.Body(), &problem) != nil {
+		return nil
+	}
+	if problem.Code == "booking-rejected" {
+		return fmt.Errorf("%w: %s", errRefused, problem.Detail)
+	}
+	if problem.Retry == "never" || problem.Retry == "corrected" || problem.Retry == "new_key" {
+		return fmt.Errorf("the order may be booked, so keep it open: %s: %s", problem.Code, problem.Detail)
+	}
+	return nil
+}
+
 func ensure(ctx context.Context, client *sdk.APIClient,
 	order sdk.EnsureReservation) (*sdk.Reservation, error) {
 	for ctx.Err() == nil {
 		request := client.ReservationsAPI.EnsureReservation(ctx).EnsureReservation(order)
 		found, response, err := request.Execute()
-		wait := 1
-		if err == nil && found != nil {
-			return found, nil
-		} else if response != nil {
-			if s := response.StatusCode; s/100 == 4 && s != 408 && s != 409 && s != 429 {
-				return nil, err
+		if err == nil && found != nil && (response.StatusCode == 200 || response.StatusCode == 201) {
+			if found.Status == "cancelled" {
+				return nil, errCancelled
 			}
+			return found, nil
+		}
+		if final := finalError(err); final != nil {
+			return nil, final
+		}
+		wait := 1
+		if response != nil {
 			if after, _ := strconv.Atoi(response.Header.Get("Retry-After")); after > 0 {
 				wait = after
 			}
