@@ -5,7 +5,7 @@ python book_csv.py http://127.0.0.1:8000 reservations.csv [FOLDER]
 The file has the columns order, item_code, quantity and reserved_by. It is checked as a whole before anything is booked.
 An order number is text: 0017 and 17 are different orders, and a spreadsheet may turn one into the other.
 The server remembers each order number, so it must be unique in your account, also across files.
-It does not remember a refusal for long, so a later run may book a row that was refused. Remove a row that you gave up.
+It does not remember a refusal for long, so a later run may book a row that was refused. Remove such a row if you gave it up.
 Earlier versions of this program kept keys in FOLDER ("intents" by default). Their orders go on under these keys.
 """
 
@@ -78,7 +78,10 @@ def read(content: bytes) -> dict[str, NewReservation]:
         if empty := [name for name in COLUMNS if not cells[header.index(name)]]:
             raise ValueError(f"line {rows.line_num}: {empty[0]} is missing")
         if re.fullmatch(r"[0-9]([.,][0-9]+)?E\+?[0-9]+", number, re.IGNORECASE):
-            raise ValueError(f"line {rows.line_num}: a spreadsheet has rounded the order number to {number}; format the column as text")
+            raise ValueError(
+                f"line {rows.line_num}: a spreadsheet has rounded the order number to {number}; "
+                "format the column as text and restore the original number, because another one books again"
+            )
         if number in orders:
             raise ValueError(f"line {rows.line_num}: order {number} is there twice")
         if not re.fullmatch("[0-9]{1,9}", quantity):

@@ -8,7 +8,7 @@
 //! the other.
 //! The server remembers each order number, so it must be unique in your account, also across files.
 //! It does not remember a refusal for long, so a later run may book a row that was refused. Remove
-//! a row that you gave up.
+//! such a row if you gave it up.
 //! Earlier versions of this program kept keys in FOLDER ("intents" by default). Their orders go on
 //! under these keys.
 
@@ -71,7 +71,8 @@ fn read(content: &[u8]) -> Result<Vec<(String, NewReservation)>, Box<dyn Error>>
         }
         if order.contains(['E', 'e']) && order.replace(',', ".").parse::<f64>().is_ok() {
             return refuse(format!(
-                "a spreadsheet has rounded the order number to {order}; format the column as text"
+                "a spreadsheet has rounded the order number to {order}; format the column as text \
+                 and restore the original number, because another one books again"
             ));
         }
         if !seen.insert(order.to_owned()) {

@@ -131,7 +131,9 @@ impl<'a> Call<'a> {
         if pause >= left {
             return Err(Error::OutcomeUnknown {
                 intent: None,
-                reason: format!("no final response before the deadline: {reason}"),
+                reason: format!(
+                    "no final response before the deadline: {reason}; make the same call again later"
+                ),
                 problem: self.last_problem.take(),
                 attempts: self.attempts,
             });

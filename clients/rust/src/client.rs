@@ -318,14 +318,18 @@ impl Client {
     /// [`Error::NeedsCorrection`].
     /// The first attempt may have booked, so the intent accepts no other request until this call
     /// finds out.
-    /// Use a token of the same account: to other accounts the key looks unknown.
+    /// Use a token of the same account: to other accounts the key looks unknown, and a corrected
+    /// request books twice.
     ///
-    /// If the request took effect, returns the reservation as it is now. Later calls under the
-    /// intent return it too.
+    /// If the request took effect, returns its reservation. Later calls under the intent return it
+    /// too.
     ///
     /// If the server accepted no request, returns `None`. You may then send a corrected request
     /// under the same intent, with [`Client::create`] or [`Client::change`]. If the lost attempt
     /// arrives after that, the key lets only one of the two book.
+    ///
+    /// It also returns `None` if the store lacks the intent, as for an order of [`Client::ensure`].
+    /// That order may be booked.
     ///
     /// # Errors
     /// [`Error::Rejected`] if the booking system rejected the request, and
@@ -347,7 +351,8 @@ impl Client {
     /// after a start.
     ///
     /// `wanted` says whether the order of an intent exists. Nothing is sent for an order that was
-    /// rolled back.
+    /// rolled back. An earlier attempt may still have booked it, so also call
+    /// [`Client::cancel_order`].
     /// For each other intent the result holds what [`Client::create`] or [`Client::change`] would
     /// return.
     ///

@@ -9,9 +9,9 @@ use crate::models::is_reservation;
 use crate::outcome::list_path;
 use crate::{Answer, Client, Error, Extras, NewReservation};
 
-const NO_ENSURE: &str = "older than 0.4.0 and has no ensure. This request booked nothing";
+const NO_ENSURE: &str = "older than 0.4.0 and has no ensure. This attempt booked nothing";
 const NO_CANCEL: &str =
-    "older than 0.5.0 and cannot cancel an order. This request cancelled nothing";
+    "older than 0.5.0 and cannot cancel an order. This attempt cancelled nothing";
 
 impl Client {
     /// Books an order unless it has a reservation, and returns the reservation as it is now. It
@@ -72,11 +72,12 @@ impl Client {
 
     /// Cancels an order by its number, also while its outcome is unknown. It needs no store.
     ///
-    /// When it succeeds, no booking of the order stands, and [`Client::ensure`] will never make
-    /// one.
+    /// When it succeeds, the order has no active booking, and [`Client::ensure`] will never make
+    /// one. A later [`Client::create`] or [`Client::resume`] of this intent can still book, so stop
+    /// those first.
     ///
     /// # Errors
-    /// [`Error::Rejected`] if the booking system refuses: the booking then stands. After
+    /// [`Error::Rejected`] if the booking system refuses: the booking then stays active. After
     /// [`Error::OutcomeUnknown`], make the same call again. See [`Error`] for the others.
     pub async fn cancel_order(&self, reference: &str) -> Result<(), Error> {
         let outgoing = Outgoing {

@@ -9,6 +9,9 @@ use crate::{Problem, Retry};
 pub enum Error {
     /// The booking system rejected the request. This is final. Later calls under the same intent
     /// return it again.
+    ///
+    /// After a rejected change or cancellation the booking may still be active, so a new order
+    /// would book twice.
     #[error("{}{}", prefix(intent), describe(problem))]
     Rejected {
         /// The name that you passed, or `None` for operations without an intent.
@@ -23,7 +26,8 @@ pub enum Error {
     ///
     /// If an earlier attempt got no final response, it may have booked. The intent then accepts
     /// only the same request.
-    /// Correct the token, or call [`Client::look_up`](crate::Client::look_up).
+    /// Call [`Client::look_up`](crate::Client::look_up), or use another token of the same account.
+    /// A token of another account would book twice.
     #[error("{}{}", prefix(intent), describe(problem))]
     NeedsCorrection {
         /// The name that you passed, or `None` for operations without an intent.
@@ -33,8 +37,10 @@ pub enum Error {
         /// Number of HTTP requests that the call sent.
         attempts: u32,
     },
-    /// The key or the reference belongs to a different request. This is a bug in your program. Do
-    /// not work around it with a new one.
+    /// The key or the reference belongs to a different request, which may have taken effect.
+    ///
+    /// Repeat that request, and then change its reservation. A new intent or reference could book
+    /// twice.
     #[error("{}{}", prefix(intent), describe(problem))]
     KeyReused {
         /// The name that you passed, or `None` for operations without an intent.
@@ -44,8 +50,8 @@ pub enum Error {
         /// Number of HTTP requests that the call sent.
         attempts: u32,
     },
-    /// The request may or may not have been booked. Make the same call again later, never under a
-    /// new intent.
+    /// The request may have taken effect. Make the same call again later, because a new intent or
+    /// reference could book twice.
     #[error("{}the outcome is unknown: {reason}", prefix(intent))]
     OutcomeUnknown {
         /// The name that you passed, or `None` for operations without an intent.
@@ -57,10 +63,11 @@ pub enum Error {
         /// Number of HTTP requests that the call sent.
         attempts: u32,
     },
-    /// This intent was started with another request, which may have been booked. Nothing was sent.
+    /// This intent belongs to another request, which may have taken effect. Repeat that one,
+    /// because a new intent could book twice.
     #[error(
-        "intent {intent:?}: this intent was started with another request, which may have been \
-         booked; repeat that request"
+        "intent {intent:?}: this intent was started with another request, which may have taken \
+         effect; repeat that request, because a new intent could book twice"
     )]
     IntentMismatch {
         /// The name that you passed.
@@ -71,7 +78,7 @@ pub enum Error {
     ///
     /// The request may have been sent. Repair the store, then make the same call again, never under
     /// a new intent.
-    /// Do not delete a damaged record: it holds the key.
+    /// Do not delete a damaged record: without its key, the next call could book twice.
     ///
     /// [`InvalidData`]: std::io::ErrorKind::InvalidData
     #[error("the store failed for intent {intent:?}: {source}")]
@@ -160,7 +167,8 @@ impl Error {
         (!id.is_empty() && !id.contains(['/', '?', '#'])).then_some(id)
     }
 
-    /// With [`Error::OutcomeUnknown`]: the address that shows what was booked, if it is known.
+    /// With [`Error::OutcomeUnknown`]: the URL that shows what is booked so far, if it is known. A
+    /// list omits unsettled requests.
     #[must_use]
     pub fn location(&self) -> Option<&str> {
         // The variant has no field for it, so that programs which name all its fields still

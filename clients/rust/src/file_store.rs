@@ -93,7 +93,9 @@ impl FileStore {
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
                 Err(error) if lacks_links(&error) => {
                     let message = format!(
-                        "the file system of {} has no hard links; choose a folder on another disk",
+                        "the file system of {} has no hard links; choose a folder on another \
+                         disk, and move these files there, because an intent without its record \
+                         books again",
                         self.folder.display()
                     );
                     Err(io::Error::new(error.kind(), message))

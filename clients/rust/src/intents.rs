@@ -17,6 +17,9 @@ use crate::response::{Failure, Inconclusive};
 use crate::server::{Facts, is_old};
 use crate::{Answer, Client, Error, IntentRecord, Record, SavedAnswer, SavedRequest, State};
 
+const CHECK_IT: &str =
+    "check whether the request took effect, because a new intent could book twice";
+
 /// One call of the program that continues an intent.
 struct Task<'a> {
     call: Call<'a>,
@@ -292,9 +295,7 @@ impl Client {
             (true, false) => "the server was restored, or the token belongs to another account",
             (false, _) => "the request carried no reference",
         };
-        let reason = format!(
-            "the server no longer knows the key, and {reason}; check whether this was booked"
-        );
+        let reason = format!("the server no longer knows the key, and {reason}; {CHECK_IT}");
         Err(unknown(reason, call.attempts).into())
     }
 
@@ -333,12 +334,14 @@ impl Client {
         let mut record = task.record.clone();
         match &error {
             Error::Rejected { problem, .. } if problem.code == "answer-erased" => {
-                // The request was carried out. Later, a person's data was removed from the
-                // response.
+                // The erased response was a success or a refusal. The reservation shows which.
                 let facts = self.server.ask(&task.call).await?;
                 return match find_outcome(&mut task.call, &task.record, facts).await? {
                     Some(answer) => Ok(self.conclude(task, answer, true)?),
-                    None => Err(unknown("the response was erased", task.call.attempts).into()),
+                    None => {
+                        let reason = format!("the response was erased; {CHECK_IT}");
+                        Err(unknown(reason, task.call.attempts).into())
+                    }
                 };
             }
             Error::Rejected { problem, .. } => {

@@ -136,7 +136,7 @@ pub(crate) fn check(intent: &str, mut record: IntentRecord) -> io::Result<Intent
     if let Some((member, _)) = checks.iter().find(|(_, valid)| !valid) {
         return Err(damaged(format!("its member {member} is missing or wrong")));
     }
-    // Earlier releases took an erased response for a refusal, although the request was carried out.
+    // Earlier releases took an erased response for a refusal, although it may have been a success.
     if record
         .answer
         .as_ref()

@@ -6,7 +6,7 @@
  * The file has the columns order, item_code, quantity and reserved_by. It is checked as a whole before anything is booked.
  * An order number is text: 0017 and 17 are different orders, and a spreadsheet may turn one into the other.
  * The server remembers each order number, so it must be unique in your account, also across files.
- * It does not remember a refusal for long, so a later run may book a row that was refused. Remove a row that you gave up.
+ * It does not remember a refusal for long, so a later run may book a row that was refused. Remove such a row if you gave it up.
  * Earlier versions of this program kept keys in FOLDER ("intents" by default). Their orders go on under these keys.
  */
 import { isUtf8 } from "node:buffer";
@@ -40,7 +40,10 @@ function read(content: Buffer): Map<string, NewReservation> {
     const [order = "", item_code = "", quantity = "", reserved_by = ""] = COLUMNS.map((name) => record[header.indexOf(name)]);
     const empty = COLUMNS.find((name) => record[header.indexOf(name)] === "");
     if (empty !== undefined) throw refuse(`${empty} is missing`);
-    if (/^\d([.,]\d+)?E\+?\d+$/i.test(order)) throw refuse(`a spreadsheet has rounded the order number to ${order}; format the column as text`);
+    if (/^\d([.,]\d+)?E\+?\d+$/i.test(order)) {
+      const advice = "format the column as text and restore the original number, because another one books again";
+      throw refuse(`a spreadsheet has rounded the order number to ${order}; ${advice}`);
+    }
     if (orders.has(order)) throw refuse(`order ${order} is there twice`);
     if (!/^\d{1,9}$/.test(quantity)) throw refuse(`the quantity must be a whole number, not "${quantity}"`);
     orders.set(order, { item_code, quantity: Number(quantity), reserved_by });

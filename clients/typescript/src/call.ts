@@ -63,7 +63,8 @@ export class Call {
       });
     } catch (error) {
       if (!(error instanceof Inconclusive)) throw error;
-      throw new OutcomeUnknown(`no final response before the deadline: ${error.message}`, lastProblem, this.attempts, { cause: error });
+      const message = `no final response before the deadline: ${error.message}; make the same call again later`;
+      throw new OutcomeUnknown(message, lastProblem, this.attempts, { cause: error });
     }
   }
 

@@ -8,7 +8,11 @@ import { reservationPath } from "./outcome.js";
 import { display, readSettings, type ClientOptions, type Settings } from "./settings.js";
 import type { AnyStore } from "./store.js";
 
-/** The result of a successful call. Repeating a create or a change returns the same reservation. */
+/**
+ * The result of a successful call. Repeating a create or a change returns the same reservation.
+ *
+ * That is the stored response, even if the reservation was cancelled since. `get` reads its current state.
+ */
 export interface Answer {
   reservation: Reservation;
   /** Pass it to `change` as `ifMatch`. */
@@ -57,8 +61,9 @@ export class Client {
   /**
    * Cancels an order by its number, also while its outcome is unknown. It needs no store.
    *
-   * When it returns, no booking of the order stands, and `ensure` will never make one.
-   * Throws `Rejected` if the booking system refuses: the booking then stands.
+   * When it returns, the order has no active booking, and `ensure` will never make one.
+   * A later `create` or `resume` of this intent can still book, so stop those first.
+   * Throws `Rejected` if the booking system refuses: the booking then stays active.
    * After `OutcomeUnknown`, make the same call again.
    */
   async cancelOrder(reference: string): Promise<void> {
@@ -115,12 +120,14 @@ export class Client {
    *
    * Use it if one attempt got no final response and a later one was refused with `NeedsCorrection`.
    * The first attempt may have booked, so the intent accepts no other request until this call finds out.
-   * Use a token of the same account: to other accounts the key looks unknown.
+   * Use a token of the same account: to other accounts the key looks unknown, and a corrected request books twice.
    *
-   * If the request took effect, returns the reservation as it is now. Later calls under the intent return it too.
+   * If the request took effect, returns its reservation. Later calls under the intent return it too.
    *
    * If the server accepted no request, returns `undefined`. You may then send a corrected request under the same
    * intent, with `create` or `change`. If the lost attempt arrives after that, the key lets only one of the two book.
+   *
+   * It also returns `undefined` if the store lacks the intent, as for an order of `ensure`. That order may be booked.
    *
    * Throws `Rejected` if the booking system rejected the request, and `OutcomeUnknown` if the outcome is still open.
    */
@@ -139,6 +146,7 @@ export class Client {
    *     for await (const { intent, answer, error } of client.resume((intent) => orders.has(intent))) { ... }
    *
    * @param wanted whether the order of an intent exists. Nothing is sent for an order that was rolled back.
+   *   An earlier attempt may still have booked it, so also call `cancelOrder`.
    */
   async *resume(wanted: (intent: string) => boolean | Promise<boolean>): AsyncGenerator<Resumed, void> {
     for (const intent of await this.#intents.unfinished()) {

@@ -6,8 +6,8 @@ import { encode } from "./json.js";
 import { isReservation, type NewReservation, type Reservation } from "./models.js";
 import { display, type Settings } from "./settings.js";
 
-const NO_ENSURE = "older than 0.4.0 and has no ensure. This request booked nothing";
-const NO_CANCEL = "older than 0.5.0 and cannot cancel an order. This request cancelled nothing";
+const NO_ENSURE = "older than 0.4.0 and has no ensure. This attempt booked nothing";
+const NO_CANCEL = "older than 0.5.0 and cannot cancel an order. This attempt cancelled nothing";
 
 export async function ensure(settings: Settings, reference: string, reservation: NewReservation): Promise<Answer> {
   check(reference);

@@ -25,7 +25,7 @@ export class ReservationError extends Error {
     return this.#intent;
   }
 
-  /** With `OutcomeUnknown`: the address that shows what was booked, if it is known. */
+  /** With `OutcomeUnknown`: the URL that shows what is booked so far, if it is known. A list omits unsettled requests. */
   get where(): string | undefined {
     return this.#where;
   }
@@ -78,30 +78,38 @@ export class ReservationError extends Error {
   }
 }
 
-/** The booking system rejected the request. This is final. Later calls under the same intent throw it again. */
+/**
+ * The booking system rejected the request. This is final. Later calls under the same intent throw it again.
+ *
+ * After a rejected change or cancellation the booking may still be active, so a new order would book twice.
+ */
 export class Rejected extends ReservationError {}
 
 /**
  * The server refused the request or the token. Correct it and call again under the same intent; the key is kept.
  *
  * If an earlier attempt got no final response, it may have booked. The intent then accepts only the same request.
- * Correct the token, or call `lookUp`.
+ * Call `lookUp`, or use another token of the same account. A token of another account would book twice.
  */
 export class NeedsCorrection extends ReservationError {}
 
-/** The key or the reference belongs to a different request. This is a bug in your program. Do not work around it with a new one. */
+/**
+ * The key or the reference belongs to a different request, which may have taken effect.
+ *
+ * Repeat that request, and then change its reservation. A new intent or reference could book twice.
+ */
 export class KeyReused extends ReservationError {}
 
-/** The request may or may not have been booked. Make the same call again later, never under a new intent. */
+/** The request may have taken effect. Make the same call again later, because a new intent or reference could book twice. */
 export class OutcomeUnknown extends ReservationError {}
 
-/** This intent was started with another request, which may have been booked. Nothing was sent. */
+/** This intent belongs to another request, which may have taken effect. Repeat that one, because a new intent could book twice. */
 export class IntentMismatch extends ReservationError {}
 
 /**
- * The store holds something else than a valid record of this intent. Nothing was sent.
+ * The store holds something else than a valid record of this intent. Its request may have taken effect.
  *
- * Restore the record. Do not delete it: it holds the key.
+ * Repair the record. Do not delete it: without its key, the next call could book twice.
  */
 export class DamagedRecord extends ReservationError {
   protected override messageFor(): string {

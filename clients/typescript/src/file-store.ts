@@ -100,7 +100,9 @@ export class FileStore implements Store {
       await link(temporary, this.#path(digest, number));
     } catch (error) {
       if (NO_LINKS.includes(codeOf(error) ?? "")) {
-        const message = `the file system of ${this.#folder} has no hard links; choose a folder on another disk, or use SqliteStore`;
+        const message =
+          `the file system of ${this.#folder} has no hard links; choose a folder on another disk, ` +
+          "and move these files there, because an intent without its record books again";
         throw Object.assign(new Error(message, { cause: error }), { code: codeOf(error), syscall: "link" });
       }
       if (codeOf(error) !== "EEXIST") throw error;

@@ -24,6 +24,9 @@ interface Task {
   isFresh: boolean;
 }
 
+const REPEAT_IT = "which may have taken effect; repeat that request, because a new intent could book twice";
+const CHECK_IT = "check whether the request took effect, because a new intent could book twice";
+
 export class Intents {
   readonly #settings: Settings;
   readonly #store: AnyStore;
@@ -60,7 +63,7 @@ export class Intents {
       // The key must be durable before the first attempt, so that a retry after a crash uses the same one.
       const record = check(intent, await this.#store.begin(intent, facts ? await this.#opened(unsent, wanted, facts) : unsent));
       if (record.method !== method || record.path !== path) {
-        throw new IntentMismatch("this intent was started with another operation; nothing was sent");
+        throw new IntentMismatch(`this intent was started with another operation, ${REPEAT_IT}`);
       }
       return this.#settle(asking ?? new Call(this.#settings), record, wanted, { ready: record.key === key ? facts : undefined, respondAsync });
     });
@@ -209,7 +212,7 @@ export class Intents {
     const isSameAccount = async () => (witness ? knows(call, witness) : token !== undefined && token === (await this.#token));
     if (isFindable && (await isSameAccount())) return;
     const reason = isFindable ? "the server was restored, or the token belongs to another account" : "the request carried no reference";
-    throw new OutcomeUnknown(`the server no longer knows the key, and ${reason}; check whether this was booked`, undefined, call.attempts);
+    throw new OutcomeUnknown(`the server no longer knows the key, and ${reason}; ${CHECK_IT}`, undefined, call.attempts);
   }
 
   /** Stores what a refusal means for the intent, then throws it. */
@@ -229,9 +232,9 @@ export class Intents {
       throw new Inconclusive("an older server does not know client_reference", { problem: error.problem });
     }
     if (error.code === "answer-erased") {
-      // The request was carried out. Later, a person's data was removed from the response.
+      // The erased response was a success or a refusal. The reservation shows which.
       const answer = await findOutcome(call, record, await this.#server.ask(call));
-      if (answer === undefined) throw new OutcomeUnknown("the response was erased", error.problem, call.attempts, { cause: error });
+      if (answer === undefined) throw new OutcomeUnknown(`the response was erased; ${CHECK_IT}`, error.problem, call.attempts, { cause: error });
       return this.#conclude(task, answer, true);
     }
     if (error instanceof Rejected && error.problem) {
@@ -315,7 +318,7 @@ function isUnsent({ state, created_at_ms }: IntentRecord): boolean {
 
 function checkIsSame({ intent, request }: IntentRecord, wanted: SavedRequest): void {
   if (isSame(intent, request, wanted)) return;
-  throw new IntentMismatch("this intent was started with another request, which may have been booked; repeat that request");
+  throw new IntentMismatch(`this intent was started with another request, ${REPEAT_IT}`);
 }
 
 function finish({ body, etag }: SavedAnswer, replayed: boolean, attempts: number): Answer {

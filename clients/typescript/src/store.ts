@@ -111,7 +111,7 @@ export function check(intent: string, value: unknown, place = "the store"): Inte
   const fault = isObject(value) ? invalidMember(intent, value) : "it is not an object";
   if (fault !== undefined) throw new DamagedRecord(`the record of intent ${JSON.stringify(intent)} in ${place} is damaged: ${fault}`);
   const record = value as unknown as IntentRecord;
-  // Earlier releases took an erased response for a refusal, although the request was carried out.
+  // Earlier releases took an erased response for a refusal, although it may have been a success.
   const isErased = record.answer !== null && "code" in record.answer.body && record.answer.body.code === "answer-erased";
   return isErased ? { ...record, state: "open", answer: null } : { ...record, state: stateOf(record.state) };
 }

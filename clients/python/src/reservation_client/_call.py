@@ -71,7 +71,7 @@ class Call:
             result: T = await retrying(attempt)
             return result
         except Inconclusive as inconclusive:
-            message = f"no final response before the deadline: {inconclusive}"
+            message = f"no final response before the deadline: {inconclusive}; make the same call again later"
             raise OutcomeUnknown(message, problem=self._problem, attempts=self.attempts) from inconclusive
 
     async def send(

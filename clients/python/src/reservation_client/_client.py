@@ -136,8 +136,9 @@ class Client(_Client[BlockingIo]):
     def cancel_order(self, reference: str) -> None:
         """Cancels an order by its number, also while its outcome is unknown. It needs no store.
 
-        When it returns, no booking of the order stands, and `ensure` will never make one.
-        Raises `Rejected` if the booking system refuses: the booking then stands.
+        When it returns, the order has no active booking, and `ensure` will never make one.
+        A later `create` or `resume` of this intent can still book, so stop those first.
+        Raises `Rejected` if the booking system refuses: the booking then stays active.
         After `OutcomeUnknown`, make the same call again.
         """
         run(self._operations.cancel_order(reference))
@@ -176,12 +177,14 @@ class Client(_Client[BlockingIo]):
 
         Use it if one attempt got no final response and a later one was refused with `NeedsCorrection`.
         The first attempt may have booked, so the intent accepts no other request until this call finds out.
-        Use a token of the same account: to other accounts the key looks unknown.
+        Use a token of the same account: to other accounts the key looks unknown, and a corrected request books twice.
 
-        If the request took effect, returns the reservation as it is now. Later calls under the intent return it too.
+        If the request took effect, returns its reservation. Later calls under the intent return it too.
 
         If the server accepted no request, returns ``None``. You may then send a corrected request under the same
         intent, with `create` or `change`. If the lost attempt arrives after that, the key lets only one of the two book.
+
+        It also returns ``None`` if the store lacks the intent, as for an order of `ensure`. That order may be booked.
 
         Raises `Rejected` if the booking system rejected the request, and `OutcomeUnknown` if the outcome is still open.
         """
@@ -195,6 +198,7 @@ class Client(_Client[BlockingIo]):
         """Continues the unfinished intents one after the other, and yields each with what `create` or `change` would return or raise.
 
         :param wanted: says whether an intent shall go on. If its order was rolled back, return false, and nothing is sent for it.
+            An earlier attempt may still have booked it, so also call `cancel_order`.
         """
         outcomes = self._operations.intents.resume(wanted)
         while True:

@@ -13,8 +13,8 @@ from ._models import NewReservation, Reservation
 from ._response import Inconclusive, Success
 from ._settings import Settings
 
-_NO_ENSURE = "older than 0.4.0 and has no ensure. This request booked nothing"
-_NO_CANCEL = "older than 0.5.0 and cannot cancel an order. This request cancelled nothing"
+_NO_ENSURE = "older than 0.4.0 and has no ensure. This attempt booked nothing"
+_NO_CANCEL = "older than 0.5.0 and cannot cancel an order. This attempt cancelled nothing"
 
 
 async def ensure(call: Call, settings: Settings, reference: str, reservation: NewReservation) -> Answer:

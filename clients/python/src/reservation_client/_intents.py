@@ -15,7 +15,7 @@ from ._call import Call, Server
 from ._errors import DamagedRecord, IntentMismatch, KeyReused, NeedsCorrection, OutcomeUnknown, Rejected, ReservationError, refused
 from ._io import Io
 from ._json import decode, encode
-from ._lookup import find_out, is_old
+from ._lookup import CHECK_IT, find_out, is_old
 from ._models import Problem, Reservation
 from ._record import Record, SavedAnswer, SavedRequest, check, is_same, is_unsent, with_reference
 from ._response import Inconclusive
@@ -23,11 +23,15 @@ from ._settings import Settings
 from ._store import AnyStore
 
 _REMEMBER_SERVER = 600.0
+_REPEAT_IT = "which may have taken effect; repeat that request, because a new intent could book twice"
 
 
 @dataclass(frozen=True)
 class Answer:
-    """The result of a successful call. Repeating a create or a change returns the same reservation."""
+    """The result of a successful call. Repeating a create or a change returns the same reservation.
+
+    That is the stored response, even if the reservation was cancelled since. `Client.get` reads its current state.
+    """
 
     reservation: Reservation
     #: Pass it to `Client.change` as ``if_match``.
@@ -88,9 +92,9 @@ class Intents:
             # The key must be durable before the first attempt, so that a retry after a crash uses the same one.
             record = check(intent, await self._io.call(self._store.begin, intent, wanted))
             if (record["method"], record["path"]) != (method, path):
-                raise IntentMismatch("this intent was started with another operation; nothing was sent")
+                raise IntentMismatch(f"this intent was started with another operation, {_REPEAT_IT}")
             if record["state"] != "correctable" and not is_same(intent, record["request"], given):
-                raise IntentMismatch("this intent was started with another request, which may have been booked; repeat that request")
+                raise IntentMismatch(f"this intent was started with another request, {_REPEAT_IT}")
             return await self._settle(call, record, given, server if record["key"] == wanted["key"] else None, respond_async)
 
     async def look_up(self, intent: str) -> Answer | None:
@@ -226,7 +230,7 @@ class Intents:
             found = await find_out(call, record, await self._ask(call), self._settings.token)
             if isinstance(found, dict):
                 return await self._conclude(call, record, given, found)
-            message = "the request was carried out, but its response was erased"
+            message = f"the response was erased; {CHECK_IT}"
             raise OutcomeUnknown(message, problem=error.problem, attempts=call.attempts) from error
         if isinstance(error, Rejected):
             problem = cast(Problem, error.problem)
@@ -248,7 +252,7 @@ class Intents:
 
     def _finish(self, call: Call, record: Record, given: SavedRequest, replayed: bool = False) -> Answer:
         if not is_same(record["intent"], record["request"], given):
-            raise IntentMismatch("another call has corrected this intent with another request", attempts=call.attempts)
+            raise IntentMismatch(f"another call has corrected this intent with another request, {_REPEAT_IT}", attempts=call.attempts)
         answer = cast(SavedAnswer, record["answer"])
         if answer["status"] >= 400:
             raise refused(cast(Problem, answer["body"]), call.attempts)

@@ -11,6 +11,7 @@ from ._models import Problem, is_key_status, is_list, is_reservation
 from ._record import Record, SavedAnswer, has, is_unsent
 from ._response import Success
 
+CHECK_IT = "check whether the request took effect, because a new intent could book twice"
 # Two clocks of the server, or of its machines, may differ by less than this.
 _CLOCKS_DIFFER_MS = 3_600_000
 # Stands in for the server's lost response if a reservation has the status ``rejected``.
@@ -54,7 +55,7 @@ async def find_out(call: Call, record: Record, server: Server, token: str | None
     is_refused = record["state"] == "correctable" and not record.get("lost")
     if is_refused or not is_old(record, server) or has_reference and await _is_same_server(call, record, token):
         return None
-    raise OutcomeUnknown("the server no longer knows the key of this old intent; check whether it was booked", attempts=call.attempts)
+    raise OutcomeUnknown(f"the server no longer knows the key of this old intent; {CHECK_IT}", attempts=call.attempts)
 
 
 def _is_earlier(reservation: dict[str, Any], record: Record) -> bool:

@@ -59,7 +59,7 @@ def check(intent: str, value: Any, place: str = "the store") -> Record:
     if fault is not None:
         raise DamagedRecord(f"the record of intent {intent!r} in {place} is damaged: {fault}")
     if value["answer"] is not None and value["answer"]["body"].get("code") == "answer-erased":
-        # Earlier releases took an erased response for a refusal, although the request was carried out.
+        # Earlier releases took an erased response for a refusal, although it may have been a success.
         value = value | {"state": "open", "answer": None}
     return cast(Record, value)
 

@@ -163,7 +163,10 @@ class FileStore:
         except OSError as error:
             if error.errno not in _NO_LINKS:
                 raise
-            message = f"the file system of {self._folder} has no hard links; choose a folder on another disk, or use SqliteStore"
+            message = (
+                f"the file system of {self._folder} has no hard links; choose a folder on another disk, "
+                "and move these files there, because an intent without its record books again"
+            )
             raise OSError(error.errno, message) from error
         finally:
             os.unlink(temporary)
