@@ -156,5 +156,6 @@ fn is_answer(answer: &SavedAnswer) -> bool {
 }
 
 pub(crate) fn damaged(reason: impl std::fmt::Display) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("the record is damaged: {reason}"))
+    let advice = "repair it, because a call without it could book twice";
+    io::Error::new(io::ErrorKind::InvalidData, format!("the record is damaged: {reason}; {advice}"))
 }

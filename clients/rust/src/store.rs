@@ -193,6 +193,6 @@ impl IntentStore for NoStore {
 fn no_store<T>() -> io::Result<T> {
     Err(io::Error::new(
         io::ErrorKind::Unsupported,
-        "this client has no store; create it with Client::new, or use ensure",
+        "this client has no store; create it with Client::new, or use ensure for a new order",
     ))
 }

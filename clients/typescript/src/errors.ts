@@ -113,7 +113,8 @@ export class IntentMismatch extends ReservationError {}
  */
 export class DamagedRecord extends ReservationError {
   protected override messageFor(): string {
-    return this.message; // the message already names the intent
+    // The message already names the intent.
+    return `${this.message}; repair it, because a call without it could book twice`;
   }
 }
 

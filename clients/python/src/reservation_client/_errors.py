@@ -95,7 +95,8 @@ class DamagedRecord(ReservationError):
     """
 
     def __str__(self) -> str:
-        return Exception.__str__(self)  # the message already names the intent
+        # The message already names the intent.
+        return f"{Exception.__str__(self)}; repair it, because a call without it could book twice"
 
 
 def refused(problem: Problem, attempts: int) -> ReservationError:
