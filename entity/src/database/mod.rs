@@ -19,6 +19,7 @@ pub(crate) mod cleanup;
 mod error;
 pub(crate) mod group_commit;
 mod idle;
+mod inline;
 mod open;
 mod outdated;
 mod probe;
@@ -74,6 +75,8 @@ enum Planning {
     ByStatistics,
     /// See [`Database::in_index_order`].
     ByOrder,
+    /// See [`Database::in_index_order_unprepared`].
+    ByOrderUnprepared,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -278,6 +281,16 @@ impl Database {
     /// session they would make other statements read a table to avoid a small sort.
     pub(crate) fn in_index_order(&self) -> Self {
         Self(Arc::clone(&self.0), Planning::ByOrder)
+    }
+
+    /// Like [`Database::in_index_order`], but a statement whose values are all integers takes one
+    /// round trip. It is sent as text, in one message with the settings, and PostgreSQL runs such a
+    /// message as one transaction. The server plans it anew each time.
+    ///
+    /// The rows come back as text too. They must have no `bytea`, because sqlx reads only one of
+    /// the formats that the server's `bytea_output` can select.
+    pub(crate) fn in_index_order_unprepared(&self) -> Self {
+        Self(Arc::clone(&self.0), Planning::ByOrderUnprepared)
     }
 
     /// How long a caller waits for the database.
@@ -493,8 +506,13 @@ impl Database {
     ) -> Result<StatementOutput, DbErr> {
         let mut session = server.session().await?;
         let mut setup = open::transaction_setup_sql(self.0.sessions);
-        if self.1 == Planning::ByOrder {
+        if self.1 != Planning::ByStatistics {
             setup.push_str(open::INDEX_ORDER_SQL);
+        }
+        if self.1 == Planning::ByOrderUnprepared
+            && let Some(text) = inline::with_integers(statement)
+        {
+            return session.run_unprepared(&(setup + &text)).await;
         }
         if setup.is_empty() {
             return session.run(statement).await;

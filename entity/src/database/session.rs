@@ -196,6 +196,11 @@ impl Session {
         .await
     }
 
+    /// Runs statements without parameters in one round trip. They commit together.
+    pub(super) async fn run_unprepared(&mut self, text: &str) -> Result<StatementOutput, DbErr> {
+        self.send(text, sqlx::raw_sql(AssertSqlSafe(text))).await
+    }
+
     /// Begins a transaction with these settings.
     pub(super) async fn begin(&mut self, settings: &str) -> Result<(), DbErr> {
         self.in_transaction = true;

@@ -2,7 +2,8 @@
 //! operator can make events due again.
 //!
 //! Four partial indexes hold the waiting events. So each statement that searches them names its index
-//! with an `ORDER BY`, and runs [`Database::in_index_order`].
+//! with an `ORDER BY`, and runs [`Database::in_index_order_unprepared`]. It takes only integers, so
+//! it needs one round trip.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::ExprTrait as _;
@@ -42,7 +43,7 @@ pub async fn due(db: &Database) -> Result<Vec<Webhook>, StoreError> {
         .filter(webhook::Column::DisabledAtMs.is_null())
         .filter(paused_until.is_null().or(Expr::col(paused_until).lte(db.now())))
         .filter(Expr::from(next_attempt.into_query()).lte(db.now()));
-    db.in_index_order().select_as("find due webhooks", &query.into_query()).await
+    db.in_index_order_unprepared().select_as("find due webhooks", &query.into_query()).await
 }
 
 statement!(TAKE as Sql, {
@@ -81,7 +82,7 @@ pub async fn take(
 ) -> Result<Vec<Event>, StoreError> {
     let limit = i64::try_from(limit).unwrap_or(i64::MAX);
     let values = vec![webhook_id.into(), hold_ms.into(), limit.into()];
-    let rows = db.in_index_order().write(&TAKE, values).await?;
+    let rows = db.in_index_order_unprepared().write(&TAKE, values).await?;
     rows.iter().map(|row| Ok(Event::from_query_result(row, "")?)).collect()
 }
 
@@ -145,10 +146,11 @@ pub async fn postpone_blocked_events(
     hold_ms: i64,
 ) -> Result<u64, StoreError> {
     let values = vec![webhook_id.into(), hold_ms.into(), i64::from(limit).into()];
-    db.in_index_order().execute(&POSTPONE, values).await
+    db.in_index_order_unprepared().execute(&POSTPONE, values).await
 }
 
-/// Records the answers to attempts, all in one commit. An event that was taken, sent again or given
+/// Records the answers to attempts in one commit, and then lets the events behind them go. A crash
+/// in between only delays those. An event that was taken, sent again or given
 /// up meanwhile stays as it is, but one that was given up may still turn out to be delivered.
 ///
 /// # Errors
@@ -174,19 +176,20 @@ pub async fn answered(
     let mut answers: Vec<_> = answers.iter().collect();
     answers.sort_by_key(|(event, ..)| event.id);
     let done = answers.iter().filter(|(.., next)| !matches!(next, DeliveryOutcome::Again { .. }));
-    let done = done.map(|(event, ..)| -> [Value; 4] {
-        let reservation = event.reservation_id.clone();
-        let order = event.client_reference.clone();
-        [event.id.into(), event.webhook_id.into(), reservation.into(), order.into()]
-    });
-    let done: Vec<_> = done.collect();
-    let mut batches = vec![ANSWERED.batch(db.backend(), answers.into_iter().map(values).collect())];
-    batches.extend((!done.is_empty()).then(|| RESUME.batch(db.backend(), done)));
-    db.in_index_order().write_batches(batches).await.map(|_| ())
+    let done: Vec<[Value; 1]> = done.map(|(event, ..)| [event.id.into()]).collect();
+    let record = ANSWERED.batch(db.backend(), answers.into_iter().map(values).collect());
+    let resume = (!done.is_empty()).then(|| RESUME.batch(db.backend(), done));
+    if !db.is_postgres() {
+        return db.write_batches([record].into_iter().chain(resume).collect()).await.map(drop);
+    }
+    // The answers find their events by the primary key, so they need no order.
+    db.write_batches(vec![record]).await?;
+    db.in_index_order_unprepared().write_batches(Vec::from_iter(resume)).await.map(drop)
 }
 
-// After an event is sent again, its attempts are counted anew. So their number does not tell them
-// apart, but the end of the hold does.
+// An answer must belong to the event's current attempt. The attempt number cannot show that alone,
+// because `send_again` resets it. So the statement also compares the time until which `take` held
+// the event.
 statement!(ANSWERED as BatchSql<6>, {
     let columns = [
         ("event_id", ColumnType::Number),
@@ -206,15 +209,11 @@ statement!(ANSWERED as BatchSql<6>, {
 
 // Makes the event behind a finished one due now. It was postponed until the next attempt of that
 // event, which an operator may have sent earlier.
-statement!(RESUME as BatchSql<4>, {
-    let columns = [
-        ("done_id", ColumnType::Number),
-        ("its_webhook", ColumnType::Number),
-        ("its_reservation", ColumnType::Text),
-        ("its_order", ColumnType::Text),
-    ];
-    let later = "webhook_id = its_webhook AND id > done_id";
-    let next = first_pending_event_sql("id", later, "its_order", "its_reservation");
+statement!(RESUME as BatchSql<1>, {
+    let columns = [("done_id", ColumnType::Number)];
+    let later = "webhook_id = done.webhook_id AND id > done.id";
+    let next = first_pending_event_sql("id", later, "done.client_reference", "done.reservation_id");
+    let next = format!("(SELECT {next} FROM webhook_event AS done WHERE done.id = done_id)");
     let [postgres, sqlite] = id_in_sql(&format!("SELECT {next} FROM batch")).map(|is_next| {
         format!(
             " UPDATE webhook_event SET next_attempt_at_ms = {{now}} WHERE {is_next} \
