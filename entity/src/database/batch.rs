@@ -18,7 +18,8 @@ use super::sql::Sql;
 /// prepared once. SQLite has no arrays; it takes a list of `VALUES`. Empty rows fill it up to a
 /// power of two, so that few texts have to be prepared.
 ///
-/// Every column but the first may be NULL.
+/// The first column finds the rows of a table: write `WHERE key = first AND ...` or
+/// `key IN (SELECT first FROM batch)` (see [`with_index_lookups`]). Every other column may be NULL.
 pub(crate) struct BatchSql<const COLUMNS: usize> {
     columns: [(&'static str, ColumnType); COLUMNS],
     statement: Sql,
@@ -90,8 +91,9 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
         };
         let many = format!(
             "WITH batch({names}) AS (SELECT item.* \
-             FROM {LIMIT_LOCKS}, unnest({}) AS item){postgres}",
-            values("[]")
+             FROM {LIMIT_LOCKS}, unnest({}) AS item){}",
+            values("[]"),
+            with_index_lookups(postgres, columns[0].0)
         );
         // If `batch` calls no function, PostgreSQL puts its values where they are used, and has a
         // plain statement. That takes a fifth less time.
@@ -171,6 +173,18 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
         let values = std::iter::repeat_n(values, text.matches(SEPARATOR).count() + 1).flatten();
         Statement::from_sql_and_values(backend, text, values)
     }
+}
+
+/// Makes PostgreSQL look up each row of a batch in the table's index.
+///
+/// For a join with `=`, the planner may read the whole table in the order of that index. It prefers
+/// that if the statistics show only a few rows, and the session keeps the plan while the table
+/// grows. `= ANY` gives it no order to use, so only the lookup remains.
+fn with_index_lookups(template: &str, first_column: &str) -> String {
+    let rows = format!("(SELECT {first_column} FROM batch)");
+    template
+        .replace(&format!("= {first_column} AND"), &format!("= ANY (ARRAY[{first_column}]) AND"))
+        .replace(&format!("IN {rows}"), &format!("= ANY (ARRAY{rows})"))
 }
 
 /// Encodes the arrays of a batch for PostgreSQL. sea-query's own encoder panics if an array

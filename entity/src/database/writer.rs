@@ -54,7 +54,8 @@ pub(super) struct WriterGuard {
 }
 
 impl SqliteWriter {
-    /// Works until the pool is closed.
+    /// Opens no connection yet. The first write opens one with the options of `pool`, and writes
+    /// fail once that pool is closed.
     pub(super) fn new(url: &str, pool: &SqlitePool, acquire_timeout: Duration) -> Self {
         Self {
             file: sqlite_file(url).unwrap_or_default(),

@@ -82,9 +82,10 @@ statement!(INSERT_CREATIONS as BatchSql<10>, conditional_insert_sql(["true"; 2].
 // Inserts a batch that contains at least one order. The other rows have a null order number, which
 // matches no reservation.
 //
-// PostgreSQL reads reservations from the statement's snapshot, but detects conflicts with the
-// current keys. A key in that snapshot may have booked and been deleted since, so it must stop the
-// insert too.
+// `had_no_key` closes a race on PostgreSQL, which reads reservations from the statement's snapshot
+// but detects conflicts with the current keys. After the snapshot, an earlier key of the order may
+// store its reservation, expire and be deleted. The insert would then see neither a reservation nor
+// a conflict, and book the order again. The snapshot still shows that key, so the key stops it.
 statement!(INSERT_ORDERS as BatchSql<10>, {
     let had_no_key = "(SELECT 1 FROM idempotency_key WHERE digest = new_digest) IS NULL";
     let is_new =
