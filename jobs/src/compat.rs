@@ -32,6 +32,8 @@ use crate::gate::{
 use crate::operator::booking_list::{
     BookingList, Export, ExportError, ExportFormat, ReferenceForms, examine_with,
 };
+use crate::operator::bookings::{Difference, ListedBooking, ListedStatus};
+use crate::operator::comparison::StoredBatch;
 use crate::operator::many::{Decision, Evidence};
 use crate::operator::refresh::{RefreshOptions, RefreshOutcome, Refresher};
 use crate::operator::{Cause, Contradiction, Finding, Operator, OperatorError};
@@ -286,6 +288,26 @@ impl Operator {
         action: Option<&OperatorAction>,
     ) -> Result<(), OperatorError> {
         self.recheck_soon(seen, action).await.map_err(|why| why.error)
+    }
+
+    /// Compares a booking with its reservation.
+    pub async fn compare(
+        &self,
+        listed: ListedBooking,
+        standing: ListedStatus<'_>,
+    ) -> Result<Option<Difference>, OperatorError> {
+        Ok(StoredBatch::read(&self.keys, &[&listed.reference]).await?.compare(&listed, standing))
+    }
+
+    /// Returns the quantity of a confirmed reservation, if its booking has another one and no
+    /// change is in progress.
+    pub async fn other_quantity(
+        &self,
+        reference: &str,
+        listed: i32,
+    ) -> Result<Option<i32>, OperatorError> {
+        let stored = StoredBatch::read(&self.keys, &[reference]).await?;
+        Ok(stored.other_quantity(reference, listed).and_then(|ours| ours.try_into().ok()))
     }
 
     /// Settles an `outcome_unknown` key by hand, and stores the `action` in the audit log. The key

@@ -113,6 +113,20 @@ statement!(FIND_MANY as BatchSql<1>, {
     BatchSql::new("find", [("wanted", ColumnType::Bytes)], &select, &select)
 });
 
+// UNION ALL lets each part use its own index.
+statement!(UNCOMPLETED as BatchSql<1>, {
+    let columns = format!("{}, {} AS waiting_since_ms", *COLUMNS, waiting_key_column("since_ms"));
+    let select = format!(
+        " SELECT {columns} FROM idempotency_key \
+         WHERE reference{{by_bytes}} IN (SELECT wanted FROM batch) AND state <> 'completed' \
+         UNION ALL SELECT {columns} FROM idempotency_key \
+         WHERE reservation_id{{by_bytes}} IN (SELECT wanted FROM batch) AND operation <> '{}' \
+         AND state IN ('in_progress', 'outcome_unknown')",
+        Operation::Create.as_str()
+    );
+    BatchSql::new("find uncompleted keys", [("wanted", ColumnType::Text)], &select, &select)
+});
+
 statement!(
     OF_RESERVATION as Sql,
     keys_without_reservation_sql("find keys", &COLUMNS, "$3", "reservation_id = $3")
@@ -204,6 +218,18 @@ impl Keys {
     /// Finds a key by its reference, for any account and operation.
     pub async fn find_by_reference(&self, reference: &str) -> Result<Option<Record>, StoreError> {
         self.find_one("find by reference", self.db.bytewise(Column::Reference).eq(reference)).await
+    }
+
+    /// Finds in one statement the keys that have these ids as their reference and are not
+    /// completed, and the unsettled changes and cancellations of these reservations.
+    #[doc(hidden)]
+    pub async fn find_uncompleted(
+        &self,
+        reservation_ids: &[&str],
+    ) -> Result<Vec<(Record, KeyMarks)>, StoreError> {
+        let ids = reservation_ids.iter().map(|id| [(*id).into()]).collect();
+        let rows = self.db.read_batch(&UNCOMPLETED, ids).await?;
+        rows.iter().map(|row| Ok((Record::read(row)?, KeyMarks::read(row)?))).collect()
     }
 
     /// Finds every key of this reservation, oldest first. It reads the whole table.

@@ -10,7 +10,7 @@ use strum::{EnumString, IntoStaticStr};
 #[doc(hidden)]
 pub use super::reservation_list::{Cursor, ListSelection, select, select_with_queue};
 pub use crate::compat::first_reservation::*;
-use crate::database::batch::ColumnType;
+use crate::database::batch::{BatchSql, ColumnType};
 use crate::database::scan::TableScan;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
@@ -343,6 +343,29 @@ fn with_order_number(db: &Database, account: &str, number: &str) -> sea_orm::Sel
 pub async fn find_any(db: &Database, id: &str) -> Result<Option<Reservation>, StoreError> {
     let query = select_full_row(db, base_select().filter(db.bytewise(row::Column::Id).eq(id)));
     db.select("find any reservation", &query).await?.first().map(Reservation::read).transpose()
+}
+
+/// The fields of a reservation that a list of bookings shows too.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq, FromQueryResult)]
+pub struct Summary {
+    pub id: String,
+    pub booking_id: String,
+    pub status: Status,
+    pub quantity: i64,
+}
+
+statement!(SUMMARIES as BatchSql<1>, {
+    let select = " SELECT id, booking_id, status, quantity FROM reservation \
+         WHERE id{by_bytes} IN (SELECT wanted FROM batch)";
+    BatchSql::new("find reservations", [("wanted", ColumnType::Text)], select, select)
+});
+
+/// Finds these reservations of any account in one statement.
+#[doc(hidden)]
+pub async fn summaries(db: &Database, ids: &[&str]) -> Result<Vec<Summary>, StoreError> {
+    let rows = db.read_batch(&SUMMARIES, ids.iter().map(|id| [(*id).into()]).collect()).await?;
+    rows.iter().map(|row| Ok(Summary::from_query_result(row, "")?)).collect()
 }
 
 /// Returns the id and the booking id of at most `limit` confirmed reservations of all accounts, in

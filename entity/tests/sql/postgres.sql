@@ -11,7 +11,7 @@ SELECT id FROM reservation
 -- entity::lifecycle::accepted::ACCEPT
 WITH batch(leased_digest, leased_token) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[]) AS item) UPDATE idempotency_key
   SET accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint) FROM batch
-  WHERE digest = leased_digest
+  WHERE digest = ANY (ARRAY[leased_digest])
   AND lease_token = leased_token
   AND state <> 'released'
   RETURNING digest, lease_token;
@@ -590,7 +590,7 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
 -- entity::lifecycle::read::FIND_MANY
 WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[]) AS item)
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
-  WHERE digest IN (SELECT wanted FROM batch);
+  WHERE digest = ANY (ARRAY(SELECT wanted FROM batch));
 -- for one row
 WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::bytea)
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
@@ -626,6 +626,33 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND id COLLATE "C" < $2
   AND id <> $3 ORDER BY id COLLATE "C" DESC LIMIT 2000) AS made ORDER BY 1 DESC))
   AND reservation_id = $3;
+
+-- entity::lifecycle::read::UNCOMPLETED
+WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::text[]) AS item)
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
+  WHERE reference COLLATE "C" = ANY (ARRAY(SELECT wanted FROM batch))
+  AND state <> 'completed' UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
+  WHERE reservation_id COLLATE "C" = ANY (ARRAY(SELECT wanted FROM batch))
+  AND operation <> 'createReservation'
+  AND state IN ('in_progress', 'outcome_unknown');
+-- for one row
+WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::text)
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
+  WHERE reference COLLATE "C" IN (SELECT wanted FROM set_config('lock_timeout', '1s', true), batch)
+  AND state <> 'completed' UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
+  WHERE reservation_id COLLATE "C" IN (SELECT wanted FROM batch)
+  AND operation <> 'createReservation'
+  AND state IN ('in_progress', 'outcome_unknown');
 
 -- entity::lifecycle::refresh::CANCEL
 UPDATE reservation
@@ -670,7 +697,7 @@ UPDATE idempotency_key
 -- entity::lifecycle::shared_write::completion::COMPLETE_BATCH
 WITH batch(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::text[], $7::bytea[], $8::bigint[], $9::text[], $10::text[], $11::bigint[], $12::text[], $13::bigint[], $14::bigint[], $15::text[], $16::text[], $17::text[]) AS item), completed AS (UPDATE idempotency_key
   SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = status, answer_content_type = content_type, answer_location = location, answer_etag = etag, answer_body = body, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retention_ms FROM batch
-  WHERE digest = leased_digest
+  WHERE digest = ANY (ARRAY[leased_digest])
   AND lease_token = leased_token
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   RETURNING leased_digest, leased_token, reservation_id, account, created_at_ms), booked AS (INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras)
@@ -700,7 +727,7 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
-  WHERE digest IN (SELECT new_digest FROM batch);
+  WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
@@ -725,7 +752,7 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
-  WHERE digest IN (SELECT new_digest FROM batch);
+  WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
@@ -745,7 +772,7 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
 -- entity::lifecycle::shared_write::renewal::RENEW
 WITH batch(leased_digest, leased_token, lease_ms) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[]) AS item) UPDATE idempotency_key
   SET lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms FROM batch
-  WHERE digest = leased_digest
+  WHERE digest = ANY (ARRAY[leased_digest])
   AND lease_token = leased_token
   AND lease_until_ms IS NOT NULL
   AND lease_ended_at_ms IS NULL
@@ -770,7 +797,7 @@ UPDATE idempotency_key
 -- entity::lifecycle::unsent::WRITE
 WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bigint[]) AS item) UPDATE idempotency_key
   SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM batch
-  WHERE digest = leased_digest
+  WHERE digest = ANY (ARRAY[leased_digest])
   AND lease_token = leased_token
   AND (state IN ('in_progress')) IS TRUE
   AND coalesce(unsent_version, 0) <= new_version
@@ -1151,6 +1178,15 @@ SELECT id, booking_id FROM reservation
   AND id COLLATE "C" < $2
   AND status = 'confirmed';
 
+-- entity::tables::reservation::SUMMARIES
+WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::text[]) AS item)
+  SELECT id, booking_id, status, quantity FROM reservation
+  WHERE id COLLATE "C" = ANY (ARRAY(SELECT wanted FROM batch));
+-- for one row
+WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::text)
+  SELECT id, booking_id, status, quantity FROM reservation
+  WHERE id COLLATE "C" IN (SELECT wanted FROM set_config('lock_timeout', '1s', true), batch);
+
 -- entity::tables::reservation::WITH_BOOKING
 SELECT id FROM reservation
   WHERE id COLLATE "C" >= $1
@@ -1244,7 +1280,7 @@ SELECT 1 FROM standing_booking
 -- entity::tables::webhook::delivery::ANSWERED
 WITH batch(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::text[], $5::bigint[], $6::bigint[]) AS item) UPDATE webhook_event
   SET last_answer = answer, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + pause_ms, delivered_at_ms = CASE WHEN is_delivered = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint ELSE delivered_at_ms END FROM batch
-  WHERE id = event_id
+  WHERE id = ANY (ARRAY[event_id])
   AND attempts = attempt
   AND (next_attempt_at_ms = held_until_ms OR (next_attempt_at_ms IS NULL
   AND is_delivered = 1));
@@ -1278,39 +1314,41 @@ WITH due AS MATERIALIZED (SELECT id, reservation_id, client_reference FROM webho
   WHERE until_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2));
 
 -- entity::tables::webhook::delivery::RESUME
-WITH batch(done_id, its_webhook, its_reservation, its_order) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[], $2::bigint[], $3::text[], $4::text[]) AS item) UPDATE webhook_event
+WITH batch(done_id) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[]) AS item) UPDATE webhook_event
   SET next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  WHERE id = ANY (ARRAY(SELECT coalesce((SELECT id FROM webhook_event
-  WHERE webhook_id = its_webhook
-  AND id > done_id
+  WHERE id = ANY (ARRAY(SELECT (SELECT coalesce((SELECT id FROM webhook_event
+  WHERE webhook_id = done.webhook_id
+  AND id > done.id
   AND next_attempt_at_ms IS NOT NULL
   AND client_reference IS NOT NULL
-  AND client_reference COLLATE "C" BETWEEN its_order
-  AND its_order ORDER BY client_reference COLLATE "C", id LIMIT 1), (SELECT id FROM webhook_event
-  WHERE webhook_id = its_webhook
-  AND id > done_id
+  AND client_reference COLLATE "C" BETWEEN done.client_reference
+  AND done.client_reference ORDER BY client_reference COLLATE "C", id LIMIT 1), (SELECT id FROM webhook_event
+  WHERE webhook_id = done.webhook_id
+  AND id > done.id
   AND next_attempt_at_ms IS NOT NULL
   AND reservation_id IS NOT NULL
-  AND reservation_id COLLATE "C" BETWEEN its_reservation
-  AND its_reservation ORDER BY reservation_id COLLATE "C", id LIMIT 1)) FROM batch))
+  AND reservation_id COLLATE "C" BETWEEN done.reservation_id
+  AND done.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1)) FROM webhook_event AS done
+  WHERE done.id = done_id) FROM batch))
   AND attempts = 0
   AND coalesce(next_attempt_at_ms, 0) > (extract(epoch FROM statement_timestamp()) * 1000)::bigint;
 -- for one row
-WITH batch(done_id, its_webhook, its_reservation, its_order) AS NOT MATERIALIZED (SELECT $1::bigint, $2::bigint, $3::text, $4::text) UPDATE webhook_event
+WITH batch(done_id) AS NOT MATERIALIZED (SELECT $1::bigint) UPDATE webhook_event
   SET next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  WHERE id = ANY (ARRAY(SELECT coalesce((SELECT id FROM webhook_event
-  WHERE webhook_id = its_webhook
-  AND id > done_id
+  WHERE id = ANY (ARRAY(SELECT (SELECT coalesce((SELECT id FROM webhook_event
+  WHERE webhook_id = done.webhook_id
+  AND id > done.id
   AND next_attempt_at_ms IS NOT NULL
   AND client_reference IS NOT NULL
-  AND client_reference COLLATE "C" BETWEEN its_order
-  AND its_order ORDER BY client_reference COLLATE "C", id LIMIT 1), (SELECT id FROM webhook_event
-  WHERE webhook_id = its_webhook
-  AND id > done_id
+  AND client_reference COLLATE "C" BETWEEN done.client_reference
+  AND done.client_reference ORDER BY client_reference COLLATE "C", id LIMIT 1), (SELECT id FROM webhook_event
+  WHERE webhook_id = done.webhook_id
+  AND id > done.id
   AND next_attempt_at_ms IS NOT NULL
   AND reservation_id IS NOT NULL
-  AND reservation_id COLLATE "C" BETWEEN its_reservation
-  AND its_reservation ORDER BY reservation_id COLLATE "C", id LIMIT 1)) FROM set_config('lock_timeout', '1s', true), batch))
+  AND reservation_id COLLATE "C" BETWEEN done.reservation_id
+  AND done.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1)) FROM webhook_event AS done
+  WHERE done.id = done_id) FROM set_config('lock_timeout', '1s', true), batch))
   AND attempts = 0
   AND coalesce(next_attempt_at_ms, 0) > (extract(epoch FROM statement_timestamp()) * 1000)::bigint;
 

@@ -622,6 +622,21 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND id <> $3 ORDER BY id DESC LIMIT 2000) AS made ORDER BY 1 DESC)
   AND reservation_id = $3;
 
+-- entity::lifecycle::read::UNCOMPLETED
+WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
+  WHERE wanted IS NOT NULL)
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
+  WHERE reference IN (SELECT wanted FROM batch)
+  AND state <> 'completed' UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
+  WHERE reservation_id IN (SELECT wanted FROM batch)
+  AND operation <> 'createReservation'
+  AND state IN ('in_progress', 'outcome_unknown');
+
 -- entity::lifecycle::refresh::CANCEL
 UPDATE reservation
   SET status = 'cancelled', version = version + 1, updated_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END
@@ -1088,6 +1103,12 @@ SELECT id, booking_id FROM reservation
   AND id < $2
   AND status = 'confirmed';
 
+-- entity::tables::reservation::SUMMARIES
+WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
+  WHERE wanted IS NOT NULL)
+  SELECT id, booking_id, status, quantity FROM reservation
+  WHERE id IN (SELECT wanted FROM batch);
+
 -- entity::tables::reservation::WITH_BOOKING
 SELECT id FROM reservation
   WHERE id >= $1
@@ -1209,22 +1230,23 @@ WITH due AS MATERIALIZED (SELECT id, reservation_id, client_reference FROM webho
   WHERE until_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2);
 
 -- entity::tables::webhook::delivery::RESUME
-WITH given(done_id, its_webhook, its_reservation, its_order) AS (VALUES {rows}), batch AS (SELECT * FROM given
+WITH given(done_id) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE done_id IS NOT NULL) UPDATE webhook_event
   SET next_attempt_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  WHERE id IN (SELECT coalesce((SELECT id FROM webhook_event
-  WHERE webhook_id = its_webhook
-  AND id > done_id
+  WHERE id IN (SELECT (SELECT coalesce((SELECT id FROM webhook_event
+  WHERE webhook_id = done.webhook_id
+  AND id > done.id
   AND next_attempt_at_ms IS NOT NULL
   AND client_reference IS NOT NULL
-  AND client_reference BETWEEN its_order
-  AND its_order ORDER BY client_reference, id LIMIT 1), (SELECT id FROM webhook_event
-  WHERE webhook_id = its_webhook
-  AND id > done_id
+  AND client_reference BETWEEN done.client_reference
+  AND done.client_reference ORDER BY client_reference, id LIMIT 1), (SELECT id FROM webhook_event
+  WHERE webhook_id = done.webhook_id
+  AND id > done.id
   AND next_attempt_at_ms IS NOT NULL
   AND reservation_id IS NOT NULL
-  AND reservation_id BETWEEN its_reservation
-  AND its_reservation ORDER BY reservation_id, id LIMIT 1)) FROM batch)
+  AND reservation_id BETWEEN done.reservation_id
+  AND done.reservation_id ORDER BY reservation_id, id LIMIT 1)) FROM webhook_event AS done
+  WHERE done.id = done_id) FROM batch)
   AND attempts = 0
   AND coalesce(next_attempt_at_ms, 0) > CAST(round(unixepoch('subsec') * 1000) AS INTEGER);
 

@@ -10,6 +10,7 @@ use entity::database::StoreError;
 use entity::key::{Operation, Record};
 use entity::tables::reservation;
 
+use super::bookings::with_lowercase_uuid;
 use super::{Cause, DeclinedAction, Finding, Operator, OperatorError};
 
 /// An operator or a list says that this reservation has this booking.
@@ -58,15 +59,9 @@ impl BookingOwners {
     }
 }
 
-/// Gives equal texts for the ids that [`crate::booking::is_same_id`] calls the same. It also
-/// drops spaces around an id, because a system may read `37 ` as 37.
+/// Also drops spaces around an id, because a system may read `37 ` as 37.
 fn comparable(booking_id: &str) -> String {
-    let booking_id = booking_id.trim();
-    if uuid::Uuid::try_parse(booking_id).is_ok() {
-        booking_id.to_ascii_lowercase()
-    } else {
-        booking_id.to_owned()
-    }
+    with_lowercase_uuid(booking_id.trim()).into_owned()
 }
 
 impl Operator {

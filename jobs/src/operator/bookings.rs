@@ -1,12 +1,13 @@
 //! Bookings that a restored database has forgotten: find them, and make their reservations.
 
+use std::borrow::Cow;
 use std::collections::HashSet;
 
 use entity::extras::Extras;
-use entity::key::{KeyState, Record, State};
+use entity::key::{KeyMarks, KeyState, Record, State};
 use entity::lifecycle::ReleasedKey;
 use entity::tables::operator_action::OperatorAction;
-use entity::tables::reservation::{self, Details, Reservation, Status};
+use entity::tables::reservation::{self, Details, Reservation};
 
 use super::{Operator, OperatorError};
 use crate::booking::adapter::{Fault, Lookup};
@@ -57,59 +58,6 @@ pub fn reference(text: &str) -> Option<String> {
 }
 
 impl Operator {
-    /// Compares a booking with its reservation.
-    ///
-    /// # Errors
-    /// [`OperatorError`]
-    pub async fn compare(
-        &self,
-        listed: ListedBooking,
-        standing: ListedStatus<'_>,
-    ) -> Result<Option<Difference>, OperatorError> {
-        Ok(match reservation::find_any(self.keys.db(), &listed.reference).await? {
-            None if standing == ListedStatus::Cancelled => None,
-            None => {
-                let key = self.keys.find_by_reference(&listed.reference).await?;
-                (!self.awaits_release_job(key.as_ref()).await?)
-                    .then_some(Difference::Missing(listed))
-            }
-            Some(ours) if ours.booking_id != listed.booking_id => {
-                Some(Difference::OtherBooking(listed, ours.booking_id))
-            }
-            Some(ours)
-                if standing != ListedStatus::Confirmed && ours.status == Status::Confirmed =>
-            {
-                let is_changing = self.is_changing(&listed.reference).await?;
-                (!is_changing).then_some(Difference::NotConfirmed(listed))
-            }
-            Some(ours)
-                if standing == ListedStatus::Confirmed && ours.status == Status::Cancelled =>
-            {
-                Some(Difference::NotCancelled(listed))
-            }
-            Some(_) => None,
-        })
-    }
-
-    /// Returns the quantity of a confirmed reservation, if its booking has another one and no
-    /// change is in progress.
-    ///
-    /// # Errors
-    /// The database cannot be read.
-    pub async fn other_quantity(
-        &self,
-        reference: &str,
-        listed: i32,
-    ) -> Result<Option<i32>, OperatorError> {
-        let ours = reservation::find_any(self.keys.db(), reference)
-            .await?
-            .filter(|ours| ours.status == Status::Confirmed);
-        Ok(match ours.map(|ours| ours.details.quantity) {
-            Some(ours) if ours != listed && !self.is_changing(reference).await? => Some(ours),
-            _ => None,
-        })
-    }
-
     /// Finds the confirmed reservations that a complete list lacks: their bookings were cancelled
     /// there, or got lost. The references contain the time at which they were made, so only
     /// reservations between the oldest and the newest of the list count.
@@ -136,14 +84,17 @@ impl Operator {
         newest: &str,
     ) -> Result<Vec<ListedBooking>, OperatorError> {
         const PAGE_SIZE: u64 = 1000;
-        let booked: HashSet<&str> = list.iter().map(|listed| &*listed.booking_id).collect();
+        let booked: HashSet<_> =
+            list.iter().map(|listed| with_lowercase_uuid(&listed.booking_id)).collect();
         let mut after = oldest.to_owned();
         let mut missing = Vec::new();
         loop {
             let page = reservation::confirmed(self.keys.db(), &after, newest, PAGE_SIZE).await?;
             let Some((last, _)) = page.last() else { return Ok(missing) };
             after.clone_from(last);
-            let lacks = |(_, booking_id): &(String, String)| !booked.contains(&**booking_id);
+            let lacks = |(_, booking_id): &(String, String)| {
+                !booked.contains(&with_lowercase_uuid(booking_id))
+            };
             missing.extend(
                 page.into_iter()
                     .filter(lacks)
@@ -305,22 +256,29 @@ impl Operator {
         Err(OperatorError::NoSuchBooking(other))
     }
 
-    /// Whether a change or a cancellation is in progress, which may remove a difference. A parked
-    /// one never will.
-    async fn is_changing(&self, id: &str) -> Result<bool, OperatorError> {
-        self.awaits_release_job(self.keys.find_unsettled_change(id).await?.as_ref()).await
-    }
-
-    /// Whether the release job still has to settle this key. It will make the reservation if there
-    /// is a booking.
     async fn awaits_release_job(&self, key: Option<&Record>) -> Result<bool, OperatorError> {
         let Some(key) = key else { return Ok(false) };
-        Ok(match key.state {
-            State::InProgress { .. } => true,
-            State::OutcomeUnknown { .. } => !self.keys.marks(key).await?.is_parked,
-            State::Released { next_check_at_ms, .. } => next_check_at_ms.is_some(),
-            State::Completed { .. } => false,
-        })
+        Ok(is_left_to_release_job(key, &self.keys.marks(key).await?))
+    }
+}
+
+/// Whether the release job still has to settle this key. It will make the reservation if there is a
+/// booking.
+pub(super) const fn is_left_to_release_job(key: &Record, marks: &KeyMarks) -> bool {
+    match key.state {
+        State::InProgress { .. } => true,
+        State::OutcomeUnknown { .. } => !marks.is_parked,
+        State::Released { next_check_at_ms, .. } => next_check_at_ms.is_some(),
+        State::Completed { .. } => false,
+    }
+}
+
+/// Gives equal texts for the ids that [`crate::booking::is_same_id`] calls the same.
+pub(super) fn with_lowercase_uuid(booking_id: &str) -> Cow<'_, str> {
+    if uuid::Uuid::try_parse(booking_id).is_ok() {
+        booking_id.to_ascii_lowercase().into()
+    } else {
+        booking_id.into()
     }
 }
 

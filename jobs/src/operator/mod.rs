@@ -12,6 +12,7 @@ pub mod bookings;
 pub mod cancel;
 mod cause;
 pub mod cli;
+pub(crate) mod comparison;
 mod find;
 mod interrupted;
 pub mod many;

@@ -5,13 +5,13 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 
 use clap::Subcommand;
-use entity::key::KeyState;
 use program::terminal::printable;
 
 use super::read_booking_export;
-use crate::operator::Operator;
 use crate::operator::booking_list::{Export, ExportFormat, RowError};
 use crate::operator::bookings::{Difference, ListedBooking, ListedStatus};
+use crate::operator::comparison::{BATCH_SIZE, StoredBatch};
+use crate::operator::{Operator, OperatorError};
 
 #[derive(Debug, Subcommand)]
 pub enum BookingsCommand {
@@ -82,42 +82,15 @@ pub async fn run(
         differences += 1;
         line("missing", reference, booking_id, "");
     }
-    for listed in &list.ours {
-        let standing = list.standing(&listed.reference);
-        let Some(difference) = operator.compare(listed.clone(), standing).await? else {
-            if let Some(there) = quantities.get(&listed.reference)
-                && let Some(here) = operator.other_quantity(&listed.reference, *there).await?
-            {
+    for batch in list.ours.chunks(BATCH_SIZE) {
+        let ids: Vec<_> = batch.iter().map(|listed| listed.reference.as_str()).collect();
+        let stored = StoredBatch::read(&operator.keys, &ids).await.map_err(OperatorError::from)?;
+        for listed in batch {
+            let quantity = quantities.get(&listed.reference).copied();
+            let standing = list.standing(&listed.reference);
+            if let Some((what, more)) = describe_difference(&stored, listed, standing, quantity) {
                 differences += 1;
-                line(
-                    "changed",
-                    &listed.reference,
-                    &listed.booking_id,
-                    &format!("  quantity {there}  here {here}"),
-                );
-            }
-            continue;
-        };
-        let (what, status) = match standing {
-            ListedStatus::Unclear(status) => ("unclear", format!("  status {status}")),
-            ListedStatus::Confirmed | ListedStatus::Cancelled => ("cancelled", String::new()),
-        };
-        differences += 1;
-        match difference {
-            Difference::Missing(ListedBooking { reference, booking_id }) => {
-                let key = operator.keys.find_by_reference(&reference).await?;
-                let parked = key.filter(|key| key.key_state() == KeyState::OutcomeUnknown);
-                let advice = parked.map(|key| format!("  parked; adopt it for {}", key.account));
-                line("missing", &reference, &booking_id, &(status + &advice.unwrap_or_default()));
-            }
-            Difference::NotConfirmed(ListedBooking { reference, booking_id }) => {
-                line(what, &reference, &booking_id, &format!("{status}  here confirmed"));
-            }
-            Difference::NotCancelled(ListedBooking { reference, booking_id }) => {
-                line("booked", &reference, &booking_id, "  here cancelled");
-            }
-            Difference::OtherBooking(ListedBooking { reference, booking_id }, ours) => {
-                line("differs", &reference, &booking_id, &format!("  here {ours}"));
+                line(what, &listed.reference, &listed.booking_id, &more);
             }
         }
     }
@@ -138,4 +111,32 @@ pub async fn run(
         list.ours.len() + forgotten.len()
     );
     Ok(text)
+}
+
+/// Returns the first word and the end of the line for a booking that needs attention.
+fn describe_difference(
+    stored: &StoredBatch,
+    listed: &ListedBooking,
+    standing: ListedStatus<'_>,
+    quantity: Option<i32>,
+) -> Option<(&'static str, String)> {
+    let Some(difference) = stored.compare(listed, standing) else {
+        let there = quantity?;
+        let here = stored.other_quantity(&listed.reference, there)?;
+        return Some(("changed", format!("  quantity {there}  here {here}")));
+    };
+    let (what, status) = match standing {
+        ListedStatus::Unclear(status) => ("unclear", format!("  status {status}")),
+        ListedStatus::Confirmed | ListedStatus::Cancelled => ("cancelled", String::new()),
+    };
+    Some(match difference {
+        Difference::Missing(_) => {
+            let parked = stored.account_of_unknown_key(&listed.reference);
+            let advice = parked.map(|account| format!("  parked; adopt it for {account}"));
+            ("missing", status + &advice.unwrap_or_default())
+        }
+        Difference::NotConfirmed(_) => (what, format!("{status}  here confirmed")),
+        Difference::NotCancelled(_) => ("booked", "  here cancelled".into()),
+        Difference::OtherBooking(_, ours) => ("differs", format!("  here {ours}")),
+    })
 }

@@ -1,0 +1,85 @@
+//! Compares listed bookings with their reservations, in batches of two statements.
+
+use std::collections::{HashMap, HashSet};
+
+use entity::database::StoreError;
+use entity::key::{KeyState, Operation};
+use entity::lifecycle::Keys;
+use entity::tables::reservation::{self, Status, Summary};
+
+use super::bookings::{Difference, ListedBooking, ListedStatus, is_left_to_release_job};
+use crate::booking::is_same_id;
+
+/// Rows of a list per batch. A power of two, because SQLite fills a batch up to one.
+pub(super) const BATCH_SIZE: usize = 512;
+
+/// What the database has about some reservations, by their ids.
+#[derive(Debug, Default)]
+pub(crate) struct StoredBatch {
+    reservations: HashMap<String, Summary>,
+    /// The release job will make these reservations if they have a booking.
+    being_created: HashSet<String>,
+    /// A change or a cancellation is in progress, which may remove a difference. A parked one never
+    /// will.
+    being_changed: HashSet<String>,
+    /// The accounts of the keys whose outcome is unknown.
+    unknown_for: HashMap<String, String>,
+}
+
+impl StoredBatch {
+    pub(crate) async fn read(keys: &Keys, ids: &[&str]) -> Result<Self, StoreError> {
+        // The keys come first. One that completes between the two reads has stored its reservation
+        // by then. In the other order, neither read would show it, and its booking would look lost.
+        let uncompleted = keys.find_uncompleted(ids).await?;
+        let summaries = reservation::summaries(keys.db(), ids).await?;
+        let reservations = summaries.into_iter().map(|ours| (ours.id.clone(), ours)).collect();
+        let mut batch = Self { reservations, ..Self::default() };
+        for (key, marks) in uncompleted {
+            if is_left_to_release_job(&key, &marks) {
+                batch.being_created.insert(key.reference.clone());
+                if key.operation != Operation::Create {
+                    batch.being_changed.insert(key.reservation_id.clone());
+                }
+            }
+            if key.key_state() == KeyState::OutcomeUnknown {
+                batch.unknown_for.insert(key.reference, key.account);
+            }
+        }
+        Ok(batch)
+    }
+
+    pub(crate) fn compare(
+        &self,
+        listed: &ListedBooking,
+        status: ListedStatus<'_>,
+    ) -> Option<Difference> {
+        let Some(ours) = self.reservations.get(&listed.reference) else {
+            let is_missing = status != ListedStatus::Cancelled
+                && !self.being_created.contains(&listed.reference);
+            return is_missing.then(|| Difference::Missing(listed.clone()));
+        };
+        if !is_same_id(&ours.booking_id, &listed.booking_id) {
+            return Some(Difference::OtherBooking(listed.clone(), ours.booking_id.clone()));
+        }
+        match (ours.status, status == ListedStatus::Confirmed) {
+            (Status::Confirmed, false) if !self.being_changed.contains(&ours.id) => {
+                Some(Difference::NotConfirmed(listed.clone()))
+            }
+            (Status::Cancelled, true) => Some(Difference::NotCancelled(listed.clone())),
+            _ => None,
+        }
+    }
+
+    /// Returns the quantity of a confirmed reservation, if its booking has another one and no
+    /// change is in progress.
+    pub(crate) fn other_quantity(&self, id: &str, listed: i32) -> Option<i64> {
+        let ours = self.reservations.get(id)?;
+        let differs = ours.status == Status::Confirmed && ours.quantity != i64::from(listed);
+        (differs && !self.being_changed.contains(id)).then_some(ours.quantity)
+    }
+
+    /// Returns the account of the key that creates this reservation, if its outcome is unknown.
+    pub(super) fn account_of_unknown_key(&self, id: &str) -> Option<&str> {
+        self.unknown_for.get(id).map(String::as_str)
+    }
+}
