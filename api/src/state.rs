@@ -15,6 +15,7 @@ use jobs::process::metrics::Exposition;
 use jobs::scheduled::JobDeadlines;
 use moka::sync::Cache;
 use poem::Request;
+use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use crate::auth::Authenticator;
@@ -56,6 +57,8 @@ pub struct Service {
     /// The process stops: nobody waits for the work of another process any more.
     pub stopping: CancellationToken,
     pub(crate) waiting_room: Arc<WaitingRoom>,
+    /// Held while an uploaded list is parsed and examined, which takes many times its size.
+    pub(crate) list_lock: Mutex<()>,
     rate_limiter: Option<RateLimiter>,
     /// Keys that the rate limiter has counted. Ten requests at the same time with one key count
     /// once.
@@ -99,6 +102,7 @@ impl Service {
             wait_limit: http.wait_limit,
             stopping: CancellationToken::new(),
             waiting_room: Arc::new(WaitingRoom::new(http.request_memory)),
+            list_lock: Mutex::default(),
             rate_limiter: http.rate_limit.0.map(|(count, period)| RateLimiter::new(count, period)),
             rate_counted_keys: recent_keys(),
             storage_faults: LogLimiter::default(),

@@ -278,7 +278,9 @@ impl OperatorApi {
             status_column.0,
             confirmed_status.0,
         )?;
-        Ok(Json(read_list(&service.operator, list.0, format, false).await?.into()))
+        let reading =
+            with_list(&service, list.0, format, false, |export| async { Ok(export.into()) });
+        Ok(Json(reading.await?))
     }
 
     /// Show what the booking system's list says about the unknown keys
@@ -329,8 +331,12 @@ impl OperatorApi {
             status_column.0,
             confirmed_status.0,
         )?;
-        let export = read_list(&service.operator, list.0, format, complete_at.is_some()).await?;
-        let evidence = service.operator.evidence_of(&export, complete_at).await.map_err(problem)?;
+        let operator = &service.operator;
+        let evidence =
+            with_list(&service, list.0, format, complete_at.is_some(), |export| async move {
+                operator.evidence_of(&export, complete_at).await.map_err(problem)
+            })
+            .await?;
         let keys = service.keys.clone();
         let filter =
             filter(Some(KeyState::OutcomeUnknown), account.0, older_than_s.0, limit.0, after.0);
@@ -416,22 +422,28 @@ fn list_format(
     })
 }
 
-/// A long list takes seconds, for which callers' requests must not wait.
-async fn read_list(
-    operator: &Operator,
+/// Reads a list and hands it to `examine`. Other uploads wait until both have ended, because one
+/// list may take hundreds of MiB. The handler runs in a task of its own, so a caller that leaves
+/// does not release the lock early.
+async fn with_list<T, F: Future<Output = Result<T, Problem>>>(
+    service: &Service,
     bytes: Vec<u8>,
     format: ExportFormat,
     complete: bool,
-) -> Result<Export, Problem> {
-    let forms = operator.forms().await.map_err(problem)?;
+    examine: impl FnOnce(Export) -> F,
+) -> Result<T, Problem> {
+    let _only_list = service.list_lock.lock().await;
+    let forms = service.operator.forms().await.map_err(problem)?;
+    // A long list takes seconds, for which callers' requests must not wait.
     let read = tokio::task::spawn_blocking(move || {
         booking_list::examine_with(&bytes, &format, complete, &forms)
     })
     .await
     .map_err(|_| Problem::internal())?;
-    read.map_err(|error| {
+    let export = read.map_err(|error| {
         invalid_request(format!("The list cannot be used: {error}.")).cause(&Cause::from(&error))
-    })
+    })?;
+    examine(export).await
 }
 
 fn parse_finding(booking_id: Option<String>, not_booked: bool) -> Result<Finding, Problem> {
