@@ -87,8 +87,9 @@ impl DeleteExpiredKeys {
         Ok(self.run_with_report(stop).await?.keys)
     }
 
-    /// Runs the later steps also after a failed sweep, and then returns the first error. The sweep
-    /// of a huge call log may exceed a `statement_timeout` until the last step has shortened it.
+    /// Runs the later steps also after a failed sweep, logs each failure, and then returns the first
+    /// one. The sweep of a huge call log may exceed a `statement_timeout` until the last step has
+    /// shortened it.
     pub(super) async fn run_with_report(
         &self,
         stop: &CancellationToken,
@@ -102,17 +103,35 @@ impl DeleteExpiredKeys {
         let keys =
             self.in_batches(self.batch, || self.keys.expire(self.batch), began, stop).await?;
         let orphans = OrphanSweep::new(db, retention_ms);
-        let orphaned = self.in_batches(rows, || orphans.delete_next(rows), began, stop).await;
+        let orphaned = self
+            .in_batches(rows, || orphans.delete_next(rows), began, stop)
+            .await
+            .inspect_err(log_failure("delete old call log entries"));
         let delete_references = || booking_reference::delete_orphaned(db, retention_ms, rows);
-        let references = self.in_batches(rows, delete_references, began, stop).await;
+        let references = self
+            .in_batches(rows, delete_references, began, stop)
+            .await
+            .inspect_err(log_failure("delete old booking references"));
         let delete_events = || webhook::delete_old(db, EVENT_RETENTION_MS, rows);
-        let events = self.in_batches(rows, delete_events, began, stop).await;
+        let events = self
+            .in_batches(rows, delete_events, began, stop)
+            .await
+            .inspect_err(log_failure("delete old webhook events"));
         let delete_notes = || standing_booking::delete_cancelled(db, rows);
-        let notes = self.in_batches(rows, delete_notes, began, stop).await;
+        let notes = self
+            .in_batches(rows, delete_notes, began, stop)
+            .await
+            .inspect_err(log_failure("delete notes on cancelled bookings"));
         let review = || standing_booking::review_closed_orders(db, self.batch);
-        let reviewed = self.in_batches(self.batch, review, began, stop).await;
+        let reviewed = self
+            .in_batches(self.batch, review, began, stop)
+            .await
+            .inspect_err(log_failure("review closed orders"));
         // This comes last, because the logs that an earlier release has left may take several runs.
-        let surplus = self.shorten_call_logs(rows, began, stop).await;
+        let surplus = self
+            .shorten_call_logs(rows, began, stop)
+            .await
+            .inspect_err(log_failure("shorten long call logs"));
         let (orphaned, references, events, notes) = (orphaned?, references?, events?, notes?);
         reviewed?;
         Ok(CleanupReport { keys, log_entries: orphaned + surplus?, references, events, notes })
@@ -174,6 +193,10 @@ impl DeleteExpiredKeys {
         }
         Ok(all)
     }
+}
+
+fn log_failure(step: &'static str) -> impl FnOnce(&StoreError) {
+    move |error| tracing::warn!(step, %error, "a step of the cleanup failed")
 }
 
 /// Leaves two thirds of the time to others. SQLite has one writer, and processes that wait for it
