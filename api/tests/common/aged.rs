@@ -1,6 +1,7 @@
 //! Fills a database with settled rows and with backlogs, and counts what PostgreSQL reads. Real
 //! requests would take minutes to make these rows.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::database::{Database, Engine};
@@ -129,11 +130,8 @@ impl Database {
             .await
     }
 
-    /// Counts what PostgreSQL has read so far. A session reports its reads at the
-    /// latest when it ends, so this ends all sessions.
+    /// Counts what PostgreSQL has read so far. This ends all sessions.
     pub async fn rows_read(&self, reads: Reads) -> i64 {
-        const END_OTHERS: &str = "SELECT count(pg_terminate_backend(pid)) AS n FROM pg_stat_activity \
-             WHERE datname = current_database() AND pid <> pg_backend_pid()";
         let by_index = match reads {
             Reads::All => "(SELECT sum(idx_tup_read) FROM pg_stat_user_indexes)",
             Reads::LiveRows => "sum(idx_tup_fetch)",
@@ -141,10 +139,25 @@ impl Database {
         let count = format!(
             "SELECT ({by_index} + sum(seq_tup_read))::bigint AS n FROM pg_stat_user_tables"
         );
+        self.end_all_sessions().await;
+        self.number(&count).await
+    }
+
+    /// Like [`Database::rows_read`] with [`Reads::LiveRows`], for each table.
+    pub async fn rows_read_by_table(&self) -> BTreeMap<String, i64> {
+        const COUNTS: &str = "SELECT relname::text, coalesce(idx_tup_fetch, 0) + seq_tup_read FROM pg_stat_user_tables";
+        self.end_all_sessions().await;
+        let rows = self.rows(COUNTS).await;
+        rows.iter().map(|row| row.try_get_many_by_index().expect("a name and a number")).collect()
+    }
+
+    /// A session reports its reads at the latest when it ends.
+    async fn end_all_sessions(&self) {
+        const END_OTHERS: &str = "SELECT count(pg_terminate_backend(pid)) AS n FROM pg_stat_activity \
+             WHERE datname = current_database() AND pid <> pg_backend_pid()";
         self.close_idle_connection().await;
         eventually("all sessions end", async || (self.number(END_OTHERS).await == 0).then_some(()))
             .await;
-        self.number(&count).await
     }
 
     async fn add_events(&self, numbers: Range<usize>, time_column: &str) {

@@ -7,6 +7,8 @@ pub mod backlog;
 pub mod booking_system;
 pub mod clock;
 pub mod database;
+pub mod distant;
+pub mod lists;
 pub mod mock;
 pub mod ports;
 pub mod postgres;

@@ -11,6 +11,7 @@ use std::time::Instant;
 
 use crate::common::aged::{FUTURE_MS, KeyKind, Reads, id};
 use crate::common::database::Database;
+use crate::common::lists::ListShape;
 use crate::common::postgres::{Programs, Server};
 use crate::support::Engine;
 use crate::support::client::Request;
@@ -22,7 +23,12 @@ tests!(both [
     reads_follow_the_work_and_not_the_age: "slow",
     a_shortened_call_log_shows_the_same,
     an_order_with_a_reservation_and_an_unsettled_request_is_ambiguous,
-] sqlite [a_failed_sweep_fails_the_run_after_its_later_steps]);
+    a_cleanup_counts_keys_and_names_other_rows,
+] sqlite [
+    a_failed_sweep_fails_the_run_after_its_later_steps,
+] postgres [
+    statistics_of_three_keys_make_no_batch_read_its_table,
+]);
 
 /// The sizes of the small database. Its settled rows fill the largest batch of any statement.
 const SETTLED: usize = 2000;
@@ -225,7 +231,12 @@ impl<'a> AgedService<'a> {
         ] {
             self.count_request(path, api, api.get(path), 200).await;
         }
-        for path in ["/operator/reservations?limit=10", "/operator/deliveries?limit=10"] {
+        for path in [
+            "/operator/reservations?limit=10",
+            "/operator/deliveries?limit=10",
+            "/operator/keys?newest_first=true&limit=10",
+            &format!("/operator/keys?newest_first=true&limit=10&after={}", id(700)),
+        ] {
             self.count_request(path, api, api.get(path).token(operator), 200).await;
         }
         let again = api.request("POST", "/operator/deliveries/900/send-again").token(operator);
@@ -233,6 +244,8 @@ impl<'a> AgedService<'a> {
         let resolve =
             format!("keys resolve {} --booking-id BK-9 --force --reason asked", id(unknown.start));
         self.count_command("resolve a key", &resolve).await;
+        std::fs::write(case.folder().join("list.csv"), ListShape::Csv.list(0..10)).unwrap();
+        self.count_command("compare a list", "bookings compare list.csv").await;
         self.database.execute("DELETE FROM idempotency_key WHERE state <> 'completed'").await;
     }
 
@@ -353,6 +366,63 @@ fn bytes_read(io: &str) -> i64 {
     io.lines().find_map(|line| line.strip_prefix("rchar: ")).unwrap().parse().unwrap()
 }
 
+/// A session keeps the plans that it made while the tables had a single page.
+async fn statistics_of_three_keys_make_no_batch_read_its_table(case: &Case) {
+    const CALLERS: usize = 8;
+    const BOOKINGS: usize = 800;
+    let receiver = Receiver::start(|_| ReceiverAction::Say("204 No Content")).await;
+    let (upstream, first) = case.start_service().await;
+    first.kill_9();
+    case.database.age(3, &receiver.url()).await;
+    let before = case.database.rows_read_by_table().await;
+
+    let patient = case.api(&upstream).set("BOOKING_TIMEOUT", "2m").set("ANSWER_WITHIN", "2m");
+    // Each cleanup would read a batch of events, so the reads would follow the time.
+    let api = patient.set("LEASE", "30m").set("CLEANUP_SCHEDULE", "0 0 0 1 1 *").start().await;
+    let caller = async |number: usize| {
+        for _ in 0..BOOKINGS / CALLERS {
+            let (key, body) = (case.key(), case.body());
+            let request = match number {
+                0 | 1 => api
+                    .request("POST", "/reservations/ensure")
+                    .json(&changed(&body, json!({"client_reference": key}))),
+                _ => api.post(&key, &body),
+            };
+            assert_eq!(request.unchecked().await.status, 201);
+        }
+    };
+    together((0..CALLERS).map(caller)).await;
+    eventually("all events arrive", async || {
+        (receiver.accepted_ids().len() == BOOKINGS).then_some(())
+    })
+    .await;
+    api.kill_9();
+    let after = case.database.rows_read_by_table().await;
+    // The claim of an order may still read its account's reservations (docs/operate/scaling.md).
+    for table in ["idempotency_key", "webhook_event"] {
+        let read = after[table] - before[table];
+        eprintln!("{table}: {read}");
+        assert!(read < 25 * BOOKINGS as i64, "{read} rows of {table}");
+    }
+}
+
+async fn a_cleanup_counts_keys_and_names_other_rows(case: &Case) {
+    case.program("migration").arguments(["up"]).run().await.expect_success();
+    case.database.age(10, "http://127.0.0.1:1/never-called").await;
+    let cleanup = async || {
+        let run = case.program("jobs").arguments(["--once", "--job", "cleanup"]).run().await;
+        run.expect_success().stdout.replace("delete-expired-keys: ", "")
+    };
+    assert_eq!(cleanup().await, "nothing was due\n");
+    case.database.execute("UPDATE webhook_event SET created_at_ms = 1").await;
+    assert_eq!(cleanup().await, "no key was due; removed old webhook events (10)\n");
+    case.database.add_calls(10..13, 1, 0).await;
+    assert_eq!(cleanup().await, "no key was due; removed old call log entries (3)\n");
+    case.database.add_keys(20..22, KeyKind::Expired).await;
+    case.database.add_calls(20..22, 5, 0).await;
+    assert_eq!(cleanup().await, "2 deleted\n");
+}
+
 async fn a_shortened_call_log_shows_the_same(case: &Case) {
     case.program("migration").arguments(["up"]).run().await.expect_success();
     case.database.add_keys(0..1, KeyKind::Unknown).await;
@@ -374,15 +444,21 @@ async fn a_shortened_call_log_shows_the_same(case: &Case) {
 
 async fn a_failed_sweep_fails_the_run_after_its_later_steps(case: &Case) {
     case.program("migration").arguments(["up"]).run().await.expect_success();
-    case.database.add_keys(0..1, KeyKind::Unknown).await;
-    case.database.add_calls(0..1, 300, FUTURE_MS).await;
-    case.database.add_calls(1..2, 1, 0).await;
-    let fail_the_sweep = "CREATE TRIGGER fail BEFORE DELETE ON attempt_journal WHEN old.at_ms = 0 \
-         BEGIN SELECT raise(ABORT, 'timed out'); END";
-    case.database.execute(fail_the_sweep).await;
+    case.database.age(1, "http://127.0.0.1:1/never-called").await;
+    case.database.add_keys(1..2, KeyKind::Unknown).await;
+    case.database.add_calls(1..2, 300, FUTURE_MS).await;
+    case.database.add_calls(2..3, 1, 0).await;
+    let fail_two_steps = "CREATE TRIGGER fail BEFORE DELETE ON attempt_journal WHEN old.at_ms = 0 \
+         BEGIN SELECT raise(ABORT, 'timed out'); END; UPDATE webhook_event SET created_at_ms = 1; \
+         CREATE TRIGGER fail_too BEFORE DELETE ON webhook_event \
+         BEGIN SELECT raise(ABORT, 'another cause'); END";
+    case.database.execute(fail_two_steps).await;
     let run = case.program("jobs").arguments(["--once", "--job", "cleanup"]).run().await;
-    assert!(run.expect_refusal().stderr.contains("timed out"), "{run:?}");
-    assert_eq!(case.database.number("SELECT count(*) AS n FROM attempt_journal").await, 251);
+    for error in ["timed out", "another cause"] {
+        assert!(run.expect_refusal().stderr.contains(error), "{run:?}");
+    }
+    // The long log has shrunk to 250 entries.
+    assert_eq!(case.database.number("SELECT count(*) AS n FROM attempt_journal").await, 252);
 }
 
 async fn an_order_with_a_reservation_and_an_unsettled_request_is_ambiguous(case: &Case) {

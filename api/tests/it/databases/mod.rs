@@ -13,6 +13,7 @@ mod postgres_urls;
 mod practice_restore;
 mod read_only_root;
 mod released_databases;
+mod round_trips;
 pub(crate) mod statements;
 mod storage;
 mod storage_postgres;

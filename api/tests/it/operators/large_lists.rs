@@ -1,9 +1,11 @@
 //! A list of bookings takes memory by its size, whatever its shape.
 
+use crate::common::lists::ListShape;
 use crate::support::prelude::*;
 
 tests!(sqlite [
     no_shape_of_json_fills_the_memory: "needs Linux",
+    concurrent_uploads_take_the_memory_of_one: "needs Linux",
     a_command_refuses_a_huge_file_before_reading_it,
 ]);
 
@@ -34,6 +36,25 @@ async fn no_shape_of_json_fills_the_memory(case: &Case) {
         let grown_kib = service.peak_memory_kib().unwrap().saturating_sub(idle_kib);
         assert!(grown_kib < 64 * 1024, "{shape}: {grown_kib} KiB");
     }
+}
+
+async fn concurrent_uploads_take_the_memory_of_one(case: &Case) {
+    const ROWS: usize = 10_000;
+    let (_upstream, service) = case.start_service().await;
+    let idle_kib = service.peak_memory_kib().unwrap();
+    let list = ListShape::NestedJson.list(0..ROWS);
+    let upload = async |route: &str| {
+        let request = service.request("POST", &format!("/operator/{route}/preview"));
+        let request = request.header("Content-Type", "application/octet-stream");
+        let reply = request.bytes(&list).unchecked().await;
+        assert_eq!(reply.status, 200, "{}", reply.text());
+    };
+    upload("lists").await;
+    let one_kib = service.peak_memory_kib().unwrap() - idle_kib;
+    together(["lists", "settle", "lists"].map(&upload)).await;
+    let three_kib = service.peak_memory_kib().unwrap() - idle_kib;
+    eprintln!("{} bytes: {one_kib} KiB for one, {three_kib} KiB for three", list.len());
+    assert!(three_kib < 2 * one_kib, "{one_kib} KiB for one, {three_kib} KiB for three");
 }
 
 async fn a_command_refuses_a_huge_file_before_reading_it(case: &Case) {

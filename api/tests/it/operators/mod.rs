@@ -4,6 +4,7 @@ mod adopt;
 mod advice;
 mod attention;
 mod command_line;
+mod compare;
 mod desk;
 mod erase_ended;
 mod erase_files;

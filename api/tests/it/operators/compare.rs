@@ -1,0 +1,110 @@
+//! `bookings compare` reads the database in batches.
+
+use crate::common::aged::{KeyKind, id};
+use crate::common::lists::ListShape;
+use crate::support::prelude::*;
+
+tests!(both [
+    each_batch_shows_its_differences_in_the_order_of_the_list,
+    only_a_uuid_is_the_same_in_capitals,
+] postgres [
+    a_key_that_completes_during_the_comparison_is_not_missing,
+]);
+
+/// Makes this many reservations. No server runs afterwards, so nothing settles a key.
+async fn prepare(case: &Case, reservations: usize) -> Upstream {
+    let (upstream, api) = case.start_service().await;
+    api.kill_9();
+    case.database.age(reservations, "http://127.0.0.1:1/never-called").await;
+    upstream
+}
+
+async fn compare(case: &Case, upstream: &Upstream, list: &str) -> String {
+    std::fs::write(case.folder().join("list.csv"), list).unwrap();
+    let command = case.jobs(upstream).arguments(["bookings", "compare", "list.csv", "--complete"]);
+    command.run().await.expect_success().stdout.clone()
+}
+
+async fn each_batch_shows_its_differences_in_the_order_of_the_list(case: &Case) {
+    let upstream = prepare(case, 1030).await;
+    case.database.add_keys(1030..1031, KeyKind::Running).await;
+    case.database.add_keys(1031..1033, KeyKind::Unknown).await;
+    // These two become changes of other reservations.
+    case.database.add_keys(2000..2002, KeyKind::Unknown).await;
+    let change_of = |reservation| {
+        format!("operation = 'cancelReservation', reservation_id = '{}'", id(reservation))
+    };
+    let park = "parked_at_ms = 1, next_look_at_ms = NULL";
+    for (table, column, number, change) in [
+        ("reservation", "id", 0, "booking_id = 'other'"),
+        ("reservation", "id", 511, "status = 'cancelled'"),
+        ("reservation", "id", 512, "quantity = 2"),
+        ("reservation", "id", 600, "quantity = 3"),
+        ("reservation", "id", 1024, "quantity = 4"),
+        ("idempotency_key", "reference", 1032, park),
+        ("idempotency_key", "reference", 2000, &change_of(600)),
+        ("idempotency_key", "reference", 2001, &format!("{}, {park}", change_of(1024))),
+    ] {
+        let update = format!("UPDATE {table} SET {change} WHERE {column} = '{}'", id(number));
+        case.database.execute(&update).await;
+    }
+    let list = ListShape::Csv.list(0..1034).replace("OLD-700,confirmed", "OLD-700,cancelled");
+    let line = |what, number, more| format!("{what}  {}  OLD-{number}{more}\n", id(number));
+    let expected = [
+        line("differs", 0, "  here other"),
+        line("booked", 511, "  here cancelled"),
+        line("changed", 512, "  quantity 1  here 2"),
+        line("cancelled", 700, "  here confirmed"),
+        line("changed", 1024, "  quantity 1  here 4"),
+        line("missing", 1032, "  parked; adopt it for local"),
+        line("missing", 1033, ""),
+        "1034 compared, 7 need attention\n".into(),
+    ];
+    assert_eq!(compare(case, &upstream, &list).await, expected.concat());
+}
+
+async fn only_a_uuid_is_the_same_in_capitals(case: &Case) {
+    const LOWER: &str = "8e03978e-40d5-43e8-bc93-6894a57f9324";
+    const UPPER: &str = "F81D4FAE-7DEC-11D0-A765-00A0C91E6BF6";
+    let upstream = prepare(case, 4).await;
+    for (number, stored) in [(1, LOWER), (2, UPPER)] {
+        let store =
+            format!("UPDATE reservation SET booking_id = '{stored}' WHERE id = '{}'", id(number));
+        case.database.execute(&store).await;
+    }
+    let list = (ListShape::Csv.list(0..4).replace("OLD-1", &LOWER.to_uppercase()))
+        .replace("OLD-2", &UPPER.to_lowercase())
+        .replace("OLD-3", "old-3");
+    let expected = format!(
+        "differs  {0}  old-3  here OLD-3\nunlisted  {0}  OLD-3\n4 compared, 2 need attention\n",
+        id(3)
+    );
+    assert_eq!(compare(case, &upstream, &list).await, expected);
+}
+
+/// A lock stops the read of the keys, which joins `waiting_key`. Meanwhile the key goes, and its
+/// reservation appears.
+async fn a_key_that_completes_during_the_comparison_is_not_missing(case: &Case) {
+    const WAITING: &str = "SELECT count(*) AS n FROM pg_stat_activity \
+         WHERE datname = current_database() AND wait_event_type = 'Lock' \
+         AND query LIKE 'WITH batch(wanted)%'";
+    let upstream = prepare(case, 1).await;
+    case.database.add_keys(1..2, KeyKind::Running).await;
+    let lock = case.database.hold_lock("LOCK TABLE waiting_key").await;
+    let complete = async {
+        eventually("the command reads the keys", async || {
+            (case.database.number(WAITING).await > 0).then_some(())
+        })
+        .await;
+        let swap = format!(
+            "WITH gone AS (DELETE FROM idempotency_key) \
+             UPDATE reservation SET id = '{}', booking_id = 'OLD-1'",
+            id(1)
+        );
+        case.database.rows(&swap).await;
+        lock.release().await;
+    };
+    let list = ListShape::Csv.list(1..2);
+    let (output, ()) = tokio::join!(compare(case, &upstream, &list), complete);
+    assert_eq!(output, "1 compared, 0 need attention\n");
+}
