@@ -19,7 +19,7 @@ SHORT_DESK := cargo bench --profile dev -p api --bench requests -- --check --des
 SHORT_MOVE := cargo bench --profile dev -p api --bench requests -- --check --move --reservations --database sqlite
 SHORT_SPIKE := cargo bench --profile dev -p api --bench requests -- --check --rush --side-by-side
 SHORT_INSTRUCTIONS := cargo bench --profile dev -p api --bench requests -- --check --instructions --database sqlite
-SHORT_BACKLOG := cargo bench --profile dev -p api --bench backlog -- --leases 200 --expired 5000 --burst 20 --rounds 1 --sizes 50 --idle 1 --rate 10 --quiet 1
+SHORT_BACKLOG := cargo bench --profile dev -p api --bench backlog -- --leases 200 --expired 5000 --burst 20 --compare 600 --database-delay 0 --rounds 1 --sizes 50 --idle 1 --rate 10 --quiet 1
 
 CARGO_MUTANTS_VERSION := 27.1.0
 CARGO_DEB_VERSION := 3.8.0
@@ -119,7 +119,7 @@ bench: ## measure requests, on SQLite and on PostgreSQL (BENCH="--workload fresh
 	TMPDIR=$${TMPDIR:-/var/tmp} POSTGRES_FSYNC=$(or $(FSYNC),on) POSTGRES_OPTIONS="-c max_connections=600 $(POSTGRES_OPTIONS)" \
 		.ci/with-postgres cargo bench -p api --bench requests -- $(BENCH)
 
-backlog: ## clear stale leases, expired keys and a burst after a quiet week, and measure the use of the disk (BACKLOG="--expired 2000000 --database postgres")
+backlog: ## clear stale leases, expired keys and a burst after a quiet week, compare a list, and measure the use of the disk (BACKLOG="--expired 2000000 --database-delay 5")
 	cargo build --release -p api -p jobs
 	TMPDIR=$${TMPDIR:-/var/tmp} POSTGRES_FSYNC=$(or $(FSYNC),on) .ci/with-postgres cargo bench -p api --bench backlog -- $(BACKLOG)
 

@@ -22,6 +22,9 @@ pub struct Arguments {
     /// How often each burst is measured
     #[arg(long, default_value = "3")]
     pub rounds: std::num::NonZeroUsize,
+    /// Rows of the lists for `bookings compare`; 0 skips this part
+    #[arg(long, default_value = "20000")]
+    pub compare: usize,
     /// Bookings whose size on the disk is measured; 0 skips this part
     #[arg(long, default_value = "3000")]
     pub sizes: usize,
@@ -41,6 +44,10 @@ pub struct Arguments {
     pub quiet: Duration,
     #[arg(long, default_value = "both", value_parser = ["sqlite", "postgres", "both"])]
     database: String,
+    /// Put a proxy before PostgreSQL that delays each direction by this long, and counts round
+    /// trips; 0 only counts
+    #[arg(long, value_name = "MILLISECONDS")]
+    pub database_delay: Option<u64>,
     /// A setting of the processes
     #[arg(long = "set", value_name = "NAME=VALUE", value_parser = crate::common::process::pair)]
     pub settings: Vec<(String, String)>,

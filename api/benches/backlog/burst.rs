@@ -16,7 +16,8 @@ const SETTLED_PER_EVENT: usize = 20;
 const LIMIT: Duration = Duration::from_secs(600);
 
 pub const HEAD: &str = "| after a quiet week | per second: stale, fresh statistics | stale ÷ fresh \
-     | rows read for each: stale, fresh | rows read ÷ those for a tenth |\n|---|---|---:|---|---:|";
+     | rows read for each: stale, fresh | rows read ÷ those for a tenth | round trips for \
+     each |\n|---|---|---:|---|---:|---:|";
 
 #[derive(Clone, Copy)]
 enum Backlog {
@@ -35,6 +36,7 @@ enum Statistics {
 struct Cleared {
     per_second: f64,
     rows_read: f64,
+    round_trips: Option<u64>,
 }
 
 /// The settled database, of which each measurement gets a copy.
@@ -68,13 +70,14 @@ pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
         let (stale, fresh) = (median(stale), median(fresh));
         let tenth = week.clear(backlog, size.div_ceil(10), Statistics::Stale).await;
         println!(
-            "| {size} {name} | {:.0}, {:.0} | {:.2} | {:.1}, {:.1} | {:.1} |",
+            "| {size} {name} | {:.0}, {:.0} | {:.2} | {:.1}, {:.1} | {:.1} | {} |",
             stale.per_second,
             fresh.per_second,
             stale.per_second / fresh.per_second,
             stale.rows_read / size as f64,
             fresh.rows_read / size as f64,
             stale.rows_read / tenth.rows_read,
+            stale.round_trips.map_or("-".into(), |all| format!("{:.2}", all as f64 / size as f64)),
         );
     }
 }
@@ -90,6 +93,7 @@ impl QuietWeek<'_> {
         // The booking system takes no call until the whole backlog is there.
         let listener = listen().expect("a port");
         let url = format!("http://{}", listener.local_addr().expect("an address"));
+        store.set_origin(&url).await;
         let setup = ProcessSetup::new(self.folder, &store, url, self.arguments);
         let numbers = self.settled..self.settled + size;
         let mut api = None;
@@ -102,13 +106,15 @@ impl QuietWeek<'_> {
             store.execute("ANALYZE").await;
         }
 
-        let began = Instant::now();
+        let (began, earlier_trips) = (Instant::now(), store.round_trips());
         match backlog {
             Backlog::Events => setup.run_job("webhooks").await,
             Backlog::QueuedRequests => book_all(&store, listener, size).await,
             Backlog::ExpiredKeys => setup.run_job("cleanup").await,
         }
         let seconds = began.elapsed().as_secs_f64();
+        let round_trips =
+            store.round_trips().zip(earlier_trips).map(|(all, earlier)| all - earlier);
         drop(api);
         let rows_read = store.rows_read(Reads::All).await as f64;
         let left = match backlog {
@@ -118,7 +124,7 @@ impl QuietWeek<'_> {
         };
         store.remove().await;
         assert_eq!(left, 0, "the rest of the backlog after {seconds:.0} s and {rows_read} reads");
-        Cleared { per_second: size as f64 / seconds, rows_read }
+        Cleared { per_second: size as f64 / seconds, rows_read, round_trips }
     }
 }
 

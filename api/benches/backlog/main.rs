@@ -1,7 +1,7 @@
 //! Measures how fast a large backlog is cleared, and what it costs live requests. One backlog is
 //! stale leases after an outage of the booking system, the other is expired keys. Each run also
 //! measures live requests without the backlog, so the ratio is comparable between machines.
-//! Further parts measure a burst after a quiet week, and the use of the disk.
+//! Further parts measure a burst after a quiet week, `bookings compare`, and the use of the disk.
 //!
 //! `make backlog` runs it. `docs/reference/benchmarks.md` explains the tables.
 #![allow(
@@ -15,6 +15,7 @@ mod arguments;
 mod burst;
 #[path = "../../tests/common/mod.rs"]
 mod common;
+mod compare;
 mod disk;
 mod expired;
 mod leases;
@@ -37,6 +38,7 @@ enum Part {
     Leases,
     Expired,
     Burst,
+    Compare,
     Sizes,
     Idle,
 }
@@ -54,6 +56,9 @@ async fn run(arguments: &Arguments) {
         "{} live requests per second, {cores} processors shared by everything",
         arguments.rate
     );
+    if let Some(delay_ms) = arguments.database_delay {
+        println!("PostgreSQL is {delay_ms} ms away in each direction");
+    }
     for (name, value) in &arguments.settings {
         println!("{name}={value}");
     }
@@ -61,6 +66,7 @@ async fn run(arguments: &Arguments) {
         (Part::Leases, leases::HEAD, arguments.leases),
         (Part::Expired, expired::HEAD, arguments.expired),
         (Part::Burst, burst::HEAD, arguments.burst),
+        (Part::Compare, compare::HEAD, arguments.compare),
         (Part::Sizes, disk::SIZES_HEAD, arguments.sizes),
         (Part::Idle, disk::IDLE_HEAD, arguments.idle),
     ] {
@@ -70,11 +76,12 @@ async fn run(arguments: &Arguments) {
         println!("\n{head}");
         for engine in arguments.databases() {
             let folder = TempDir::with_prefix("reservation-bench-").expect("a folder");
-            let store = Store::create(engine, folder.path()).await;
+            let store = Store::create(engine, folder.path(), arguments.database_delay).await;
             match part {
                 Part::Leases => leases::measure(arguments, &store, folder.path()).await,
                 Part::Expired => expired::measure(arguments, &store, folder.path()).await,
                 Part::Burst => burst::measure(arguments, &store, folder.path()).await,
+                Part::Compare => compare::measure(arguments, &store, folder.path()).await,
                 Part::Sizes => disk::measure_sizes(arguments, &store, folder.path()).await,
                 Part::Idle => disk::measure_idle(arguments, &store, folder.path()).await,
             }

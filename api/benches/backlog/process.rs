@@ -26,8 +26,10 @@ impl<'a> ProcessSetup<'a> {
         booking_url: String,
         arguments: &Arguments,
     ) -> Self {
-        let addresses =
-            [("DATABASE_URL".to_owned(), store.url(None)), ("BOOKING_URL".to_owned(), booking_url)];
+        let addresses = [
+            ("DATABASE_URL".to_owned(), store.process_url()),
+            ("BOOKING_URL".to_owned(), booking_url),
+        ];
         Self {
             folder,
             settings: addresses.into_iter().chain(arguments.settings.iter().cloned()).collect(),
@@ -55,10 +57,20 @@ impl<'a> ProcessSetup<'a> {
 
     /// Runs one job once, and waits for its end.
     pub async fn run_job(&self, job: &str) {
-        let Process { process, .. } = self.start("jobs", &["--once", "--job", job], &[]);
+        self.run_command(&["--once", "--job", job]).await;
+    }
+
+    /// Runs `jobs` until it ends. Returns its output, and its peak memory in MiB.
+    pub async fn run_command(&self, arguments: &[&str]) -> (String, f64) {
+        let Process { process, .. } = self.start("jobs", arguments, &[]);
+        let mut peak_mib = f64::NAN;
         while !process.has_exited() {
-            tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+            peak_mib = process.peak_memory_kib().map_or(peak_mib, |kib| kib as f64 / 1024.0);
+            tokio::time::sleep(std::time::Duration::from_millis(5)).await;
         }
+        let succeeded = process.exit_status().is_some_and(|status| status.success());
+        assert!(succeeded, "{arguments:?} failed: {}", process.log());
+        (process.output(), peak_mib)
     }
 
     fn start(&self, name: &'static str, arguments: &[&str], more: &[(&str, &str)]) -> Process {

@@ -5,25 +5,54 @@ use std::path::Path;
 
 use crate::common::backlog;
 use crate::common::database::{Database, Engine};
+use crate::common::distant::DistantDatabase;
 
-pub struct Store(Database);
+pub struct Store {
+    database: Database,
+    delay_ms: Option<u64>,
+    /// Only the processes under test use it.
+    distant: Option<DistantDatabase>,
+}
 
 impl Deref for Store {
     type Target = Database;
 
     fn deref(&self) -> &Database {
-        &self.0
+        &self.database
     }
 }
 
 impl Store {
-    pub async fn create(engine: Engine, folder: &Path) -> Self {
-        Self(Database::create(engine, folder).await)
+    pub async fn create(engine: Engine, folder: &Path, delay_ms: Option<u64>) -> Self {
+        Self::new(Database::create(engine, folder).await, delay_ms).await
     }
 
     /// Copies a PostgreSQL database with its statistics. Its counts of reads begin at zero.
     pub async fn copy(&self) -> Self {
-        Self(self.0.copy().await)
+        Self::new(self.database.copy().await, self.delay_ms).await
+    }
+
+    async fn new(database: Database, delay_ms: Option<u64>) -> Self {
+        let distant = match delay_ms {
+            Some(delay_ms) => DistantDatabase::of(&database, delay_ms).await,
+            None => None,
+        };
+        Self { database, delay_ms, distant }
+    }
+
+    pub fn process_url(&self) -> String {
+        self.distant.as_ref().map_or_else(|| self.url(None), |distant| distant.url.clone())
+    }
+
+    /// The round trips of the processes so far, if a proxy counts them.
+    pub fn round_trips(&self) -> Option<u64> {
+        self.distant.as_ref().map(DistantDatabase::round_trips)
+    }
+
+    /// Records that the bookings were made at this origin. Otherwise a server would look them up
+    /// there before it starts.
+    pub async fn set_origin(&self, origin: &str) {
+        self.execute(&format!("UPDATE booking_system SET origin = '{origin}'")).await;
     }
 
     /// The number of unsettled keys that were created until `until_ms`.

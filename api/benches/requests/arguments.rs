@@ -39,6 +39,9 @@ pub struct Arguments {
         value_parser = engine
     )]
     pub database: Vec<Engine>,
+    /// Put a proxy before PostgreSQL that delays each direction by this long
+    #[arg(long, value_name = "MILLISECONDS", conflicts_with_all = ["rush", "database_move"])]
+    pub database_delay: Option<u64>,
     /// Each cell is measured once per round
     #[arg(
         long,

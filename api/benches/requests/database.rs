@@ -11,6 +11,7 @@ use sea_orm::{ConnectOptions, ConnectionTrait, DatabaseConnection, Statement};
 
 use crate::BenchResult;
 use crate::common::database::{Database as Store, Engine};
+use crate::common::distant::DistantDatabase;
 use crate::connection::{Connection, key_text};
 use crate::workload::ExpectedResponse;
 
@@ -18,16 +19,23 @@ pub struct Database {
     pub engine: Engine,
     pub url: String,
     store: Store,
+    /// The proxy to which `url` leads, if the database is delayed.
+    _distant: Option<DistantDatabase>,
 }
 
 impl Database {
     /// `None`, with a line that says so, if there is no PostgreSQL server.
-    pub async fn create(engine: Engine, folder: &Path) -> Option<Self> {
+    pub async fn create(engine: Engine, folder: &Path, delay_ms: Option<u64>) -> Option<Self> {
         if engine == Engine::Postgres && !has_postgres() {
             return None;
         }
         let store = Store::create(engine, folder).await;
-        Some(Self { engine, url: store.url(None), store })
+        let distant = match delay_ms {
+            Some(delay_ms) => DistantDatabase::of(&store, delay_ms).await,
+            None => None,
+        };
+        let url = distant.as_ref().map_or_else(|| store.url(None), |distant| distant.url.clone());
+        Some(Self { engine, url, store, _distant: distant })
     }
 
     pub const fn product(&self) -> &'static str {

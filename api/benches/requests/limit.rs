@@ -78,7 +78,7 @@ pub struct Baselines {
 impl Baselines {
     pub async fn prepare(arguments: &Arguments, servers: &Servers) -> BenchResult<Self> {
         let pgbench = if arguments.database.contains(&Engine::Postgres) {
-            Pgbench::prepare().await?
+            Pgbench::prepare(arguments.database_delay).await?
         } else {
             None
         };

@@ -22,12 +22,13 @@ pub struct Pgbench {
 
 impl Pgbench {
     /// `None` without a PostgreSQL server, or without `pgbench`.
-    pub async fn prepare() -> BenchResult<Option<Self>> {
+    pub async fn prepare(delay_ms: Option<u64>) -> BenchResult<Option<Self>> {
         let Some(program) = find_program() else {
             println!("pgbench was not found, so nothing is compared with PostgreSQL alone.");
             return Ok(None);
         };
-        let Some(database) = Database::create(Engine::Postgres, Path::new("")).await else {
+        let Some(database) = Database::create(Engine::Postgres, Path::new(""), delay_ms).await
+        else {
             return Ok(None);
         };
         let connection = connect(&database.url).await?;

@@ -51,7 +51,11 @@ impl Servers {
                 .flat_map(|engine| arguments.keys.iter().map(move |keys| (engine, keys)))
             {
                 let folder = servers.folder.path().join(servers.all.len().to_string());
-                let Some(database) = Database::create(engine, &folder).await else { continue };
+                let Some(database) =
+                    Database::create(engine, &folder, arguments.database_delay).await
+                else {
+                    continue;
+                };
                 let name = if arguments.keys.len() > 1 {
                     format!("{}, {keys} keys", build.name)
                 } else {
