@@ -2,8 +2,8 @@
 
 mod crash;
 mod crash_points;
-pub(crate) mod failed_move;
-mod jobs;
+mod failed_move;
+pub(crate) mod jobs;
 mod leases;
 mod other_origin;
 mod restore_chaos;
