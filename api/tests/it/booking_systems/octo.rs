@@ -270,7 +270,7 @@ async fn an_error_in_the_items_stops_the_start(case: &Case) {
         .await;
     assert_eq!(
         (checked.status, checked.stdout.as_str()),
-        (Some(0), "OK: Sandbox can book every item in OCTO_ITEMS\n"),
+        (Some(0), "OK: Sandbox lists every item in OCTO_ITEMS; no booking was tried\n"),
         "{checked:?}"
     );
     let ended = supplier.api(case).unset("OCTO_ITEMS").run().await;

@@ -34,8 +34,9 @@ pub(super) fn for_booked_rule(meaning: &RuleMeaning, response: &Response) {
         Some(_) => "body",
     };
     transcript::print_note(format_args!(
-        "if the response has only an id, give the rule an `id`, such as id = \"= {id}\"; if it is \
-         an error, put a rule `refused` with a `when` first"
+        "if the response is an error, put a rule `refused` with a `when` first; if it has only an \
+         id, give the rule an `id`, such as id = \"= {id}\", and a `when` that no error meets, or an \
+         error may count as a booking"
     ));
 }
 

@@ -23,8 +23,8 @@ pub(super) fn check_tables(file: &TomlTable) -> Result<(), MappingError> {
     match file.fields.get("cancel") {
         Some(cancel) if !is_false("reuses_ids") => Err(cancel.place.error(
             "without [find] sends the stored id unchecked, which could cancel another guest's \
-             booking. If no id ever passes to another booking, write `reuses_ids = false` above \
-             the first table; otherwise remove [cancel]",
+             booking. Remove [cancel], or, only if no id ever passes to another booking, write \
+             `reuses_ids = false` above the first table",
         )),
         _ => Ok(()),
     }
@@ -37,7 +37,8 @@ pub(super) fn check_requests(mapping: &Mapping) -> Result<(), MappingError> {
     if mapping.deduplicates.is_some() && !created.has("key") && !created.has("reference") {
         return Err(mapping.create.place.error(
             "sends neither the whole `key` nor the whole `reference`, so the system cannot \
-             recognise a repetition; send one, or write `deduplicates = false`",
+             recognise a repetition; write `deduplicates = false`, or send one if the system \
+             deduplicates by it; if it does not, a repetition books twice",
         ));
     }
     if let Some(reference) = &mapping.booking.reference

@@ -44,7 +44,10 @@ impl BookingCheck<'_> {
                 .await
             }
             other => {
-                let advice = self.advice_if_mapping("; add a rule `refused` for this response");
+                let advice = self.advice_if_mapping(
+                    "; add a rule `refused` only if this response never follows a booking, because \
+                     a caller who is refused by mistake books again",
+                );
                 return Err(format!(
                     "the second booking of the slot gave {}{advice}",
                     describe_result(&other)

@@ -33,5 +33,8 @@ pub async fn check(booking: &BookingArgs) -> Result<String, Box<dyn Error>> {
         checked => checked?,
     }
     let name = supplier.supplier().await.unwrap_or_else(|| "the supplier".into());
-    Ok(format!("OK: {} can book every item in OCTO_ITEMS\n", program::terminal::printable(&name)))
+    Ok(format!(
+        "OK: {} lists every item in OCTO_ITEMS; no booking was tried\n",
+        program::terminal::printable(&name)
+    ))
 }
