@@ -38,7 +38,7 @@ from django.contrib.auth.models import User
 from django.core.management import call_command
 from django.core.validators import MaxValueValidator
 from django.db import connection, models
-from django.http import HttpResponse
+from django.http import HttpRequest, HttpResponse
 from django.urls import path
 from rest_framework import routers, serializers, viewsets
 from rest_framework.authtoken.models import Token
@@ -76,9 +76,15 @@ class BookingViewSet(viewsets.ModelViewSet):
             serializer.save()
 
 
+def health(request: HttpRequest) -> HttpResponse:
+    """Reads the table of bookings, so it fails whenever the database does."""
+    Booking.objects.exists()
+    return HttpResponse("ok")
+
+
 router = routers.SimpleRouter()
 router.register("bookings", BookingViewSet)
-urlpatterns = [*router.urls, path("health/", lambda request: HttpResponse("ok"))]
+urlpatterns = [*router.urls, path("health/", health)]
 
 if __name__ == "__main__":
     call_command("migrate", verbosity=0)

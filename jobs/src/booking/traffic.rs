@@ -22,6 +22,11 @@ pub(crate) async fn measure<R>(call: impl Future<Output = R>) -> (R, CallHttpSta
     TRAFFIC.scope(Cell::default(), async { (call.await, TRAFFIC.with(Cell::get)) }).await
 }
 
+/// The requests of the call that is being measured.
+pub(crate) fn requests_so_far() -> u32 {
+    TRAFFIC.try_with(|traffic| traffic.get().requests).unwrap_or(0)
+}
+
 pub(crate) fn count_request() {
     let _ = TRAFFIC.try_with(|traffic| {
         traffic.update(|seen| CallHttpStats { requests: seen.requests + 1, ..seen })

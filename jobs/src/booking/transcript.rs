@@ -2,7 +2,7 @@
 //! must contain no body.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use program::terminal::show;
@@ -28,11 +28,27 @@ pub(crate) struct AdapterFindings {
     pub(crate) problems: BTreeSet<String>,
     /// These may be mistakes, but the check passes.
     pub(crate) unproven: BTreeSet<String>,
+    /// The longer forms of some of those lines, which advise an expression for `complete`.
+    with_expression: BTreeMap<String, String>,
+    /// A lookup has returned a list that was not empty.
+    has_listed_rows: bool,
+}
+
+impl AdapterFindings {
+    /// Adds the expressions that the adapter advises for `complete`. The check leaves them out if it
+    /// has measured a better one.
+    pub(crate) fn add_expressions(&mut self) {
+        for lines in [&mut self.problems, &mut self.unproven] {
+            let longer = |line: String| self.with_expression.get(&line).cloned().unwrap_or(line);
+            *lines = std::mem::take(lines).into_iter().map(longer).collect();
+        }
+    }
 }
 
 tokio::task_local! {
     static TRANSCRIPT: RefCell<Transcript>;
     static RESPONSE_IS_SECRET: ();
+    static MUTED: ();
 }
 
 /// Prints the calls of `work`.
@@ -40,6 +56,21 @@ pub(crate) async fn record<T>(work: impl Future<Output = T>) -> (T, AdapterFindi
     TRANSCRIPT
         .scope(RefCell::default(), async { (work.await, TRANSCRIPT.with(RefCell::take).findings) })
         .await
+}
+
+/// Prints nothing during `work`, and drops its findings.
+pub(super) async fn muted<T>(work: impl Future<Output = T>) -> T {
+    MUTED.scope((), work).await
+}
+
+fn is_muted() -> bool {
+    MUTED.try_with(|()| ()).is_ok()
+}
+
+/// Returns false if no check runs.
+fn update_findings(update: impl FnOnce(&mut AdapterFindings)) -> bool {
+    is_muted()
+        || TRANSCRIPT.try_with(|transcript| update(&mut transcript.borrow_mut().findings)).is_ok()
 }
 
 pub(super) async fn without_response_body<T>(work: impl Future<Output = T>) -> T {
@@ -53,6 +84,9 @@ pub(super) fn register_secrets(value: &Value) {
 
 /// Prints a line below the call.
 pub(super) fn print_note(line: impl Display) {
+    if is_muted() {
+        return;
+    }
     let _ = TRANSCRIPT.try_with(|transcript| {
         show(&format!("    {}", transcript.borrow().redacted_line(&line.to_string())))
     });
@@ -61,17 +95,29 @@ pub(super) fn print_note(line: impl Display) {
 /// Records something that makes the check fail. Returns false if no check runs.
 pub(super) fn record_problem(line: impl Display) -> bool {
     print_note(&line);
-    TRANSCRIPT
-        .try_with(|transcript| transcript.borrow_mut().findings.problems.insert(line.to_string()))
-        .is_ok()
+    update_findings(|findings| _ = findings.problems.insert(line.to_string()))
 }
 
 /// Records something that the check calls `NOT PROVEN`. Returns false if no check runs.
 pub(super) fn record_unproven(line: impl Display) -> bool {
     print_note(&line);
-    TRANSCRIPT
-        .try_with(|transcript| transcript.borrow_mut().findings.unproven.insert(line.to_string()))
-        .is_ok()
+    update_findings(|findings| _ = findings.unproven.insert(line.to_string()))
+}
+
+/// Records the form of a finding that advises an expression for `complete`.
+pub(super) fn record_expression(line: impl Display, with_expression: impl Display) {
+    update_findings(|findings| {
+        findings.with_expression.insert(line.to_string(), with_expression.to_string());
+    });
+}
+
+pub(super) fn record_list(row_count: usize) {
+    update_findings(|findings| findings.has_listed_rows |= row_count > 0);
+}
+
+/// Whether a lookup of this check has returned any row.
+pub(crate) fn has_listed_rows() -> bool {
+    TRANSCRIPT.try_with(|transcript| transcript.borrow().findings.has_listed_rows).unwrap_or(false)
 }
 
 /// Describes a request before it is sent. Its headers are left out, because they carry the

@@ -13,6 +13,7 @@ use crate::booking::BookingSystem;
 use crate::replies::{applied, status_fault, unreadable, worker_context};
 
 mod health;
+mod id_alone;
 mod quirks;
 mod released_trait;
 mod surroundings;

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::own_systems::{
-    BY_ROOM, COMPLETE, LISTED, LITERAL, TutorialFile, expect_failure, expect_unsettled, request,
+    BY_ROOM, COMPLETE, COMPLETE_FIELD, LISTED, LITERAL, TutorialFile, advised_line, expect_failure,
+    expect_unsettled, request,
 };
 use crate::common::process::{Process, Program};
 use crate::support::gateway::{Call, Fault, Gateway};
@@ -17,7 +18,9 @@ tests!("needs Django": sqlite [
     without_a_filter_the_check_fails_and_nothing_books_twice,
     a_list_by_room_with_a_literal_complete_books_once,
     an_ignored_page_size_books_once,
+    the_check_names_the_page_size_and_its_advice_books_once,
     the_files_without_a_search_book_once,
+    the_health_route_notices_a_broken_database,
     an_outage_of_a_minute_behind_nginx_needs_no_operator,
 ]);
 
@@ -132,6 +135,46 @@ async fn an_ignored_page_size_books_once(case: &Case) {
     let edits = [BY_ROOM, page_size, (COMPLETE, "body.results | length < 100")];
     let service = django.program("api", TutorialFile::Search, &edits).start().await;
     django.expect_no_proof_of_absence(&service).await;
+}
+
+async fn the_check_names_the_page_size_and_its_advice_books_once(case: &Case) {
+    let django = Django::with_30_bookings(case, DjangoFilter::Installed).await;
+    let page_size = ("[find]", "[find]\nquery.page_size = 100");
+    let plausible = (COMPLETE, "body.results | length < 100");
+    let checked =
+        django.check(TutorialFile::Search, &[LISTED, BY_ROOM, page_size, plausible]).await;
+    assert!(checked.stdout.contains("which has 10 rows"), "{checked:?}");
+    let advised = advised_line(&checked).unwrap();
+    assert_eq!(
+        advised,
+        "complete = \"= (not (body.next | default(none))) and (body.results) | length < 10\""
+    );
+
+    let edits = [BY_ROOM, page_size, (COMPLETE_FIELD, advised)];
+    let service = django.program("api", TutorialFile::Search, &edits).start().await;
+    django.expect_no_proof_of_absence(&service).await;
+    // The list of another room fits one page, so its lost response needs no operator.
+    let before = django.count().await;
+    django.lose_next_response();
+    let other_room = changed(&request(), json!({"item_code": "B"}));
+    service.settle(&case.key(), &other_room).await.expect_reserved();
+    assert_eq!((django.gateway.pending(), django.count().await), (0, before + 1));
+}
+
+async fn the_health_route_notices_a_broken_database(case: &Case) {
+    let django = Django::with_30_bookings(case, DjangoFilter::Missing).await;
+    let service = django.program("api", TutorialFile::CancelById, &[]).start().await;
+    let mut files =
+        std::fs::read_dir(case.folder()).unwrap().map(|it| it.unwrap().path().join("db"));
+    let database = files.find(|file| file.is_file()).unwrap();
+    let content = std::fs::read(&database).unwrap();
+    std::fs::write(&database, "no database").unwrap();
+    let key = case.key();
+    service.post(&key, &request()).await.expect_problem(503, "booking-system-unavailable");
+    assert_eq!(service.key_state(&key).await, None);
+    std::fs::write(&database, content).unwrap();
+    service.settle(&key, &request()).await.expect_reserved();
+    assert_eq!(django.count().await, 31);
 }
 
 async fn the_files_without_a_search_book_once(case: &Case) {

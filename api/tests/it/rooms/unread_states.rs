@@ -1,17 +1,22 @@
 //! Mappings that could overlook that a booking waits for approval.
 
-use super::Office;
+use super::{HOUR, Office, room};
 use crate::support::prelude::*;
 use crate::support::rooms::{MAPPING, ScriptedAction};
 
 tests!(sqlite [
     an_id_alone_confirms_nothing_and_is_never_sent_again,
     an_approved_booking_with_an_id_alone_costs_one_lookup,
-    an_id_confirms_with_a_condition_or_without_approvals,
+    a_booking_that_the_search_shows_as_pending_waits,
+    a_rounded_time_is_confirmed_immediately,
+    a_booking_that_is_declined_immediately_is_refused,
+    a_failed_lookup_makes_no_second_booking,
+    only_a_system_with_approvals_costs_a_lookup,
     a_state_that_gives_pending_must_name_it,
 ]);
 
 const ONLY_ID: (&str, &str) = ("is = \"booked\"", "is = \"booked\", id = \"= body.id\"");
+const CONDITION: (&str, &str) = ("is = \"booked\"", "is = \"booked\", when = \"= body.id >= 0\"");
 const NAMES_PENDING: (&str, &str) =
     ("row.state", "{'booked': 'booked', 'pending': 'pending'}[row.state]");
 
@@ -48,16 +53,49 @@ async fn an_approved_booking_with_an_id_alone_costs_one_lookup(case: &Case) {
     );
 }
 
-async fn an_id_confirms_with_a_condition_or_without_approvals(case: &Case) {
-    let condition = ("is = \"booked\"", "is = \"booked\", when = \"= body.state == 'booked'\"");
-    for (edits, warns) in [
-        (&[ONLY_ID, NAMES_PENDING, condition][..], false),
-        (&[ONLY_ID, ("= row.state", "booked")], false),
-        (&[ONLY_ID], true),
+async fn a_booking_that_the_search_shows_as_pending_waits(case: &Case) {
+    for edits in [&[ONLY_ID][..], &[ONLY_ID, NAMES_PENDING, CONDITION]] {
+        let case = &Case::new(case.engine).await;
+        let office = office_with(case, edits).await;
+        office.waiting().await;
+        office.rooms.decide(0, "booked");
+        office.look().await;
+        office.book().await.expect_reserved();
+        assert_eq!(office.rooms.calls("POST"), 1);
+    }
+}
+
+async fn a_rounded_time_is_confirmed_immediately(case: &Case) {
+    let office = office_with(case, &[ONLY_ID, NAMES_PENDING]).await;
+    office.rooms.on("POST", ScriptedAction::Set(json!({"state": "booked", "from": HOUR[0]})));
+    let request = changed(&room(), json!({"starts_at": "2099-01-05T10:00:30Z"}));
+    office.service.post(&office.key, &request).until_final().await.expect_reserved();
+    assert_eq!(office.listed().await, [""; 0]);
+}
+
+async fn a_booking_that_is_declined_immediately_is_refused(case: &Case) {
+    let office = office_with(case, &[ONLY_ID]).await;
+    office.rooms.on("POST", ScriptedAction::Set(json!({"state": "refused"})));
+    office.book().until_final().await.expect_problem(422, "booking-rejected");
+}
+
+async fn a_failed_lookup_makes_no_second_booking(case: &Case) {
+    let busy = ("[items.ROOM]", "rules = [{ status = 429, is = 'busy' }]\n[items.ROOM]");
+    let office = office_with(case, &[ONLY_ID, busy]).await;
+    office.rooms.on("GET", ScriptedAction::Fail(429));
+    office.confirmed().await;
+    assert_eq!(office.rooms.states(), ["booked"]);
+}
+
+async fn only_a_system_with_approvals_costs_a_lookup(case: &Case) {
+    for (edits, lookups, warns) in [
+        (&[ONLY_ID, NAMES_PENDING, CONDITION][..], 1, false),
+        (&[ONLY_ID, ("= row.state", "booked")], 0, false),
+        (&[ONLY_ID], 1, true),
     ] {
         let case = &Case::new(case.engine).await;
         let office = office_with(case, edits).await;
-        assert_eq!(lookups_of_an_approved_booking(&office).await, 0, "{edits:?}");
+        assert_eq!(lookups_of_an_approved_booking(&office).await, lookups, "{edits:?}");
         let said = office.service.log() + &office.service.output();
         assert_eq!(said.contains("a pending one gets 201"), warns, "{said}");
     }

@@ -5,11 +5,18 @@ use serde_json::Value;
 
 use super::rows::{BookingRow, RowOwner};
 use super::rules::{Response, RuleMeaning};
-use super::template::VariableScope;
+use super::template::{Template, VariableScope};
 use super::{CallFailure, CallPurpose, MappingError, RestBookingSystem, advice, paging};
 
 use crate::booking::adapter::{Adapter as _, Fault};
 use crate::booking::{Context, transcript};
+
+/// Evaluates the field `rows` of a rule.
+pub(super) fn read_rows(rows: &Template, response: &Response) -> Result<Vec<Value>, CallFailure> {
+    let list = |value| if let Value::Array(rows) = value { Some(rows) } else { None };
+    rows.evaluate_as(&response.scope, "a list", list)
+        .map_err(|error| response.report_expression_failure(error))
+}
 
 impl RestBookingSystem {
     /// The booking of the reference: the one that is active, or else one that has ended. `None`:
@@ -41,12 +48,7 @@ impl RestBookingSystem {
         let reference = self.form_of(context.reference);
         let (mut rows, complete) = match meaning {
             RuleMeaning::Absent => return Ok(Vec::new()),
-            RuleMeaning::List { rows, complete } => {
-                let list = |value| if let Value::Array(rows) = value { Some(rows) } else { None };
-                let blame = |error| response.report_expression_failure(error);
-                let rows = rows.evaluate_as(&response.scope, "a list", list).map_err(blame)?;
-                (rows, complete)
-            }
+            RuleMeaning::List { rows, complete, .. } => (read_rows(rows, &response)?, complete),
             other => {
                 let row = self
                     .read_single_booking(other, &response, &reference, &scope, needed)
@@ -59,6 +61,7 @@ impl RestBookingSystem {
             }
         };
         let row_count = rows.len();
+        transcript::record_list(row_count);
         rows.retain(|row| !self.has_other_id(row, &scope, context));
         let mut ours = Vec::new();
         let mut unreadable = None::<MappingError>;
@@ -83,7 +86,8 @@ impl RestBookingSystem {
             transcript::print_note("several bookings have this reference");
             tracing::error!(
                 reference = context.reference,
-                "several bookings have this reference; cancel all but one in the booking system"
+                "several bookings have this reference; keep the one with the stored booking id, if \
+                 there is one, and cancel another only if it is no copy that staff have made"
             );
         }
         // A guest may quote our reference in the note of another booking. But unless a row shows

@@ -266,14 +266,15 @@ impl Mapping {
     }
 
     /// The items for lookups that only test the connection. Empty if there is no `[find]`, or if it
-    /// needs a code and the file lists none.
+    /// needs a code and the file lists none. One item stands for all if the search uses none.
     pub(crate) fn items_to_probe(&self) -> Vec<&str> {
         let Some(find) = &self.find else { return Vec::new() };
         if self.items.listed.is_empty() && !find.uses.has("item_code") {
             // This code selects the values of `[items."*"]`, and is never sent.
             return vec!["any-item"];
         }
-        self.item_codes().collect()
+        let count = if self.searches_by_item() { usize::MAX } else { 1 };
+        self.item_codes().take(count).collect()
     }
 
     /// The largest quantity of an item, or 1 if there is no such item.

@@ -13,10 +13,12 @@ mod document;
 mod filters;
 mod find;
 mod health;
+mod id_alone;
 mod items;
 mod language;
 mod login;
 mod mapping;
+mod page_probe;
 mod paging;
 mod paging_conventions;
 mod pending;
@@ -45,6 +47,7 @@ use serde_json::{Map, Value, json};
 
 pub use document::MappingError;
 pub use mapping::Mapping;
+pub(crate) use page_probe::ProbedList;
 pub use settings::RestArgs;
 
 use crate::booking::adapter::{
@@ -53,9 +56,8 @@ use crate::booking::adapter::{
 use crate::booking::age::with_lookup_stamp;
 use crate::booking::client::{Client, HttpSettings, TransportFailure};
 use crate::booking::secrets::Secrets;
-use crate::booking::shown::Shown;
 use crate::booking::{
-    Booking, CheckError, Context, Created, NewBooking, Reason, Refusal, Standing, transcript,
+    CheckError, Context, Created, NewBooking, Reason, Refusal, Standing, transcript,
 };
 use login::{LoginSession, Token};
 use mapping::MappedCall;
@@ -69,7 +71,8 @@ pub use crate::compat::check_continuity;
 
 pub(crate) const CHECK_CREDENTIALS: &str = "check the credentials: the secrets of BOOKING_MAPPING, \
      and that its common `headers` are above the first table";
-const DAY_US: i64 = 86_400_000_000;
+/// `window` reaches a day beyond each end of a booking.
+pub(crate) const WINDOW_MARGIN_US: i64 = 86_400_000_000;
 
 pub struct RestBookingSystem {
     client: Client,
@@ -222,7 +225,7 @@ impl RestBookingSystem {
             let moved = |time: Timestamp, by_us| {
                 Timestamp::from_micros(time.micros() + by_us).unwrap_or(time)
             };
-            names["window"] = json!({"start": moved(first, -DAY_US), "end": moved(last, DAY_US)});
+            names["window"] = json!({"start": moved(first, -WINDOW_MARGIN_US), "end": moved(last, WINDOW_MARGIN_US)});
         }
         names["reference"] = self.form_of(context.reference).into();
         names["reservation_id"] = context.reference.into();
@@ -401,11 +404,9 @@ impl RestBookingSystem {
             RuleMeaning::BookedAs { id, has_condition } => {
                 let booking_id = rows::booking_id(id, &response.scope)
                     .map_err(|error| response.report_expression_failure(error))?;
-                let booking = Booking { booking_id, shown: Shown::default() };
-                if !has_condition {
-                    return Ok(self.mapping.reply_for_id_alone(response.status, booking, &context));
-                }
-                booking
+                let reply =
+                    self.reply_for_id_alone(response.status, booking_id, *has_condition, &context);
+                return Ok(reply.await);
             }
             _ => match self
                 .read_single_booking(

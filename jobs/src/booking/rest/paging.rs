@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::document::TomlNode;
 use super::paging_conventions::{CONVENTIONS, Convention, Page, PageSign};
 use super::rules::{Response, RuleMeaning};
-use super::template::Template;
+use super::template::{self, Template};
 use super::uses::UsedVariables;
 use super::{Mapping, MappingError, warnings};
 use crate::booking::transcript;
@@ -45,9 +45,24 @@ impl Complete {
         names: &[&str],
         uses: &mut UsedVariables,
     ) -> Result<Self, MappingError> {
-        let source = node.text().unwrap_or_default().replacen('=', "", 1).trim().to_owned();
+        let source = template::source_of(&node);
         let condition = Template::read_condition(node, names, uses, true)?;
         Ok(Self { condition, source, warning: Once::new() })
+    }
+
+    /// Whether it is `"= true"`, with which the file says that this list has no pages.
+    pub(super) fn denies_pages(&self) -> bool {
+        self.source.eq_ignore_ascii_case("true")
+    }
+
+    /// The condition, as a part of another expression.
+    pub(super) fn expression(&self) -> &str {
+        if self.condition.is_literal_true() { "true" } else { &self.source }
+    }
+
+    /// What the file says, whatever else the response shows.
+    pub(super) fn is_true(&self, response: &Response) -> Result<bool, MappingError> {
+        self.condition.is_true(&response.scope)
     }
 
     fn judge(&self, page: &Page<'_>, mapping: &Mapping) -> Verdict {
@@ -68,7 +83,7 @@ impl Complete {
         if let Some(convention) = further_page
             && page.has_total_above_rows()
             && may_hide_rows
-            && !self.source.eq_ignore_ascii_case("true")
+            && !self.denies_pages()
         {
             return Verdict::Overruled(convention);
         }
@@ -84,27 +99,40 @@ impl Complete {
         }
     }
 
-    fn describe_unread_field(&self, convention: &Convention) -> MappingError {
+    /// Tells `booking check` that `complete` ignores this sign. Without a check, it returns the text
+    /// for the log.
+    fn record_unread_field(&self, convention: &Convention) -> Option<String> {
         let Convention { name, field, complete, .. } = convention;
-        self.condition.place.error(format!(
+        let doubt = self.condition.place.error(format!(
             "does not read `{}`, with which {name} shows a further page, so a booking on that page \
-             would be made again. Write complete = \"= {complete}\"",
+             would be made again",
             field.join(".")
-        ))
+        ));
+        let advised = format!("{doubt}. Write {}", complete_line(complete));
+        transcript::record_expression(&doubt, &advised);
+        (!transcript::record_unproven(&doubt)).then_some(advised)
     }
 
     fn report_further_page(&self, page: &Page<'_>, evidence: &str) {
-        let advice =
-            match CONVENTIONS.iter().find(|it| page.sign(it) == Some(PageSign::FurtherPage)) {
-                Some(convention) => format!("write complete = \"= {}\"", convention.complete),
-                None => "let `complete` test for that".into(),
-            };
-        let what = format!(
-            "{evidence} in the response shows a further page, so this list proves no booking \
-             absent. Make the search fit one page, and {advice}. Only if this list never has a \
-             second page, write complete = \"= true\""
+        let describe = |advice: &str| {
+            self.condition.place.error(format!(
+                "{evidence} in the response shows a further page, so this list proves no booking \
+                 absent. Make the search fit one page, and {advice}. Write complete = \"= true\" \
+                 only if this list never has a second page, because a booking on that page would \
+                 be made again"
+            ))
+        };
+        let problem = describe("let `complete` test for a further one");
+        let further_page =
+            CONVENTIONS.iter().find(|it| page.sign(it) == Some(PageSign::FurtherPage));
+        let advised = further_page.map_or_else(
+            || problem.clone(),
+            |convention| describe(&format!("write {}", complete_line(convention.complete))),
         );
-        warnings::report_mapping_problem("further page", self.condition.place.error(what));
+        transcript::record_expression(&problem, &advised);
+        if !transcript::record_problem(&problem) {
+            warnings::log_mapping_problem("further page", advised);
+        }
     }
 }
 
@@ -117,7 +145,7 @@ impl Mapping {
         row_count: usize,
         own_row_count: usize,
     ) -> Result<bool, MappingError> {
-        if !complete.condition.is_true(&response.scope)? {
+        if !complete.is_true(response)? {
             return Ok(false);
         }
         let headers = &response.scope.json_of("headers");
@@ -126,12 +154,9 @@ impl Mapping {
         let verdict = complete.judge(&page, self);
         match verdict {
             Verdict::Believed => {}
-            Verdict::Unproven(convention) => {
-                transcript::record_unproven(complete.describe_unread_field(convention));
-            }
+            Verdict::Unproven(convention) => _ = complete.record_unread_field(convention),
             Verdict::Doubted(convention) => {
-                let doubt = complete.describe_unread_field(convention);
-                if !transcript::record_unproven(&doubt) {
+                if let Some(doubt) = complete.record_unread_field(convention) {
                     complete.warning.call_once(|| tracing::warn!("BOOKING_MAPPING: {doubt}"));
                 }
             }
@@ -166,6 +191,12 @@ impl Mapping {
             _ => None,
         })
     }
+}
+
+/// The field `complete` with this expression, as valid TOML on one line.
+pub(super) fn complete_line(expression: &str) -> String {
+    // TOML has all the escapes that JSON writes.
+    format!("complete = {}", Value::from(format!("= {expression}")))
 }
 
 /// Fails `booking check`. A running service warns only if no expression tests for a further page.

@@ -88,7 +88,10 @@ pub(super) static CONVENTIONS: [Convention; 10] = [
         name: "the Link header",
         field: &["headers", "link"],
         kind: FieldKind::LinkHeader,
-        complete: "'next' not in (headers.link | default('') | lower)",
+        // It looks for the word, because a URL may contain `next`, and `rel` may have several.
+        complete: "'next' not in (headers.link | default('') | lower | replace('\"', ' ') \
+             | replace(\"'\", ' ') | replace('=', ' ') | replace(';', ' ') | replace(',', ' ') \
+             | split)",
     },
 ];
 
@@ -136,6 +139,12 @@ impl Page<'_> {
             }
         };
         Some(if has_further_page { PageSign::FurtherPage } else { PageSign::LastPage })
+    }
+
+    /// The convention that shows a further page, or else the first that the response follows.
+    pub(super) fn convention(&self) -> Option<&'static Convention> {
+        let with_sign = |sign| CONVENTIONS.iter().find(|it| self.sign(it) == Some(sign));
+        with_sign(PageSign::FurtherPage).or_else(|| with_sign(PageSign::LastPage))
     }
 
     pub(super) fn has_total_above_rows(&self) -> bool {

@@ -3,12 +3,12 @@
 
 use entity::key::BeforeChange;
 
+use super::Mapping;
 use super::rows::{BookingRow, State};
 use super::rules::RuleMeaning;
-use super::{Mapping, MappingError};
-use crate::booking::adapter::{Fault, Lookup, WriteReply};
+use crate::booking::adapter::{Fault, Lookup};
 use crate::booking::shown::Shown;
-use crate::booking::{Booking, Context, Created, Refusal, ValuesComparison};
+use crate::booking::{Context, Refusal, ValuesComparison};
 
 /// Whether the change in progress waits while a row that shows this is pending: it sets times, or a
 /// quantity that is not shown yet.
@@ -18,46 +18,6 @@ pub(super) fn change_needs_approval(context: &Context<'_>, shown: &Shown) -> boo
         "quantity" => shown.quantity_and_period().0 != Some(after.quantity.into()),
         other => other != "note",
     })
-}
-
-impl Mapping {
-    /// Returns the result for a new booking of which the response shows only the id. In a system with
-    /// approvals, the key then waits, so the engine looks the state up and never sends it again.
-    pub(super) fn reply_for_id_alone(
-        &self,
-        status: u16,
-        booking: Booking,
-        context: &Context<'_>,
-    ) -> WriteReply<Created> {
-        if !self.looks_up_new_ids() {
-            WriteReply::Done { status, result: Created::Booked(booking) }
-        } else if context.awaits_decision {
-            WriteReply::Pending { status, booking, is_shown: false }
-        } else {
-            WriteReply::Unknown(Fault::Undecided)
-        }
-    }
-
-    /// A `state` that only passes the system's word on does not count. Without approvals, a lagging
-    /// search or a rounded time would then delay a booking that is confirmed.
-    const fn looks_up_new_ids(&self) -> bool {
-        self.has_find() && self.booking.names_pending
-    }
-
-    /// Names a rule that confirms a booking whose state nothing reads.
-    pub(super) fn unread_state_warning(&self) -> Option<MappingError> {
-        if self.looks_up_new_ids() || !self.booking.may_be_pending {
-            return None;
-        }
-        self.create.rules.iter().find_map(|rule| match &rule.meaning {
-            RuleMeaning::BookedAs { id, has_condition: false } => Some(id.place.error(
-                "confirms a booking without reading its `state`, so a pending one gets 201; add a \
-                 `when` that only an approved booking meets, or name `pending` in `state` of a file \
-                 with [find]",
-            )),
-            _ => None,
-        })
-    }
 }
 
 impl BookingRow {
@@ -116,6 +76,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::booking::Booking;
     use crate::booking::freshness::WriteHistory;
 
     fn mapping(find_rule: &str) -> Mapping {

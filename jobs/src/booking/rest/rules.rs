@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use super::CallFailure;
 use super::document::{MappingError, SourceLocation, TomlNode};
 use super::paging::Complete;
-use super::template::{Template, VariableScope};
+use super::template::{self, Template, VariableScope};
 use super::uses::UsedVariables;
 use crate::booking::adapter::Fault;
 use crate::booking::client::HttpReply;
@@ -44,6 +44,8 @@ pub(super) enum RuleMeaning {
     },
     List {
         rows: Template,
+        /// The expression of `rows`, for the advice of `booking check`.
+        rows_source: String,
         complete: Complete,
     },
     Absent,
@@ -132,19 +134,22 @@ impl Rule {
             "booked" | "found" => {
                 RuleMeaning::Booking { row: table.optional("row").map(computed).transpose()? }
             }
-            "list" => RuleMeaning::List {
-                rows: computed(
-                    table.required("rows", "the list of bookings, such as \"= body.results\"")?,
-                )?,
-                complete: Complete::read(
-                    table.required(
-                        "complete",
-                        "whether there is no further page, such as \"= body.next is none\"",
+            "list" => {
+                let rows =
+                    table.required("rows", "the list of bookings, such as \"= body.results\"")?;
+                RuleMeaning::List {
+                    rows_source: template::source_of(&rows),
+                    rows: computed(rows)?,
+                    complete: Complete::read(
+                        table.required(
+                            "complete",
+                            "whether there is no further page, such as \"= body.next is none\"",
+                        )?,
+                        &names,
+                        uses,
                     )?,
-                    &names,
-                    uses,
-                )?,
-            },
+                }
+            }
             "absent" => RuleMeaning::Absent,
             "done" => RuleMeaning::Done,
             "exists" => RuleMeaning::Exists,

@@ -292,6 +292,11 @@ impl Template {
     }
 }
 
+/// The expression in this value, without its `=`. Empty if the value is no text.
+pub(super) fn source_of(node: &TomlNode) -> String {
+    node.text().unwrap_or_default().replacen('=', "", 1).trim().to_owned()
+}
+
 /// Returns `login.x-token` for `login['x-token']`, which the library reports as the whole `login`.
 /// `None`: the expression may read other fields too.
 fn login_fields(source: &str) -> Option<Vec<String>> {

@@ -40,10 +40,16 @@ pub(super) fn warn_or_fail_check(what: &'static str) {
     report_mapping_problem(what, what);
 }
 
-/// Like [`warn_or_fail_check`], for a text that varies. The log gets one line per minute of each
-/// `kind`.
+/// Like [`warn_or_fail_check`], for a text that varies.
 pub(super) fn report_mapping_problem(kind: &'static str, what: impl std::fmt::Display) {
-    if !transcript::record_problem(&what) && LOGS.pass(kind, BootInstant::now()).is_some() {
+    if !transcript::record_problem(&what) {
+        log_mapping_problem(kind, what);
+    }
+}
+
+/// The log gets one line per minute of each `kind`.
+pub(super) fn log_mapping_problem(kind: &'static str, what: impl std::fmt::Display) {
+    if LOGS.pass(kind, BootInstant::now()).is_some() {
         tracing::warn!("BOOKING_MAPPING: {what}");
     }
 }

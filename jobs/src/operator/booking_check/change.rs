@@ -15,6 +15,7 @@ impl BookingCheck<'_> {
     pub(super) async fn read_and_change(&self, trial: &mut TrialBooking) -> Result<(), String> {
         if self.settings.capabilities.lookup && !trial.is_pending {
             print_step("Reading it for a caller");
+            self.pace.wait().await;
             match self.system.inspect(&trial.context()).await {
                 Ok(found) => print_step(match found.and_then(|found| found.details) {
                     Some(details) => format!(

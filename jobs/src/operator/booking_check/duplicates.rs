@@ -21,7 +21,11 @@ impl BookingCheck<'_> {
             let advice = if self.mapping_lacks_lookup() {
                 "; write `deduplicates = false`"
             } else {
-                self.advice_if_mapping("; add a rule `exists`, or write `deduplicates = false`")
+                self.advice_if_mapping(
+                    "; write `deduplicates = false`. Add a rule `exists` only if this response \
+                     always means that the reference was used before; if it can mean \"full\", a \
+                     repetition may book twice",
+                )
             };
             return Err(format!(
                 "the repeated booking gave {}, which does not prove that the system \
@@ -49,11 +53,12 @@ impl BookingCheck<'_> {
             self.system.form_of(&trial.reference)
         ));
         trial.may_exist = true;
+        // The lookup does not wait for the pace, because the other copy would finish meanwhile.
         let copy = async || {
             let result = self.create(trial, true).await;
             let is_believed = matches!(result, WriteReply::Refused(_))
                 && (!self.settings.capabilities.lookup
-                    || self.look_up(trial).await == Lookup::NotFound);
+                    || self.look_up_immediately(trial).await == Lookup::NotFound);
             (result, is_believed)
         };
         let ((one, one_is_believed), (other, other_is_believed)) = tokio::join!(copy(), copy());

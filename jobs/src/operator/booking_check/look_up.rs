@@ -23,6 +23,7 @@ impl BookingCheck<'_> {
             "Looking up an unused reference{}",
             details.map(|one| format!(" for {}", one.item_code)).unwrap_or_default()
         ));
+        self.pace.wait().await;
         match self.look_up_rejecting_cached(&Context { details, ..Context::new(&new_key()) }).await
         {
             Lookup::NotFound => Ok(()),
@@ -35,6 +36,12 @@ impl BookingCheck<'_> {
 
     /// Asks once, and takes "not found" as it is: the check itself allows for lag.
     pub(super) async fn look_up(&self, trial: &TrialBooking) -> Lookup {
+        self.pace.wait().await;
+        self.look_up_immediately(trial).await
+    }
+
+    /// Like [`Self::look_up`], whatever `BOOKING_RATE` says.
+    pub(super) async fn look_up_immediately(&self, trial: &TrialBooking) -> Lookup {
         let context = Context { is_recent: false, booking_id: None, ..trial.context() };
         self.look_up_rejecting_cached(&Context { awaits_decision: true, ..context }).await
     }

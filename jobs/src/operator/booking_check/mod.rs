@@ -9,6 +9,8 @@ mod clean_up;
 mod duplicates;
 mod look_up;
 mod output;
+mod pace;
+mod page_size;
 mod trial;
 
 use entity::extras::Extras;
@@ -16,11 +18,13 @@ use entity::tables::reservation::Details;
 use program::StopSignal;
 
 use crate::booking::adapter::Adapter;
-use crate::booking::rest::Mapping;
+use crate::booking::rest::{Mapping, RestBookingSystem};
 use crate::booking::transcript;
 use crate::engine::settle::SettleSettings;
 use look_up::is_absent_or_inactive;
 use output::print_step;
+pub(crate) use pace::Pace;
+use page_size::PagingFinding;
 use trial::TrialBooking;
 
 /// The guest of the bookings. The name is not ASCII, because some systems return it in another
@@ -41,33 +45,58 @@ pub(crate) struct CheckFindings {
     pub(crate) unverified_cancellations: Option<String>,
     /// How long the system took to refuse a second booking of the slot.
     pub(crate) clash_refused_in_ms: Option<i64>,
+    /// `None` if the search has no pages to look for.
+    paging: Option<PagingFinding>,
     /// Parts of the mapping that may be wrong, although no step has failed.
-    pub(crate) unproven: Vec<String>,
+    unproven: Vec<String>,
+}
+
+impl CheckFindings {
+    /// The last lines of the output, which say what may be wrong with the mapping.
+    pub(crate) fn doubts(&self) -> Vec<String> {
+        let mut lines =
+            Vec::from_iter(self.unproven.iter().map(|doubt| format!("NOT PROVEN: {doubt}.")));
+        match &self.paging {
+            Some(PagingFinding::Unverified) => lines.insert(
+                0,
+                "Not verified: paging. No list was long enough to show the end of a page, so run \
+                 the check again when your system has many bookings."
+                    .into(),
+            ),
+            Some(PagingFinding::Unproven(doubt)) => lines.push(format!("NOT PROVEN: {doubt}")),
+            Some(PagingFinding::Noticed) | None => {}
+        }
+        lines
+    }
 }
 
 /// Reads only, unless there is a request to `book`. `items` are requests to look up; without any,
-/// it looks up a bare reference, unless there is a `mapping`. Prints its steps.
+/// it looks up a bare reference, unless there is a mapping. Prints its steps.
 /// After a signal it still cancels its bookings; a second one ends that, too.
 /// With `clash`, it asks for the booked slot under a second reference.
 ///
 /// # Errors
 /// One line for each thing that is wrong, and for each booking that is left.
 pub(crate) async fn run(
-    system: &dyn Adapter,
-    settings: &SettleSettings,
+    check: &BookingCheck<'_>,
     items: &[Details],
     book: Option<&(Details, Extras)>,
     clash: bool,
-    mapping: Option<&Mapping>,
     stop: &mut StopSignal,
 ) -> Result<CheckFindings, Vec<String>> {
-    let check = BookingCheck { system, settings, mapping };
+    let BookingCheck { system, mapping, .. } = *check;
     let mut trials =
         book.map(|(details, extras)| [(); 5].map(|()| TrialBooking::new(details, extras)));
     let mut findings = CheckFindings::default();
-    let (mut wrong, noticed) = transcript::record(async {
+    let (mut wrong, mut noticed) = transcript::record(async {
         let steps = async {
-            check.run_read_only_checks(items).await?;
+            let read = check.run_read_only_checks(items).await;
+            // A list with a further page may be the cause of the failure, and its size the remedy.
+            if read.is_ok() || transcript::has_listed_rows() {
+                let item = book.map(|(details, _)| details).or(items.first());
+                findings.paging = check.look_for_end_of_page(item).await;
+            }
+            read?;
             let Some(trials) = &mut trials else { return Ok(()) };
             check.run_writing_checks(trials, clash, &mut findings).await
         };
@@ -80,14 +109,18 @@ pub(crate) async fn run(
                 let reference = system.form_of(&trial.reference);
                 let ids: String = trial.ids.iter().map(|id| format!(" (id {id})")).collect();
                 wrong.push(format!(
-                    "a booking with the reference {reference}{ids} may be left; cancel it in \
-                         the booking system"
+                    "a booking with the reference {reference}{ids} may be left; cancel it in the \
+                     booking system, but first compare its reference or its guest, because an id \
+                     may have passed to another booking"
                 ));
             }
         }
         wrong
     })
     .await;
+    if !matches!(findings.paging, Some(PagingFinding::Unproven(_))) {
+        noticed.add_expressions();
+    }
     wrong.splice(0..0, noticed.problems);
     findings.unproven.extend(noticed.unproven);
     findings
@@ -98,15 +131,19 @@ pub(crate) async fn run(
     if wrong.is_empty() {
         return Ok(findings);
     }
+    findings.doubts().iter().for_each(print_step);
     wrong.extend(findings.unverified_cancellations);
     Err(wrong)
 }
 
-struct BookingCheck<'a> {
-    system: &'a dyn Adapter,
-    settings: &'a SettleSettings,
+pub(crate) struct BookingCheck<'a> {
+    pub(crate) system: &'a dyn Adapter,
+    /// The same `system`, if a mapping describes it.
+    pub(crate) mapped_system: Option<&'a RestBookingSystem>,
+    pub(crate) settings: &'a SettleSettings,
+    pub(crate) pace: &'a Pace,
     /// A mapping lists the changes that the system can make, and sends no others.
-    mapping: Option<&'a Mapping>,
+    pub(crate) mapping: Option<&'a Mapping>,
 }
 
 impl BookingCheck<'_> {
@@ -129,6 +166,7 @@ impl BookingCheck<'_> {
         self.system.check().await.map_err(|error| error.to_string())?;
         if self.mapping.is_some_and(Mapping::has_health) {
             print_step("Sending the health check");
+            self.pace.wait().await;
             let health = self.system.check_health().await;
             health.map_err(|why| format!("the service would send no booking: {why}"))?;
         }
@@ -139,6 +177,14 @@ impl BookingCheck<'_> {
             self.expect_absence(Some(details)).await?;
         }
         Ok(())
+    }
+
+    async fn look_for_end_of_page(&self, item: Option<&Details>) -> Option<PagingFinding> {
+        let system = self.mapped_system?;
+        if !system.mapping().may_have_pages(transcript::has_listed_rows()) {
+            return None;
+        }
+        Some(page_size::measure(system, item?, self.pace).await)
     }
 
     async fn run_writing_checks(

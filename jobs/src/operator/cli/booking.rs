@@ -6,17 +6,17 @@ use clap::Subcommand;
 use entity::extras::Extras;
 use entity::tables::reservation::Details;
 use program::StopSignal;
-use program::terminal::{print_error, show};
+use program::terminal::{print_error, print_warning, show};
 use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 
 use super::booking_moved::MovedArgs;
-use crate::booking::adapter::Lookup;
+use crate::booking::adapter::{Adapter, Lookup};
 use crate::booking::rest::Mapping;
-use crate::booking::{Context, probe_details};
-use crate::config::{self, BookingArgs, KeyArgs, Protocol};
+use crate::booking::{Context, probe_details, traffic};
+use crate::config::{self, BookingArgs, BuiltInAdapter, KeyArgs, Protocol};
 use crate::engine::settle::policy::Capabilities;
-use crate::operator::booking_check;
+use crate::operator::booking_check::{self, BookingCheck, Pace};
 
 /// The command without `--clash`. Programs match this enum, so it gets no field.
 #[derive(Debug, Subcommand)]
@@ -77,6 +77,16 @@ pub async fn run(
 pub(super) async fn check(
     booking: &BookingArgs,
     keys: &KeyArgs,
+    command: &CheckArgs,
+    stop: &mut StopSignal,
+) -> Result<String, Box<dyn Error>> {
+    // The pace needs the count of all requests.
+    traffic::measure(Box::pin(check_and_conclude(booking, keys, command, stop))).await.0
+}
+
+async fn check_and_conclude(
+    booking: &BookingArgs,
+    keys: &KeyArgs,
     CheckArgs { book, with, clash }: &CheckArgs,
     stop: &mut StopSignal,
 ) -> Result<String, Box<dyn Error>> {
@@ -86,13 +96,22 @@ pub(super) async fn check(
         .clone()
         .ok_or("BOOKING_URL is not set: name the address of your booking system")?;
     if let Some(warning) = booking.clear_text_warning() {
-        print_error(format_args!("warning: {warning}"));
+        print_warning(format_args!("warning: {warning}"));
     }
     for warning in booking.rest.mapping().iter().flat_map(|mapping| mapping.warnings()) {
-        print_error(format_args!("warning: {warning}"));
+        print_warning(format_args!("warning: {warning}"));
     }
     let address = url.as_str().trim_end_matches('/').to_owned();
-    let system = config::adapter(booking, url, None)?;
+    let built_in = config::built_in_adapter(booking, url, None)?;
+    let mut mapped_system = None;
+    let system: &dyn Adapter = match &built_in {
+        BuiltInAdapter::Http(system) => &**system,
+        BuiltInAdapter::Octo(system) => &**system,
+        BuiltInAdapter::Rest(system) => {
+            mapped_system = Some(&**system);
+            &**system
+        }
+    };
     let settings = config::settle_settings(booking, keys);
     // With 1, a system that never gets the quantity would seem to have booked it.
     let quantity =
@@ -132,9 +151,9 @@ pub(super) async fn check(
         }
         None => {}
     }
-    let checked =
-        booking_check::run(&*system, &settings, &items, request.as_ref(), *clash, mapping, stop)
-            .await;
+    let pace = &Pace::new(booking.booking_rate.0);
+    let check = BookingCheck { system, mapped_system, settings: &settings, pace, mapping };
+    let checked = booking_check::run(&check, &items, request.as_ref(), *clash, stop).await;
     let findings = checked.map_err(|wrong| {
         wrong.iter().flat_map(|text| text.lines()).for_each(print_error);
         "the check failed"
@@ -143,9 +162,9 @@ pub(super) async fn check(
         Some((details, _)) => {
             format_findings(&findings, settings.capabilities, details.starts_at.is_some(), *clash)
         }
-        None => conclude_read_only_check(booking, &address, items.first(), stop).await?,
+        None => conclude_read_only_check(booking, &address, items.first(), pace, stop).await?,
     }];
-    lines.extend(findings.unproven.iter().map(|doubt| format!("NOT PROVEN: {doubt}.")));
+    lines.extend(findings.doubts());
     Ok(lines.join("\n"))
 }
 
@@ -154,6 +173,7 @@ async fn conclude_read_only_check(
     booking: &BookingArgs,
     address: &str,
     item: Option<&Details>,
+    pace: &Pace,
     stop: &mut StopSignal,
 ) -> Result<String, Box<dyn Error>> {
     if booking.rest.mapping().is_some_and(|mapping| mapping.has_health()) && item.is_none() {
@@ -165,7 +185,10 @@ async fn conclude_read_only_check(
             .into());
     }
     // The check of OCTO has read the products.
-    let probe = wrong_path_gives_not_found(booking, address, item);
+    let probe = async {
+        pace.wait().await;
+        wrong_path_gives_not_found(booking, address, item).await
+    };
     if booking.protocol() != Protocol::Octo && stop.unless("the booking system", probe).await? {
         return Ok(format!(
             "NOT PROVEN: {address} says that an unused reference is absent, but so does a wrong \

@@ -104,7 +104,7 @@ pub fn uses_setting(command: &[&str], setting: &str) -> bool {
         ["booking", "moved"] => {
             &[DATABASE_SETTINGS, &["BOOKING_URL", "BOOKING_PROTOCOL", "BOOKING_MAPPING"]]
         }
-        ["booking", ..] if matches!(setting, "BOOKING_CONCURRENCY" | "BOOKING_RATE") => &[],
+        ["booking", ..] if setting == "BOOKING_CONCURRENCY" => &[],
         ["booking", ..] => &[BOOKING_SETTINGS, WAIT_SETTINGS],
         ["octo", ..] => &[BOOKING_SETTINGS],
         ["webhook", "test"] => &[DATABASE_SETTINGS, &["WEBHOOK_"]],

@@ -50,3 +50,16 @@ async fn no_write_follows_if_the_lease_has_ended_meanwhile() {
     });
     assert_eq!(reply, WriteReply::NoEffect(Fault::LeaseTooShort));
 }
+
+#[tokio::test]
+async fn the_rule_of_the_manual_knows_a_lost_route_of_traefik() {
+    let manual = include_str!("../../../../docs/reference/mapping.md");
+    let rule = manual.lines().find(|line| line.starts_with("{ status = 404, when")).unwrap();
+    let rules = format!("{rule}\n{{ status = 201,");
+    let mut mapped = MappedSystem::with(&[HEALTH, ("{ status = 201,", &rules)]).await;
+    let lost_route = (404, "404 page not found\n");
+    let reply = mapped.create(&json!({}), &[lost_route, lost_route]).await;
+    assert_eq!(reply, WriteReply::NoEffect(Fault::NotAccepted { status: 404 }));
+    let reply = mapped.create(&json!({}), &[(200, ""), (404, "no such page")]).await;
+    assert_eq!(reply, WriteReply::Unknown(status_fault(404)));
+}

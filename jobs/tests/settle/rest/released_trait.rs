@@ -37,10 +37,9 @@ async fn an_id_alone_is_a_booking_unless_the_file_names_pending() {
             used_before: false,
             lease_lasts: &|| true,
         };
-        let (result, ()) = tokio::join!(
-            mapped.system.create(&new),
-            mapped.server.respond(&[(201, r#"{"id":7}"#)])
-        );
+        let responses = [(201, r#"{"id":7}"#), (200, &list(&[]))];
+        let (result, ()) =
+            tokio::join!(mapped.system.create(&new), mapped.server.respond(&responses));
         assert_eq!(matches!(result, SendResult::Done { .. }), is_done, "{state}");
     }
 }

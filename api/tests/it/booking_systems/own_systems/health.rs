@@ -52,7 +52,7 @@ async fn the_check_tries_it(case: &Case) {
     assert_eq!(system.calls(), [""; 0]);
 }
 
-/// A health check before each copy would keep the two concurrent ones apart.
+/// A health check or a pause before each copy would keep the two concurrent ones apart.
 async fn the_check_sends_its_copies_without_it(case: &Case) {
     let system = OwnSystem::start(case, Deduplication).await;
     // The check sends them only if it can cancel their booking.
@@ -62,7 +62,9 @@ async fn the_check_sends_its_copies_without_it(case: &Case) {
         path = "/bookings/{booking_id}/"
         rules = [{ status = 200, is = "done" }, { status = 404, when = "= 'No' in text", is = "done" }]
         [health]"#;
-    system.run("booking check --book A", &[("[health]", cancel)]).await.expect_success();
+    let check =
+        system.program("reservation-ctl", &[("[health]", cancel)]).set("BOOKING_RATE", "1/h");
+    check.arguments(["booking", "check", "--book", "A"]).run().await.expect_success();
     let calls = system.calls();
     // One is the check's first step. One precedes each call but a repetition and the two copies.
     assert_eq!(system.state().health_checks, 1 + calls.len() - 3, "{calls:?}");

@@ -3,6 +3,8 @@
 
 mod entered_ids;
 mod health;
+mod pace;
+mod page_size;
 mod paging;
 mod requests;
 mod responses;
@@ -20,6 +22,8 @@ use crate::support::service::{Exit, Setup};
 
 const TUTORIAL: &str = include_str!("../../../../../docs/connect/rest.md");
 pub(super) const COMPLETE: &str = "body.results | length <= 1 and not (body.next | default(none))";
+pub(super) const COMPLETE_FIELD: &str =
+    "complete = \"= body.results | length <= 1 and not (body.next | default(none))\"";
 pub(super) const LITERAL: (&str, &str) =
     ("\"= body.results | length <= 1 and not (body.next | default(none))\"", "true");
 pub(super) const LISTED: (&str, &str) = ("[items.\"*\"]", "[items.A]");
@@ -73,6 +77,15 @@ pub(super) fn expect_failure(exit: &Exit, says: &str) {
     assert!(exit.status != Some(0) && exit.stderr.contains(says), "{says}: {exit:?}");
 }
 
+/// The line with the measured page size, exactly as the check has printed it. It must be the only
+/// expression that the check advises.
+pub(super) fn advised_line(checked: &Exit) -> Option<&str> {
+    let line = checked.stdout.lines().find(|line| line.starts_with("complete = "))?;
+    let output = format!("{}{}", checked.stdout, checked.stderr).replace("\"= true\"", "");
+    assert_eq!(output.matches("complete = \"").count(), 1, "{output}");
+    Some(line)
+}
+
 /// Moves the calls of all unknown keys before the in-flight window, and makes their rechecks due.
 async fn end_in_flight_window(case: &Case) {
     let sql = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, \
@@ -83,7 +96,11 @@ async fn end_in_flight_window(case: &Case) {
 /// Sends a request whose response gets lost. Rechecks after the in-flight window and a retry must
 /// leave it unsettled.
 pub(super) async fn expect_unsettled(case: &Case, service: &Service, key: &str) {
-    assert!(!service.post(key, &request()).await.is_final());
+    expect_unsettled_request(case, service, key, &request()).await;
+}
+
+async fn expect_unsettled_request(case: &Case, service: &Service, key: &str, body: &Value) {
+    assert!(!service.post(key, body).await.is_final());
     eventually("the key was rechecked twice", async || {
         end_in_flight_window(case).await;
         let record = service.key_record(key).await?;
@@ -91,7 +108,7 @@ pub(super) async fn expect_unsettled(case: &Case, service: &Service, key: &str) 
         (record["attempt"].as_u64()? > 4).then_some(())
     })
     .await;
-    assert!(!service.post(key, &request()).await.is_final());
+    assert!(!service.post(key, body).await.is_final());
 }
 
 async fn expect_log(service: &Service, text: &str) {

@@ -7,6 +7,7 @@ use crate::support::service::Exit;
 
 tests!(sqlite [
     the_check_prints_an_expression_that_tells_the_last_page,
+    the_expression_for_link_reads_the_relation_and_not_the_url,
     a_null_field_counts_except_in_a_search_by_reference,
     a_next_link_with_a_total_overrules_a_count_of_rows,
     a_next_link_alone_is_warned_about_once,
@@ -55,6 +56,22 @@ async fn the_check_prints_an_expression_that_tells_the_last_page(case: &Case) {
         expect_failure(&system.check_list_by_room(complete).await, "more pages");
         system.set_paging(last_page, "</docs>; rel=\"help\"");
         assert_eq!(advice(&system.check_list_by_room(complete).await), None, "{complete}");
+    }
+}
+
+async fn the_expression_for_link_reads_the_relation_and_not_the_url(case: &Case) {
+    let system = OwnSystem::start(case, Search).await;
+    system.set_paging(json!({}), "</nextcloud/b?page=1>; rel=\"first\"");
+    let checked = system.check_list_by_room(COUNTS_ROWS).await;
+    let complete = advice(&checked).expect(&checked.stdout);
+    assert_eq!(advice(&system.check_list_by_room(complete).await), None);
+    for link in [
+        "</nextcloud/b?page=2>;REL=Next,</nextcloud/b>;rel=first",
+        "</b?page=2>; rel=\"next last\"",
+        "</b?page=2>; rel = 'next';title=more",
+    ] {
+        system.set_paging(json!({}), link);
+        expect_failure(&system.check_list_by_room(complete).await, "more pages");
     }
 }
 

@@ -38,7 +38,7 @@ pub fn profile(seed: u64) -> Profile {
             *rng.one_of(&[IdBehaviour::Kept, IdBehaviour::Kept, IdBehaviour::Replaced]),
         ),
     };
-    Profile {
+    let profile = Profile {
         search,
         ids,
         deletes_cancelled: rng.percent(40) || ids == IdBehaviour::Reused,
@@ -50,6 +50,14 @@ pub fn profile(seed: u64) -> Profile {
         absent_after: Duration::from_secs(3),
         lease: Duration::from_secs(3),
         ..Profile::of(protocol)
+    };
+    // With such a rule, a pending booking gets 201 if the search lags or fails.
+    let is_current = matches!(search, SearchBehaviour::Current | SearchBehaviour::ConstantAge(_));
+    let id_has_condition = protocol == Mapping && is_current && rng.percent(50);
+    Profile {
+        reads_only_id: profile.reads_only_id || id_has_condition,
+        id_has_condition,
+        ..profile
     }
 }
 
@@ -65,6 +73,9 @@ pub fn faults(seed: u64, system: &mut System) {
         (CallKind::Cancel, [25, 50, 70]),
     ] {
         let rate = *rng.one_of(&rates);
+        if kind == CallKind::Lookup && system.profile.id_has_condition {
+            continue;
+        }
         system.on_each(kind, move |system, order| {
             let number = system.order(order).count(kind);
             let mut rng = SeededRng::of(seed, &format!("{order} {kind:?} {number}"));

@@ -20,9 +20,9 @@ use crate::support::prelude::*;
 
 tests!("slow": both[every_answer_is_true_and_every_key_settles]);
 
-/// Our protocol and OCTO behind a cache, a mapping with lag and with replicas, and a constant
-/// `Age`.
-const USUAL_SEEDS: [u64; 5] = [2, 32, 34, 49, 59];
+/// Our protocol and OCTO behind a cache, a mapping with lag and with replicas, a constant `Age`,
+/// and a mapping that reads only the id of a pending booking.
+const USUAL_SEEDS: [u64; 6] = [2, 32, 34, 48, 49, 59];
 const ORDERS: u64 = 24;
 const FAULTS_LAST: Duration = Duration::from_secs(24);
 

@@ -61,6 +61,8 @@ pub struct Profile {
     pub passes_states_on: bool,
     /// The mapping reads only the id from the response to a new booking.
     pub reads_only_id: bool,
+    /// That rule has a `when` which a pending booking meets too, so only a lookup shows the state.
+    pub id_has_condition: bool,
     pub timeout: Duration,
     pub absent_after: Duration,
     pub lease: Duration,
@@ -82,6 +84,7 @@ impl Profile {
             adds_minutes: 0,
             passes_states_on: false,
             reads_only_id: false,
+            id_has_condition: false,
             timeout: Duration::from_secs(4),
             absent_after: Duration::from_secs(2),
             lease: Duration::from_secs(5),
@@ -170,7 +173,11 @@ impl Profile {
             if self.deduplicates { "'24h'" } else { "false" },
             !self.deletes_cancelled,
         );
-        let id = if self.reads_only_id { ", id = '= body.id'" } else { "" };
+        let id = match (self.reads_only_id, self.id_has_condition) {
+            (true, true) => ", id = '= body.id', when = '= body.id is defined'",
+            (true, false) => ", id = '= body.id'",
+            (false, _) => "",
+        };
         MAPPING
             .replace("is = \"booked\"", &format!("is = 'booked'{id}"))
             .replace("deduplicates = false", &head)

@@ -1,0 +1,84 @@
+//! Counts the rows of a list for `booking check`, which looks for the end of a page.
+//!
+//! One response cannot show that a list is capped: ten rows of thirty look like ten of ten. So the
+//! check asks for ever longer lists, and doubts `complete` if it accepts the longest.
+
+use entity::tables::reservation::Details;
+use serde_json::Value;
+
+use super::paging::complete_line;
+use super::paging_conventions::Page;
+use super::rules::RuleMeaning;
+use super::{CallFailure, CallPurpose, Mapping, RestBookingSystem, find, lookup_fault};
+use crate::booking::adapter::Fault;
+use crate::booking::{Context, transcript};
+
+/// A list that the search for an unused reference has returned.
+pub(crate) struct ProbedList {
+    pub(crate) row_count: usize,
+    /// The result of `complete` alone, without the guard of `paging.rs`.
+    pub(crate) is_complete: bool,
+    /// The line for the file, if `row_count` is the size of a page.
+    pub(crate) advised_line: String,
+}
+
+impl Mapping {
+    /// Whether a list may be cut without our knowledge. The bookings of one reference fill no page,
+    /// so such a search is suspect only once it `has_listed_rows` for an unused one.
+    pub(crate) fn may_have_pages(&self, has_listed_rows: bool) -> bool {
+        let mut rules = self.find.iter().flat_map(|find| &find.rules);
+        let may_be_cut = rules.any(|rule| {
+            matches!(&rule.meaning, RuleMeaning::List { complete, .. } if !complete.denies_pages())
+        });
+        may_be_cut && (has_listed_rows || !self.searches_by_reference())
+    }
+
+    /// Whether the request or a rule of `[find]` uses this name.
+    pub(crate) fn find_uses(&self, name: &str) -> bool {
+        self.find.as_ref().is_some_and(|find| find.uses.has(name))
+    }
+
+    pub(crate) fn searches_by_item(&self) -> bool {
+        self.find_uses("item") || self.find_uses("item_code")
+    }
+}
+
+impl RestBookingSystem {
+    pub(crate) fn mapping(&self) -> &Mapping {
+        &self.mapping
+    }
+
+    /// Looks up an unused reference. It prints no row, because the rows are guests' bookings, and it
+    /// records no finding. `None`: the matching rule has no list that could be cut.
+    pub(crate) async fn probe_list(&self, details: &Details) -> Result<Option<ProbedList>, Fault> {
+        transcript::muted(self.count_rows(details)).await.map_err(lookup_fault)
+    }
+
+    async fn count_rows(&self, details: &Details) -> Result<Option<ProbedList>, CallFailure> {
+        let call = self.mapping.find.as_ref().ok_or(CallFailure::NoEffect(Fault::NoFind))?;
+        let reference = uuid::Uuid::now_v7().to_string();
+        let context = Context { details: Some(details), ..Context::new(&reference) };
+        let scope = self.scope(&context, context.details);
+        let (meaning, response) =
+            self.send_with_login(CallPurpose::LookUp, call, &scope, &context).await?;
+        let RuleMeaning::List { rows, rows_source, complete } = meaning else { return Ok(None) };
+        if complete.denies_pages() {
+            return Ok(None);
+        }
+        let row_count = find::read_rows(rows, &response)?.len();
+        let page = Page {
+            headers: &response.scope.json_of("headers"),
+            body: response.body.as_ref().unwrap_or(&Value::Null),
+            row_count,
+            own_row_count: 0,
+        };
+        let sign = page.convention().map_or_else(|| complete.expression(), |it| it.complete);
+        Ok(Some(ProbedList {
+            row_count,
+            is_complete: complete.is_true(&response)?,
+            advised_line: complete_line(&format!(
+                "({sign}) and ({rows_source}) | length < {row_count}"
+            )),
+        }))
+    }
+}

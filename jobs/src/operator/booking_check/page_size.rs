@@ -1,0 +1,119 @@
+//! Looks for the end of a page. If `complete` accepts a list that the system has cut, a booking
+//! behind the cut counts as absent, and the service books it again.
+
+use entity::tables::reservation::Details;
+use entity::timestamp::Timestamp;
+
+use super::Pace;
+use super::output::print_step;
+use crate::booking::probe_details;
+use crate::booking::rest::{ProbedList, RestBookingSystem, WINDOW_MARGIN_US};
+use crate::process::schedule::utc_now;
+
+/// The searches reach so many days to each side of today. They grow in steps, because a system may
+/// refuse a long period, and a long list may exceed the limit of a response.
+const DAYS_AROUND_TODAY: [i64; 5] = [4, 12, 36, 108, 324];
+/// A shorter list is hardly a full page, and its count as a limit would block most lookups.
+const SMALLEST_PAGE: usize = 5;
+const DAY_US: i64 = 86_400_000_000;
+
+/// What the longest list says about `complete`.
+pub(crate) enum PagingFinding {
+    /// No list was long enough to be a full page.
+    Unverified,
+    /// `complete` has noticed that the longest list may be cut.
+    Noticed,
+    /// `complete` has accepted the longest list. The text ends with the line for the file.
+    Unproven(String),
+}
+
+/// Asks for ever longer lists of the `item`. A failed probe only ends the search.
+pub(super) async fn measure(
+    system: &RestBookingSystem,
+    item: &Details,
+    pace: &Pace,
+) -> PagingFinding {
+    print_step("Looking for the end of a page");
+    let mut lists = Vec::new();
+    for request in requests(system, item) {
+        let scope = describe_scope(system, &request);
+        pace.wait().await;
+        match system.probe_list(&request).await {
+            Ok(Some(list)) => {
+                let ProbedList { row_count, is_complete, .. } = list;
+                print_step(format_args!("    rows{scope}: {row_count}, `complete`: {is_complete}"));
+                lists.push((list, scope));
+                if !is_complete {
+                    break;
+                }
+            }
+            Ok(None) => print_step(format_args!("    rows{scope}: not counted under this rule")),
+            Err(why) => {
+                print_step(format_args!("    rows{scope}: not counted ({why})"));
+                break;
+            }
+        }
+    }
+    conclude(&lists)
+}
+
+/// The first request is an ordinary one. The others widen `window`, if the search has it.
+fn requests(system: &RestBookingSystem, item: &Details) -> Vec<Details> {
+    let with_times = |starts_at, ends_at| Details { starts_at, ends_at, ..item.clone() };
+    let mut requests = vec![match probe_details(&item.item_code) {
+        Some(near) if item.starts_at.is_none() => with_times(near.starts_at, near.ends_at),
+        _ => item.clone(),
+    }];
+    if system.mapping().find_uses("window") {
+        let now_us = utc_now().timestamp() * 1_000_000;
+        requests.extend(DAYS_AROUND_TODAY.map(|days| {
+            let reach_us = days * DAY_US - WINDOW_MARGIN_US;
+            let time = |offset_us: i64| Timestamp::from_micros(now_us + offset_us).ok();
+            with_times(time(-reach_us), time(reach_us))
+        }));
+    }
+    requests
+}
+
+/// Names the bookings that the search asks for, as in " of ROOM-1 from 2031-07-01 to 2031-07-09".
+fn describe_scope(system: &RestBookingSystem, request: &Details) -> String {
+    let mapping = system.mapping();
+    let mut scope = String::new();
+    if mapping.searches_by_item() {
+        scope = format!(" of {}", request.item_code);
+    }
+    let has_window = mapping.find_uses("window");
+    let margin_us = if has_window { WINDOW_MARGIN_US } else { 0 };
+    let day = |time: Option<Timestamp>, offset_us: i64| {
+        Some(chrono::DateTime::from_timestamp_micros(time?.micros() + offset_us)?.date_naive())
+    };
+    if (has_window || mapping.find_uses("starts_at") || mapping.find_uses("ends_at"))
+        && let Some(first) = day(request.starts_at, -margin_us)
+        && let Some(last) = day(request.ends_at.or(request.starts_at), margin_us)
+    {
+        scope = format!("{scope} from {first} to {last}");
+    }
+    scope
+}
+
+fn conclude(lists: &[(ProbedList, String)]) -> PagingFinding {
+    let longest = lists.iter().map(|(list, _)| list.row_count).max().unwrap_or(0);
+    if longest < SMALLEST_PAGE {
+        return PagingFinding::Unverified;
+    }
+    // An incomplete list of the same length excuses nothing: a test of the total notices the cut
+    // only above its own limit. The widest period is the likeliest to have more bookings.
+    let accepted = lists.iter().rfind(|(list, _)| list.is_complete && list.row_count == longest);
+    let Some((ProbedList { advised_line, .. }, scope)) = accepted else {
+        return PagingFinding::Noticed;
+    };
+    PagingFinding::Unproven(format!(
+        "that `complete` notices the end of a page. It accepted the longest list, which has \
+         {longest} rows. If that is a full page, a booking on the next one would be made again.\n\
+         Count the bookings{scope} in your system. Copy the line below into the `list` rule only if \
+         there are more than {longest}.\n\
+         A list of {longest} rows then proves no absence, so the search must be narrow enough to \
+         stay below that (docs/reference/mapping.md#lists).\n\
+         {advised_line}"
+    ))
+}
