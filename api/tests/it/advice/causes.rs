@@ -29,10 +29,11 @@ async fn a_refused_login_is_a_misconfiguration_on_every_route(case: &Case) {
         "item_code": "ROOM-1", "quantity": 1, "reserved_by": "hanako",
         "starts_at": "2031-07-01T10:00:00Z", "ends_at": "2031-07-01T11:00:00Z"
     });
-    let working = calendar.program(case, "api").start().await;
-    let id = working.settle(&case.key(), &body).await.expect_reserved().id();
+    let service = calendar.program(case, "api").start().await;
+    let id = service.settle(&case.key(), &body).await.expect_reserved().id();
     case.age_reservations().await;
-    let service = calendar.program(case, "api").set("MICROSOFT_CLIENT_SECRET", "old").start().await;
+    calendar.state().is_revoked = true;
+    calendar.state().has_expired = true;
     for (method, route) in [("POST", "refresh"), ("GET", "booking")] {
         let refused = service.request(method, &format!("/reservations/{id}/{route}")).await;
         refused.expect_problem(502, "booking-system-misconfigured");

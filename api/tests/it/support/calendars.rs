@@ -81,6 +81,8 @@ pub struct State {
     pub is_all_day: bool,
     /// The one credential that works is gone. A new login brings another.
     pub has_expired: bool,
+    /// The provider no longer accepts our secret.
+    pub is_revoked: bool,
     pub logins: usize,
     pub lookups: usize,
 }
@@ -126,6 +128,7 @@ impl Calendar {
             lags: false,
             is_all_day: false,
             has_expired: false,
+            is_revoked: false,
             logins: 0,
             lookups: 0,
         }));
@@ -273,7 +276,7 @@ impl State {
             Google => has("grant_type", "jwt-bearer") && has("assertion", "."),
             _ => has("client_secret", "s3cret") && has("scope", "graph.microsoft.com/.default"),
         };
-        if !is_valid {
+        if !is_valid || self.is_revoked {
             return reply(400, &json!({"error": "invalid_client"}));
         }
         (self.logins, self.has_expired) = (self.logins + 1, false);
