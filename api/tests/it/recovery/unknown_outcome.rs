@@ -268,9 +268,7 @@ async fn a_full_accept_queue_unclaims_the_key(case: &Case) {
     let service = case
         .api(&upstream)
         .set("BOOKING_URL", format!("http://{address}"))
-        .set("BOOKING_TIMEOUT", "20s")
-        .set("LEASE", "30s")
-        .set("KEY_RETENTION", "1h");
+        .set("BOOKING_CONNECT_TIMEOUT", "300ms");
     let service = service.start().await;
     let (key, body) = (case.key(), case.body());
     let reply = service.post(&key, &body).await;

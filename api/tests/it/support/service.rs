@@ -6,10 +6,11 @@ use super::wait::eventually;
 use crate::common::clock::Clock;
 use crate::common::ports::free_port;
 use crate::common::process::{Process, Program, binary};
-use humantime::parse_duration;
+use humantime::{format_duration, parse_duration};
 use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The timeouts are long, so that a busy machine does not look like a dead worker, a silent booking
 /// system or an outage. A test that waits for the end of one sets a short one, or calls
@@ -17,8 +18,8 @@ use std::sync::Arc;
 const SETTINGS: &[(&str, &str)] = &[
     ("LEASE", "60s"),
     ("DATABASE_ACQUIRE_TIMEOUT", "30s"),
-    ("BOOKING_TIMEOUT", LONG_TIMEOUT),
-    ("BOOKING_CONNECT_TIMEOUT", LONG_CONNECT_TIMEOUT),
+    ("BOOKING_TIMEOUT", "20s"),
+    ("BOOKING_CONNECT_TIMEOUT", "4s"),
     ("ABSENT_AFTER", "500ms"),
     ("KEY_RETENTION", "1h"),
     ("RELEASE_SCHEDULE", "* * * * * *"),
@@ -26,10 +27,10 @@ const SETTINGS: &[(&str, &str)] = &[
     ("SHUTDOWN_GRACE", "5s"),
 ];
 
-const LONG_TIMEOUT: &str = "20s";
-const LONG_CONNECT_TIMEOUT: &str = "4s";
-const SHORT_TIMEOUT: &str = "1s";
-const SHORT_CONNECT_TIMEOUT: &str = "300ms";
+// The first two are the values in `SETTINGS`.
+const LONG_TIMEOUT: Duration = Duration::from_secs(20);
+const LONG_CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
+const SHORT_CONNECT_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// A process to start.
 pub struct Setup {
@@ -62,27 +63,29 @@ impl Setup {
     }
 
     pub(super) fn with_short_timeouts(self) -> Self {
-        self.set("BOOKING_TIMEOUT", SHORT_TIMEOUT)
+        self.set("BOOKING_TIMEOUT", "1s")
     }
 
     /// Shortens a long timeout that does not fit into the test's `ANSWER_WITHIN` or `LEASE`, with
     /// which the program would refuse to start.
     fn with_fitting_timeouts(mut self) -> Self {
-        // A worker calls only while its lease outlasts the connect timeout, so leave it much room.
-        for (timeout, long, short, limit, factor) in [
-            ("BOOKING_TIMEOUT", LONG_TIMEOUT, SHORT_TIMEOUT, "ANSWER_WITHIN", 1),
-            ("BOOKING_CONNECT_TIMEOUT", LONG_CONNECT_TIMEOUT, SHORT_CONNECT_TIMEOUT, "LEASE", 5),
-        ] {
-            let settings = &self.program.settings;
-            let needed = parse_duration(long).expect("a duration") * factor;
-            let limit = settings.get(limit).and_then(|limit| parse_duration(limit).ok());
-            if settings.get(timeout).is_some_and(|value| value == long)
-                && limit.is_some_and(|limit| limit < needed)
-            {
-                self = self.set(timeout, short);
-            }
+        if self.duration("BOOKING_TIMEOUT") == Some(LONG_TIMEOUT)
+            && self.duration("ANSWER_WITHIN").is_some_and(|limit| limit < LONG_TIMEOUT)
+        {
+            self = self.with_short_timeouts();
+        }
+        if self.duration("BOOKING_CONNECT_TIMEOUT") == Some(LONG_CONNECT_TIMEOUT)
+            && let Some(lease) = self.duration("LEASE")
+        {
+            // A worker calls only while its lease outlasts the connect timeout, so leave it room.
+            let fitting = (lease / 5).clamp(SHORT_CONNECT_TIMEOUT, LONG_CONNECT_TIMEOUT);
+            self = self.set("BOOKING_CONNECT_TIMEOUT", format_duration(fitting));
         }
         self
+    }
+
+    fn duration(&self, setting: &str) -> Option<Duration> {
+        parse_duration(self.program.settings.get(setting)?).ok()
     }
 
     /// Removes the settings that all tests share.
