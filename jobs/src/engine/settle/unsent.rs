@@ -280,7 +280,8 @@ impl Attempt<'_> {
 
     /// Logs and counts an accepted request that this worker has just given up, by unclaiming or
     /// releasing its key. The table `broken_promise` says whether that happened. The result of the
-    /// statement does not: a retry after a lost acknowledgement changes no row, as with a lost lease.
+    /// statement does not: a retry after a lost acknowledgement changes no row, and so looks like a
+    /// lost lease.
     pub(super) async fn report_if_given_up(&self, outcome: &Outcome) {
         let is_open = || broken_promise::is_unresolved_for(self.settler.keys().db(), &self.record);
         if self.accepted.freeze_acceptance() && self.retry_statement(is_open).await == Some(true) {
