@@ -1,6 +1,6 @@
 //! Callers obey problem details, problem pages and the description of an event.
 
-use super::{active_bookings, between, detail, expire_keys, offers_without_warning, patient};
+use super::{active_bookings, between, detail, expire_keys, offers_without_warning};
 use crate::support::prelude::*;
 use crate::support::receiver::{Receiver, ReceiverAction};
 
@@ -16,7 +16,7 @@ tests!(sqlite [
 
 async fn start(case: &Case) -> (Upstream, Service) {
     let upstream = case.upstream().await;
-    let service = patient(case.api(&upstream)).start().await;
+    let service = case.api(&upstream).start().await;
     (upstream, service)
 }
 
@@ -98,7 +98,7 @@ async fn a_corrected_request_keeps_its_key(case: &Case) {
 
 async fn a_queued_request_is_not_called_unused(case: &Case) {
     let upstream = case.upstream().await;
-    let service = patient(case.api(&upstream)).set("BOOKING_CONCURRENCY", 1).start().await;
+    let service = case.api(&upstream).set("BOOKING_CONCURRENCY", 1).start().await;
     let (ahead, key, body) = (case.body(), case.key(), case.body());
     upstream.on_post(&ahead, [vec![Barrier("slot")]]);
     let _ahead = service.post(&case.key(), &ahead).in_flight();
@@ -150,7 +150,7 @@ async fn a_cancelled_order_is_not_to_be_changed(case: &Case) {
 /// it recognises the key.
 async fn without_deduplication_no_repetition_is_taken_for_a_refusal(case: &Case) {
     let upstream = case.upstream_with(true, false).await;
-    let service = patient(case.api(&upstream)).set("BOOKING_IDEMPOTENT", false).start().await;
+    let service = case.api(&upstream).set("BOOKING_IDEMPOTENT", false).start().await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Book, Status(504)], vec![Refuse(422, "The time has passed")]]);
     service.post(&key, &body).await.expect_problem(503, "outcome-pending");

@@ -1,6 +1,6 @@
 //! A failed lookup names its real cause, so that people fix the right thing.
 
-use super::{detail, patient, run};
+use super::{detail, run};
 use crate::support::calendars::{Calendar, Vendor};
 use crate::support::prelude::*;
 
@@ -11,7 +11,7 @@ tests!(sqlite [
 
 async fn a_closed_port_is_no_broken_connection(case: &Case) {
     let upstream = case.upstream().await;
-    let service = patient(case.api(&upstream)).start().await;
+    let service = case.api(&upstream).start().await;
     let id = service.post(&case.key(), &case.body()).await.id();
     upstream.close().await;
     for command in [&format!("keys lookup {id}"), "bookings refresh"] {

@@ -1,6 +1,6 @@
 //! A start refuses a database that seems to belong to the sandbox, and the operator obeys.
 
-use super::{active_bookings, between, offers_without_warning, patient};
+use super::{active_bookings, between, offers_without_warning};
 use crate::support::Engine;
 use crate::support::prelude::*;
 use crate::support::service::Setup;
@@ -11,7 +11,7 @@ tests!(both [the_refusal_names_the_database_without_its_password] sqlite [
 ]);
 
 fn in_default_folder(setup: Setup) -> Setup {
-    patient(setup).unset("DATABASE_URL")
+    setup.unset("DATABASE_URL")
 }
 
 async fn book_in_sandbox(case: &Case, api: Setup) {
@@ -23,7 +23,7 @@ async fn book_in_sandbox(case: &Case, api: Setup) {
 async fn real_bookings_in_the_default_folder_survive_the_advice(case: &Case) {
     let (ours, other) = (case.upstream().await, case.upstream().await);
     let (key, body) = (case.key(), case.body());
-    patient(case.api(&ours)).start().await.post(&key, &body).await.expect_created();
+    case.api(&ours).start().await.post(&key, &body).await.expect_created();
     case.database.execute("DELETE FROM booking_system").await;
     case.database.execute("UPDATE reservation SET booking_id = 'BK-37e5c69d049c'").await;
     let data = case.folder().join("data");
@@ -48,7 +48,7 @@ async fn the_new_database_for_trials_leaves_the_old_one(case: &Case) {
     let advice = in_default_folder(case.api(&real)).run().await.expect_refusal().stderr.clone();
     let old = between(&advice, "If all bookings in ", " are trials");
     let new = between(&advice, "DATABASE_URL='", "'");
-    let service = patient(case.api(&real)).set("DATABASE_URL", new).start().await;
+    let service = case.api(&real).set("DATABASE_URL", new).start().await;
     service.post(&case.key(), &case.body()).await.expect_created();
     assert_eq!(active_bookings(&real), 1);
     assert!(old.ends_with("/data/reservations.db") && std::fs::exists(old).unwrap(), "{advice}");
@@ -59,8 +59,8 @@ async fn the_refusal_names_the_database_without_its_password(case: &Case) {
     if case.engine == Engine::Postgres && url.password().is_none() {
         url.set_password(Some("s3cret")).unwrap();
     }
-    book_in_sandbox(case, patient(case.program("api"))).await;
-    let refused = patient(case.api(&case.upstream().await)).set("DATABASE_URL", &url).run().await;
+    book_in_sandbox(case, case.program("api")).await;
+    let refused = case.api(&case.upstream().await).set("DATABASE_URL", &url).run().await;
     let advice = &refused.expect_refusal().stderr;
     assert!(
         between(advice, "If all bookings in ", " are trials").ends_with(url.path()),

@@ -29,13 +29,8 @@ fn active_bookings(upstream: &Upstream) -> usize {
     upstream.bookings().iter().filter(|booking| !booking.cancelled).count()
 }
 
-/// No call of these tests may time out on a busy machine.
-fn patient(setup: Setup) -> Setup {
-    setup.set("BOOKING_TIMEOUT", "20s").set("BOOKING_CONNECT_TIMEOUT", "10s")
-}
-
 async fn run(program: Setup, words: &str) -> Exit {
-    patient(program).arguments(words.split(' ')).run().await
+    program.arguments(words.split(' ')).run().await
 }
 
 async fn expire_keys(case: &Case, upstream: &Upstream) {

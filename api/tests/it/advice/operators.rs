@@ -1,6 +1,6 @@
 //! An operator settles keys at the command line, and obeys what the commands print.
 
-use super::{active_bookings, between, patient, run};
+use super::{active_bookings, between, run};
 use crate::support::prelude::*;
 use crate::support::service::Setup;
 
@@ -14,7 +14,7 @@ tests!(sqlite [
 /// Only a person can settle a lost response of this system.
 async fn start(case: &Case) -> (Upstream, Service) {
     let upstream = case.upstream_with(false, false).await;
-    let service = patient(case.api(&upstream)).set("SCHEDULER", "off").start().await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     (upstream, service)
 }
 

@@ -1,8 +1,7 @@
 //! A server starts at a new origin, and cannot look our bookings up there.
 
 use super::other_origin::{
-    MAY_MISS, RELEASE, count_keys, crash_after_one_booking, patient, run, second_name, start,
-    wait_for_log,
+    MAY_MISS, RELEASE, count_keys, crash_after_one_booking, run, second_name, start, wait_for_log,
 };
 use crate::support::prelude::*;
 
@@ -34,7 +33,7 @@ async fn a_failed_lookup_refuses_the_start_and_records_nothing(case: &Case) {
     crash_after_one_booking(case, &old).await;
     for (status, lookups) in [(401, 3), (503, 1)] {
         let new = failing(case, status).await;
-        let refused = patient(case.api(&new)).run().await;
+        let refused = case.api(&new).run().await;
         let said = &refused.expect_refusal().stderr;
         let parts = [UNVERIFIED, &format!("{status})"), "Start with the", "fix the", "keys park"];
         let positions: Option<Vec<_>> = parts.iter().map(|part| said.find(part)).collect();
@@ -43,7 +42,7 @@ async fn a_failed_lookup_refuses_the_start_and_records_nothing(case: &Case) {
 
         // Had the start recorded its origin, the next one would pass, and book the keys again.
         new.on_lookup([vec![Answer]]);
-        patient(case.api(&new)).run().await.expect_refusal();
+        case.api(&new).run().await.expect_refusal();
         assert!(new.bookings().is_empty());
     }
 }
@@ -54,14 +53,14 @@ async fn each_way_out_of_the_refusal_books_once(case: &Case) {
     let is_settled = async || (count_keys(case, "state <> 'completed'").await == 0).then_some(());
 
     crash_after_one_booking(case, &old).await;
-    patient(case.api(&new)).run().await.expect_refusal();
-    let at_stored_origin = patient(case.api(&old)).start().await;
+    case.api(&new).run().await.expect_refusal();
+    let at_stored_origin = case.api(&old).start().await;
     eventually("the release job settles the keys", is_settled).await;
     at_stored_origin.kill_9();
 
     crash_after_one_booking(case, &old).await;
     let (url, _proxy) = second_name(case).await;
-    let renamed = || patient(case.api(&old)).set("BOOKING_URL", &url);
+    let renamed = || case.api(&old).set("BOOKING_URL", &url);
     old.on_lookup([vec![Status(503)], vec![Answer]]);
     renamed().run().await.expect_refusal();
     let after_outage = renamed().start().await;
@@ -90,7 +89,7 @@ async fn the_system_before_the_last_move_does_not_pass_by_failing(case: &Case) {
     book(case, &old, 1).await;
     crash_after_one_booking(case, &new).await;
     old.on_lookup([vec![Status(400)], vec![Answer], vec![Status(400)]]);
-    let returning = patient(case.api(&old)).run().await;
+    let returning = case.api(&old).run().await;
     assert!(returning.expect_refusal().stderr.contains(UNVERIFIED), "{returning:?}");
 }
 

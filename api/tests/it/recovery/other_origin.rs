@@ -33,7 +33,7 @@ const WARNING: &str = "make sure that both are the same booking system";
 pub(super) const MAY_MISS: &str = "DELETE may miss earlier bookings";
 
 /// No call of these tests may time out on a busy machine.
-pub(super) fn patient(setup: Setup) -> Setup {
+fn patient(setup: Setup) -> Setup {
     setup.set("BOOKING_TIMEOUT", "20s").set("BOOKING_CONNECT_TIMEOUT", "10s")
 }
 
