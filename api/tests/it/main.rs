@@ -16,6 +16,7 @@ mod common;
 mod support;
 
 mod advice;
+mod approvals;
 mod booking_systems;
 mod databases;
 mod keys;
@@ -25,4 +26,3 @@ mod processes;
 mod recovery;
 mod requests;
 mod reservations;
-mod rooms;

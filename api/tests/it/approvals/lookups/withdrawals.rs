@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use super::MOVE;
-use crate::rooms::simulation::Protocol::{Mapping, Octo};
-use crate::rooms::simulation::{
+use crate::approvals::simulation::Protocol::{Mapping, Octo};
+use crate::approvals::simulation::{
     CallKind, Caller, CancelRoute, Fault, KeyedRequest, Profile, SearchBehaviour, Simulation,
     StaffAction, System,
 };

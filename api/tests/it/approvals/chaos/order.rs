@@ -3,11 +3,11 @@
 use std::time::{Duration, Instant};
 
 use super::FAULTS_LAST;
-use crate::common::seeded_rng::SeededRng;
-use crate::rooms::simulation::{
+use crate::approvals::simulation::{
     CallKind, Caller, CancelRoute, Change, Fault, KeyedRequest, SearchBehaviour, StaffAction,
     Status, Values,
 };
+use crate::common::seeded_rng::SeededRng;
 use crate::support::prelude::*;
 
 /// Moves that follow each other while a search lags. Single draws would rarely line them up.

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::MOVE;
-use crate::rooms::simulation::Protocol::{self, Mapping, Octo, Own};
-use crate::rooms::simulation::{
+use crate::approvals::simulation::Protocol::{self, Mapping, Octo, Own};
+use crate::approvals::simulation::{
     CallKind, CancelRoute, Change, Fault, KeyedRequest, Profile, SearchBehaviour, Simulation,
     StaffAction,
 };

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use crate::approvals::simulation::Protocol::{Mapping, Octo, Own};
+use crate::approvals::simulation::{
+    CallKind, Fault, IdBehaviour, Profile, SearchBehaviour, System,
+};
 use crate::common::seeded_rng::SeededRng;
-use crate::rooms::simulation::Protocol::{Mapping, Octo, Own};
-use crate::rooms::simulation::{CallKind, Fault, IdBehaviour, Profile, SearchBehaviour, System};
 
 pub fn profile(seed: u64) -> Profile {
     let mut rng = SeededRng::of(seed, "system");

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::MOVE;
-use crate::rooms::simulation::Protocol::{self, Mapping, Octo};
-use crate::rooms::simulation::{
+use crate::approvals::simulation::Protocol::{self, Mapping, Octo};
+use crate::approvals::simulation::{
     CallKind, Caller, Change, Fault, IdBehaviour, KeyedRequest, Profile, SearchBehaviour,
     Simulation, StaffAction, Status, System,
 };

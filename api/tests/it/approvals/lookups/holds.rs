@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::rooms::simulation::Protocol::Octo;
-use crate::rooms::simulation::{
+use crate::approvals::simulation::Protocol::Octo;
+use crate::approvals::simulation::{
     CallKind, Fault, KeyedRequest, Profile, SearchBehaviour, Simulation,
 };
 use crate::support::prelude::*;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use super::MOVE;
-use crate::rooms::simulation::Change::Resize;
-use crate::rooms::simulation::Protocol::{self, Mapping, Octo, Own};
-use crate::rooms::simulation::{
+use crate::approvals::simulation::Change::Resize;
+use crate::approvals::simulation::Protocol::{self, Mapping, Octo, Own};
+use crate::approvals::simulation::{
     CallKind, Caller, Fault, KeyedRequest, Profile, SearchBehaviour, Simulation, StaffAction,
     System,
 };

@@ -1,6 +1,6 @@
 //! A command acts on no old copy, and names the cache.
 
-use crate::rooms::simulation::{CallKind, Profile, Protocol, SearchBehaviour, Simulation};
+use crate::approvals::simulation::{CallKind, Profile, Protocol, SearchBehaviour, Simulation};
 use crate::support::prelude::*;
 use crate::support::service::Exit;
 
