@@ -72,11 +72,11 @@ pub struct Database(Arc<DatabaseInner>, Planning);
 /// How PostgreSQL chooses an index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Planning {
-    ByStatistics,
+    Statistics,
     /// See [`Database::in_index_order`].
-    ByOrder,
+    IndexOrder,
     /// See [`Database::in_index_order_unprepared`].
-    ByOrderUnprepared,
+    IndexOrderUnprepared,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -138,7 +138,7 @@ impl Database {
             scans: scan::ScanPermits::of(settings.pool),
             has_write_failed: AtomicBool::new(false),
         };
-        Ok(Self(Arc::new(inner), Planning::ByStatistics))
+        Ok(Self(Arc::new(inner), Planning::Statistics))
     }
 
     /// Brings the schema up to date. Several processes may do this at the same time.
@@ -280,7 +280,7 @@ impl Database {
     /// It costs two more round trips, because the settings last for one transaction. For a whole
     /// session they would make other statements read a table to avoid a small sort.
     pub(crate) fn in_index_order(&self) -> Self {
-        Self(Arc::clone(&self.0), Planning::ByOrder)
+        Self(Arc::clone(&self.0), Planning::IndexOrder)
     }
 
     /// Like [`Database::in_index_order`], but a statement whose values are all integers takes one
@@ -290,7 +290,7 @@ impl Database {
     /// The rows come back as text too. They must have no `bytea`, because sqlx reads only one of
     /// the formats that the server's `bytea_output` can select.
     pub(crate) fn in_index_order_unprepared(&self) -> Self {
-        Self(Arc::clone(&self.0), Planning::ByOrderUnprepared)
+        Self(Arc::clone(&self.0), Planning::IndexOrderUnprepared)
     }
 
     /// How long a caller waits for the database.
@@ -506,10 +506,10 @@ impl Database {
     ) -> Result<StatementOutput, DbErr> {
         let mut session = server.session().await?;
         let mut setup = open::transaction_setup_sql(self.0.sessions);
-        if self.1 != Planning::ByStatistics {
+        if self.1 != Planning::Statistics {
             setup.push_str(open::INDEX_ORDER_SQL);
         }
-        if self.1 == Planning::ByOrderUnprepared
+        if self.1 == Planning::IndexOrderUnprepared
             && let Some(text) = inline::with_integers(statement)
         {
             return session.run_unprepared(&(setup + &text)).await;
