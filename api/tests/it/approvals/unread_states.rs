@@ -11,6 +11,8 @@ tests!(sqlite [
     a_rounded_time_is_confirmed_immediately,
     a_booking_that_is_declined_immediately_is_refused,
     a_failed_lookup_makes_no_second_booking,
+    a_search_that_keeps_failing_is_logged_and_skipped,
+    fewer_places_than_requested_get_no_201,
     only_a_system_with_approvals_costs_a_lookup,
     a_state_that_gives_pending_must_name_it,
 ]);
@@ -85,6 +87,25 @@ async fn a_failed_lookup_makes_no_second_booking(case: &Case) {
     office.rooms.on("GET", ScriptedAction::Fail(429));
     office.confirmed().await;
     assert_eq!(office.rooms.states(), ["booked"]);
+}
+
+async fn a_search_that_keeps_failing_is_logged_and_skipped(case: &Case) {
+    let office = office_with(case, &[ONLY_ID]).await;
+    let mut lookups = Vec::new();
+    for _ in 0..4 {
+        office.rooms.on("GET", ScriptedAction::Fail(500));
+        lookups.push(lookups_of_an_approved_booking(&office).await);
+    }
+    assert_eq!(lookups, [1, 1, 1, 0]);
+    let warning = "the lookup of a new booking failed (status 500)";
+    eventually(warning, async || office.service.log().contains(warning).then_some(())).await;
+}
+
+async fn fewer_places_than_requested_get_no_201(case: &Case) {
+    let office = office_with(case, &[ONLY_ID, NAMES_PENDING]).await;
+    office.rooms.on("POST", ScriptedAction::Set(json!({"state": "booked", "people": 4})));
+    let reply = office.service.post(&office.key, &changed(&room(), json!({"quantity": 6}))).await;
+    assert!(!reply.is_final(), "{reply:?}");
 }
 
 async fn only_a_system_with_approvals_costs_a_lookup(case: &Case) {

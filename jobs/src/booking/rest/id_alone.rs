@@ -1,12 +1,42 @@
 //! A response to `[create]` of which the file reads only the id. In a system with approvals, the id
 //! does not say whether the booking is confirmed, so one lookup completes the response.
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 use super::rows::{BookingRow, State};
 use super::rules::RuleMeaning;
-use super::{Mapping, MappingError, RestBookingSystem};
+use super::{Mapping, MappingError, RestBookingSystem, lookup_fault, warnings};
 use crate::booking::adapter::{Fault, WriteReply};
 use crate::booking::shown::Shown;
-use crate::booking::{Booking, Context, Created};
+use crate::booking::{Booking, Context, Created, traffic};
+use crate::process::boot_clock::BootInstant;
+
+/// One failure must not switch the lookups off, because a pending booking may then get 201.
+const FAILURES_BEFORE_PAUSE: u32 = 3;
+const PAUSE_MS: i64 = 30_000;
+
+/// The latest failures of the lookup. A search that hangs would otherwise cost every booking a
+/// timeout, although the system books.
+#[derive(Default)]
+pub(super) struct LookupFailures(Mutex<Option<(u32, BootInstant)>>);
+
+impl LookupFailures {
+    fn is_paused(&self, now: BootInstant) -> bool {
+        self.count_and_last().is_some_and(|(count, last)| {
+            count >= FAILURES_BEFORE_PAUSE && now < last.plus_ms(PAUSE_MS)
+        })
+    }
+
+    fn record(&self, has_failed: bool, now: BootInstant) {
+        let mut failures = self.count_and_last();
+        let count = failures.map_or(0, |(count, _)| count);
+        *failures = has_failed.then_some((count.saturating_add(1), now));
+    }
+
+    fn count_and_last(&self) -> MutexGuard<'_, Option<(u32, BootInstant)>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
 
 impl RestBookingSystem {
     /// `has_condition`: the rule has a `when`, which may tell an approved booking from a pending one.
@@ -18,15 +48,20 @@ impl RestBookingSystem {
         context: &Context<'_>,
     ) -> WriteReply<Created> {
         let is_in_doubt = match self.look_up_new_booking(&booking_id, context).await {
-            Some(BookingRow { state: State::Booked, booking, .. }) => {
+            Some(BookingRow { state: State::Booked, booking, .. })
+                if !has_other_quantity(&booking, context) =>
+            {
                 return WriteReply::Done { status, result: Created::Booked(booking) };
             }
             Some(BookingRow { state: State::Pending, booking, .. }) => {
                 return WriteReply::pending(status, booking, context);
             }
+            // A manager may have approved fewer places, which a 201 would hide.
+            None | Some(BookingRow { state: State::Booked, .. }) => {
+                !has_condition && self.mapping.waits_for_unseen_ids()
+            }
             // It has ended. Only the engine can judge whether this lookup is recent enough to refuse.
             Some(_) => true,
-            None => !has_condition && self.mapping.waits_for_unseen_ids(),
         };
         let booking = Booking { booking_id, shown: Shown::default() };
         if !is_in_doubt {
@@ -45,10 +80,28 @@ impl RestBookingSystem {
         if !self.mapping.has_find() || !self.mapping.booking.may_be_pending {
             return None;
         }
+        if self.lookup_failures.is_paused(BootInstant::now()) {
+            return None;
+        }
         // The state counts even if another field is unreadable.
-        let rows = self.find_all(&Context { booking_id: Some(id), ..*context }, &[]).await.ok()?;
-        rows.into_iter().find(|row| row.has_id(Some(id)))
+        let context = Context { booking_id: Some(id), ..*context };
+        let rows = traffic::without_retry_after(self.find_all(&context, &[])).await;
+        let rows = rows.map_err(lookup_fault);
+        // A further page concerns only this booking, and says that the search works.
+        let has_failed = rows.as_ref().is_err_and(|why| *why != Fault::ListIncomplete);
+        self.lookup_failures.record(has_failed, BootInstant::now());
+        let warn = |why: &Fault| {
+            let what =
+                format!("the lookup of a new booking failed ({why}), so its state is unread");
+            warnings::log_mapping_problem("lookup of a new booking", what);
+        };
+        rows.inspect_err(warn).ok()?.into_iter().find(|row| row.has_id(Some(id)))
     }
+}
+
+fn has_other_quantity(booking: &Booking, context: &Context<'_>) -> bool {
+    let (shown, ..) = booking.shown.quantity_and_period();
+    shown.zip(context.details).is_some_and(|(shown, asked)| shown != i64::from(asked.quantity))
 }
 
 impl Mapping {
@@ -73,5 +126,21 @@ impl Mapping {
             ))),
             _ => None,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_three_failures_in_a_row_pause_the_lookups_and_not_forever() {
+        let (failures, now) = (LookupFailures::default(), BootInstant::now());
+        for has_failed in [true, true, false, true, true] {
+            failures.record(has_failed, now);
+            assert!(!failures.is_paused(now));
+        }
+        failures.record(true, now);
+        assert!(failures.is_paused(now) && !failures.is_paused(now.plus_ms(PAUSE_MS)));
     }
 }

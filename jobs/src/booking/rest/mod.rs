@@ -82,6 +82,7 @@ pub struct RestBookingSystem {
     /// The same, for expressions.
     secret_scope: VariableScope,
     session: Option<LoginSession>,
+    lookup_failures: id_alone::LookupFailures,
     /// These mistakes fail `booking check`, but do not stop a start; see
     /// [`uses::UsedVariables::check_tolerating_slices`].
     tolerated: Vec<MappingError>,
@@ -199,7 +200,8 @@ impl RestBookingSystem {
         let secret_scope = VariableScope::of(&secrets);
         let open = |login| LoginSession::new(login, &client, &settings, &secrets);
         let session = mapping.login.as_ref().map(open).transpose()?;
-        Ok(Self { client, mapping, secrets, secret_scope, session, tolerated })
+        let lookup_failures = id_alone::LookupFailures::default();
+        Ok(Self { client, mapping, secrets, secret_scope, session, lookup_failures, tolerated })
     }
 
     /// The names that expressions have for a booking. Without `details`, an expression that needs

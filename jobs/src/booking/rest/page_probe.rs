@@ -20,6 +20,8 @@ pub(crate) struct ProbedList {
     pub(crate) is_complete: bool,
     /// The line for the file, if `row_count` is the size of a page.
     pub(crate) advised_line: String,
+    /// That line also tests a sign of a further page that the file ignores.
+    pub(crate) adds_sign: bool,
 }
 
 impl Mapping {
@@ -72,13 +74,28 @@ impl RestBookingSystem {
             row_count,
             own_row_count: 0,
         };
-        let sign = page.convention().map_or_else(|| complete.expression(), |it| it.complete);
+        let (own, convention) = (complete.expression(), page.convention());
+        // The file's own condition may notice a partial list that neither sign nor count shows.
+        let signs = match convention.map(|it| it.complete) {
+            Some(sign) if own == sign || adds_nothing(own, rows_source) => format!("({sign})"),
+            Some(sign) => format!("({sign}) and ({own})"),
+            None => format!("({own})"),
+        };
         Ok(Some(ProbedList {
             row_count,
             is_complete: complete.is_true(&response)?,
             advised_line: complete_line(&format!(
-                "({sign}) and ({rows_source}) | length < {row_count}"
+                "{signs} and ({rows_source}) | length < {row_count}"
             )),
+            adds_sign: convention.is_some_and(|it| !it.is_named_in(own)),
         }))
     }
+}
+
+/// Whether `expression` is `true` or only counts the rows, which the measured count does better.
+fn adds_nothing(expression: &str, rows_source: &str) -> bool {
+    let bare = |text: &str| text.replace([' ', '(', ')'], "");
+    let (expression, count) = (bare(expression), bare(rows_source) + "|length<");
+    let limit = expression.strip_prefix(&count).map(|rest| rest.trim_start_matches('='));
+    expression == "true" || limit.is_some_and(|limit| limit.parse::<u64>().is_ok())
 }

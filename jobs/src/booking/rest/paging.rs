@@ -108,7 +108,10 @@ impl Complete {
              would be made again",
             field.join(".")
         ));
-        let advised = format!("{doubt}. Write {}", complete_line(complete));
+        let advised = format!(
+            "{doubt}. Keep any other condition with `and`. Write {}",
+            complete_line(complete)
+        );
         transcript::record_expression(&doubt, &advised);
         (!transcript::record_unproven(&doubt)).then_some(advised)
     }

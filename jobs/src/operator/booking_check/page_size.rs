@@ -104,14 +104,20 @@ fn conclude(lists: &[(ProbedList, String)]) -> PagingFinding {
     // An incomplete list of the same length excuses nothing: a test of the total notices the cut
     // only above its own limit. The widest period is the likeliest to have more bookings.
     let accepted = lists.iter().rfind(|(list, _)| list.is_complete && list.row_count == longest);
-    let Some((ProbedList { advised_line, .. }, scope)) = accepted else {
+    let Some((ProbedList { advised_line, adds_sign, .. }, scope)) = accepted else {
         return PagingFinding::Noticed;
+    };
+    let otherwise = if *adds_sign {
+        " If there are not, copy it without its last `and` and the count: `complete` must read \
+         the sign of a further page in any case."
+    } else {
+        ""
     };
     PagingFinding::Unproven(format!(
         "that `complete` notices the end of a page. It accepted the longest list, which has \
          {longest} rows. If that is a full page, a booking on the next one would be made again.\n\
          Count the bookings{scope} in your system. Copy the line below into the `list` rule only if \
-         there are more than {longest}.\n\
+         there are more than {longest}.{otherwise}\n\
          A list of {longest} rows then proves no absence, so the search must be narrow enough to \
          stay below that (docs/reference/mapping.md#lists).\n\
          {advised_line}"

@@ -21,6 +21,7 @@ tests!(sqlite [
     a_laravel_paginator_inside_data_books_once,
     has_more_books_once,
     a_total_above_the_page_size_books_once,
+    the_line_keeps_a_condition_of_the_file_and_always_offers_the_sign,
     fewer_than_five_rows_give_no_count,
     a_failed_probe_ends_the_search_and_not_the_check,
     a_list_without_pages_and_a_search_by_reference_are_not_probed,
@@ -40,6 +41,7 @@ enum Shape {
     OData,
     WrappedLaravel,
     HasMore,
+    NextToken,
 }
 
 impl Shape {
@@ -48,7 +50,7 @@ impl Shape {
             Self::Array => "body",
             Self::OData => "body.value",
             Self::WrappedLaravel => "body.data.data",
-            Self::HasMore => "body.data",
+            Self::HasMore | Self::NextToken => "body.data",
         }
     }
 
@@ -62,6 +64,9 @@ impl Shape {
                 "data": page, "next_page_url": has_more.then_some("/?page=2"), "total": rows.len()
             }}),
             Self::HasMore => json!({"data": page, "has_more": has_more}),
+            Self::NextToken => {
+                json!({"data": page, "nextPageToken": if has_more { "2" } else { "" }, "partial": false})
+            }
         }
     }
 }
@@ -263,6 +268,20 @@ async fn a_total_above_the_page_size_books_once(case: &Case) {
     let named = checked.stdout.split_once("Count the bookings of A from ").unwrap().1;
     let date = |text: &str| text[..10].parse::<chrono::NaiveDate>().unwrap();
     assert_eq!((date(&named[14..]) - date(named)).num_days(), 2 * 108);
+}
+
+async fn the_line_keeps_a_condition_of_the_file_and_always_offers_the_sign(case: &Case) {
+    let system = PagedSystem::start(Shape::NextToken).await;
+    system.add_bookings("A", BUSY_DAY, 7);
+    for (own, is_kept) in [("not body.partial", true), ("(body.data) | length <= 100", false)] {
+        let checked = system.check(case, &format!("complete = \"= {own}\""), &[]).await;
+        let line = advised_line(&checked).unwrap();
+        assert_eq!((line.contains("nextPageToken"), line.contains(own)), (true, is_kept), "{line}");
+        assert!(checked.stdout.contains("copy it without its last `and`"), "{checked:?}");
+        let without_count = format!("{}\"", line.rsplit_once(" and ").unwrap().0);
+        let rechecked = system.check(case, &without_count, &[]).await;
+        assert!(!rechecked.stdout.contains("without its last `and`"), "{rechecked:?}");
+    }
 }
 
 async fn fewer_than_five_rows_give_no_count(case: &Case) {
