@@ -4,6 +4,7 @@
 use entity::key::{KeyState, Operation, Record};
 use entity::tables::change_history::CHANGEABLE;
 use entity::tables::reservation::{Details, Reservation};
+use program::terminal::printable;
 use serde_json::{Value, json};
 
 use super::Finding;
@@ -84,7 +85,13 @@ pub(super) fn format_meaning(
         }
     };
     let records = if is_dry_run { "would record" } else { "records" };
-    format!("this {records} that {meaning}\n{}", format_changed_fields(key, reservation))
+    let mut text = format!("this {records} that {meaning}\n");
+    if let (Finding::Booked(entered), Some(Reservation { booking_id, .. })) = (finding, reservation)
+        && entered != booking_id
+    {
+        text += &format!("the stored booking id {} stays\n", printable(booking_id));
+    }
+    text + &format_changed_fields(key, reservation)
 }
 
 /// The values are JSON, so a note cannot begin a line of its own.

@@ -108,9 +108,9 @@ fn spelling_advice(error: &clap::Error) -> String {
     if !matches!(error.kind(), ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument) {
         return String::new();
     }
-    let similar =
-        error.get(ContextKind::SuggestedSubcommand).or(error.get(ContextKind::SuggestedArg));
-    let meant = match similar {
+    // No flag is suggested, because the nearest one may be the opposite: `--not-booked` for
+    // `--booked`, or `--force` for `--no-force`.
+    let meant = match error.get(ContextKind::SuggestedSubcommand) {
         Some(ContextValue::String(name)) => Some(name),
         // clap puts the most similar name last.
         Some(ContextValue::Strings(names)) => names.last(),

@@ -83,7 +83,8 @@ pub(super) fn text(code: Code) -> ProblemPageText {
                  which the operator has erased since, so this one does not say whether the request \
                  took effect.",
             to_do: "Read the key at `GET /idempotency-keys/{key}`, and then its reservation, or \
-                 ask the operator. A new key can book twice.",
+                 ask the operator. For a `PATCH`, add `?operation=changeReservation`. A new key \
+                 can book twice.",
         },
         Code::MethodNotAllowed => ProblemPageText {
             happened: "The address exists, but it does not support this method.",
@@ -144,8 +145,9 @@ pub(super) fn text(code: Code) -> ProblemPageText {
             happened: "This key was used before, with different content or for another \
                  reservation. `mismatch` lists the members that differ; it is empty if only the \
                  reservation differs. This attempt did nothing.",
-            to_do: "Read the key at `GET /idempotency-keys/{key}`, and then its reservation. If \
-                 that is confirmed, change it with `PATCH`. If it is not settled, send exactly the \
+            to_do: "Read the key at `GET /idempotency-keys/{key}`, and then its reservation. For \
+                 the key of a `PATCH`, add `?operation=changeReservation`. If \
+                 the reservation is confirmed, change it with `PATCH`. If it is not settled, send exactly the \
                  first request again. A `POST` needs a new key only after a rejection, or for a \
                  further booking.",
         },

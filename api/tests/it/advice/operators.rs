@@ -89,6 +89,8 @@ async fn a_booking_that_is_still_active_is_cancelled_again(case: &Case) {
     let wrong = format!("keys resolve {reference} --booking-id BK-1 --reason seen --dry-run");
     let preview = run(jobs(), &wrong).await.expect_success().stdout.clone();
     assert!(preview.contains("if it is still active, use --not-booked"), "{preview}");
+    let stored = upstream.bookings().remove(0).booking_id;
+    assert!(preview.contains(&format!("the stored booking id {stored} stays")), "{preview}");
     let (_, advice) = answer(case, &upstream, "still active").await;
     service.restart().await;
     assert_eq!(service.reservation(&id).await.json()["status"], "confirmed");

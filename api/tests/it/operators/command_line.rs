@@ -121,7 +121,7 @@ async fn a_mistyped_command_gets_advice_in_one_line(case: &Case) {
     for (typed, advice) in [
         ("tokens list", "; did you mean 'token'?"),
         ("keys lst", "; did you mean 'list'?"),
-        ("--onc", "; did you mean '--once'?"),
+        ("keys resolve KEY --booked", "; see --help"),
         ("cleanup", "; see --help"),
     ] {
         let ended = ctl(case, typed).run().await;
