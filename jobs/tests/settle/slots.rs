@@ -100,5 +100,5 @@ async fn an_operator_is_not_believed_if_the_check_got_no_slot() {
     let action =
         OperatorAction { said: "not booked".into(), reason: "r".into(), operator: "o".into() };
     let refused = operator.resolve(&seen, &Finding::NotBooked, &action, false).await.unwrap_err();
-    assert!(refused.to_string().contains("no response in time"), "{refused}");
+    assert!(refused.to_string().contains("no turn at the gate in time"), "{refused}");
 }
