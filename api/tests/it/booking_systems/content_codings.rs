@@ -82,6 +82,7 @@ async fn an_unknown_content_coding_is_logged_and_recovered_from(case: &Case) {
 }
 
 async fn decompression_bombs_cost_no_memory(case: &Case) {
+    case.use_short_timeouts();
     let (upstream, service) = case.start_service().await;
     for coding in ["gzip", "deflate", "br", "zstd"] {
         let bomb = Arc::new(encode_one(coding, &mut repeat(b' ').take(64 << 20)));

@@ -91,6 +91,7 @@ async fn a_key_claimed_again_survives_the_cleanup_job(case: &Case) {
 
 /// A request finds the key expired while its deletion holds the row lock and waits.
 async fn a_key_claimed_again_during_its_deletion_survives(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream().await;
     let setup = || case.api(&upstream).set("LEASE", "1s").set("SCHEDULER", "off");
     let short_lived = setup().set("KEY_RETENTION", "2s").start().await;
