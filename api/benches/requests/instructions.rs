@@ -19,6 +19,8 @@ const FEW: (u64, u64) = (50, 200);
 /// A replay from memory: parse the request, compute its fingerprint, find the response, send it. In
 /// an unoptimised build, and a fifth more than measured.
 const MOST_FOR_A_REPLAY: u64 = 785_000;
+/// The scheduler works by the clock, so on a busy machine it would add more to each request.
+const WITHOUT_JOBS: [(&str, &str); 1] = [("SCHEDULER", "off")];
 
 /// With `check`, only replays are counted, and too many instructions are an error.
 pub async fn run(servers: &Servers, check: bool) -> BenchResult<()> {
@@ -40,7 +42,7 @@ pub async fn run(servers: &Servers, check: bool) -> BenchResult<()> {
         for (name, expected) in
             [("fresh", ExpectedResponse::Created), ("hot", ExpectedResponse::Replay)]
         {
-            let process = valgrind(servers.program(server, &[]))?;
+            let process = valgrind(servers.program(server, &WITHOUT_JOBS))?;
             let instructions = count(&process, folder, expected, USUAL).await?;
             println!(
                 "| {} | {} | {name} | {} |",
@@ -56,9 +58,7 @@ pub async fn run(servers: &Servers, check: bool) -> BenchResult<()> {
 async fn run_check(servers: &Servers) -> BenchResult<()> {
     let folder = servers.folder.path();
     for server in &servers.all {
-        // The scheduler works by the clock, so on a busy machine it would add more to each request.
-        let without_jobs = [("SCHEDULER", "off")];
-        let process = valgrind(servers.program(server, &without_jobs))?;
+        let process = valgrind(servers.program(server, &WITHOUT_JOBS))?;
         let instructions = count(&process, folder, ExpectedResponse::Replay, FEW).await?.each;
         println!(
             "a replay from memory takes {instructions} instructions; allowed: {MOST_FOR_A_REPLAY}"

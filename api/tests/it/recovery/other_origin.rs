@@ -32,17 +32,12 @@ const DENIED: &str = "has none of our latest bookings";
 const WARNING: &str = "make sure that both are the same booking system";
 pub(super) const MAY_MISS: &str = "DELETE may miss earlier bookings";
 
-/// No call of these tests may time out on a busy machine.
-fn patient(setup: Setup) -> Setup {
-    setup.set("BOOKING_TIMEOUT", "20s").set("BOOKING_CONNECT_TIMEOUT", "10s")
-}
-
 pub(super) async fn start(server: Setup) -> Service {
-    patient(server).set("SCHEDULER", "off").start().await
+    server.set("SCHEDULER", "off").start().await
 }
 
 pub(super) async fn run(program: Setup, words: &str) -> Exit {
-    patient(program).arguments(words.split(' ')).run().await
+    program.arguments(words.split(' ')).run().await
 }
 
 /// Returns another URL of the booking system of the latest server.
@@ -150,7 +145,7 @@ async fn a_failed_lookup_touches_no_key_and_a_scheduler_asks_again(case: &Case) 
     let ours = case.upstream().await;
     crash_after_one_booking(case, &ours).await;
     let (url, _proxy) = second_name(case).await;
-    let jobs = || patient(case.jobs(&ours)).set("BOOKING_URL", &url);
+    let jobs = || case.jobs(&ours).set("BOOKING_URL", &url);
     ours.on_lookup([vec![Status(500)]]);
     let failed = run(jobs(), RELEASE).await;
     assert_eq!(untouched_keys(case).await, 2);
@@ -171,7 +166,7 @@ async fn a_scheduler_notices_that_the_server_has_moved(case: &Case) {
     let first = start(case.api(&old)).await;
     first.settle(&case.key(), &case.body()).await.expect_reserved();
     let second = start(case.api(&new)).await;
-    let scheduler = patient(case.jobs(&old)).spawn();
+    let scheduler = case.jobs(&old).spawn();
     case.wait_for_jobs().await;
     case.wait_for_jobs().await;
     assert_eq!(old.requests("GET").len(), 1, "an idle scheduler asks once");
@@ -186,7 +181,7 @@ async fn after_a_move_only_the_newer_bookings_count(case: &Case) {
     let new = case.upstream().await;
     start(case.api(&old)).await.settle(&case.key(), &case.body()).await.expect_reserved();
     let id = crash_after_one_booking(case, &new).await;
-    let returning = patient(case.api(&old)).run().await;
+    let returning = case.api(&old).run().await;
     assert!(returning.expect_refusal().stderr.contains(DENIED), "{returning:?}");
     // A restart is no move.
     start(case.api(&new)).await;
@@ -203,7 +198,7 @@ async fn after_a_move_only_the_newer_bookings_count(case: &Case) {
 async fn the_scheduler_of_a_server_that_stayed_behind_touches_no_key(case: &Case) {
     let old = case.upstream().await;
     let new = case.upstream().await;
-    let behind = patient(case.api(&old)).start().await;
+    let behind = case.api(&old).start().await;
     behind.settle(&case.key(), &case.body()).await.expect_reserved();
     start(case.api(&new)).await.settle(&case.key(), &case.body()).await.expect_reserved();
     wait_for_log(&behind, DENIED).await;
@@ -214,7 +209,7 @@ async fn the_scheduler_of_a_server_that_stayed_behind_touches_no_key(case: &Case
 
     // A server with another name of the new system goes on settling keys.
     let (url, _proxy) = second_name(case).await;
-    let _renamed = patient(case.api(&new)).set("BOOKING_URL", url).start().await;
+    let _renamed = case.api(&new).set("BOOKING_URL", url).start().await;
     crash_after_one_booking(case, &new).await;
     eventually("the keys are settled", async || {
         (count_keys(case, "state <> 'completed'").await == 0).then_some(())
@@ -231,7 +226,7 @@ async fn a_server_moves_to_another_system_only_with_parked_keys(case: &Case) {
         ["booking_system", "origin_change", "server_settings"].contains(&table.as_str())
     });
     let before = case.database.rows_of(&records).await;
-    let refused = patient(case.api(&new)).set("ABSENT_AFTER", "77s").run().await;
+    let refused = case.api(&new).set("ABSENT_AFTER", "77s").run().await;
     for part in [DENIED, "keys park", &old.url(), &new.url()] {
         assert!(refused.expect_refusal().stderr.contains(part), "{refused:?}");
     }
@@ -269,7 +264,7 @@ async fn a_cancellation_does_not_stop_a_move_but_a_final_check_does(case: &Case)
     run(case.jobs(&old), "keys park").await.expect_success();
     let release = format!("keys release {} --force --reason r", old.bookings()[2].reference);
     run(case.jobs(&old), &release).await.expect_success();
-    let refused = patient(case.api(&new)).run().await;
+    let refused = case.api(&new).run().await;
     assert!(refused.expect_refusal().stderr.contains("keys park"), "{refused:?}");
     run(case.jobs(&old), "keys park").await.expect_success();
     assert_eq!(count_keys(case, "state = 'in_progress'").await, 1);
