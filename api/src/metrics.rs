@@ -33,11 +33,11 @@ pub struct Metrics {
 
 impl Default for Metrics {
     fn default() -> Self {
-        Self {
-            responses: Family::default(),
-            seconds: Family::new_with_constructor(DurationHistograms),
-            replays_from_memory: Counter::default(),
-        }
+        let seconds = Family::new_with_constructor(DurationHistograms);
+        // Prometheus sees no increase in a series that begins above zero, so an alert would miss the
+        // first requests.
+        drop(seconds.get_or_create(&MethodLabel { method: "POST" }));
+        Self { responses: Family::default(), seconds, replays_from_memory: Counter::default() }
     }
 }
 

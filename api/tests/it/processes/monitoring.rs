@@ -103,6 +103,7 @@ async fn failures_of_every_call_are_counted_from_zero(case: &Case) {
     }
     expect_zero("booking_calls_total{call=\"look up\",result=\"unknown\"}");
     expect_zero("webhook_calls_total{result=\"failed\"}");
+    expect_zero("http_request_seconds_count{method=\"POST\"}");
 }
 
 async fn a_scrape_answers_while_the_database_is_away(case: &Case) {
