@@ -58,7 +58,7 @@ pub struct Service {
     pub stopping: CancellationToken,
     pub(crate) waiting_room: Arc<WaitingRoom>,
     /// Held while an uploaded list is parsed and examined, which takes many times its size.
-    pub(crate) list_lock: Mutex<()>,
+    pub(crate) list_lock: Arc<Mutex<()>>,
     rate_limiter: Option<RateLimiter>,
     /// Keys that the rate limiter has counted. Ten requests at the same time with one key count
     /// once.
@@ -102,7 +102,7 @@ impl Service {
             wait_limit: http.wait_limit,
             stopping: CancellationToken::new(),
             waiting_room: Arc::new(WaitingRoom::new(http.request_memory)),
-            list_lock: Mutex::default(),
+            list_lock: Arc::default(),
             rate_limiter: http.rate_limit.0.map(|(count, period)| RateLimiter::new(count, period)),
             rate_counted_keys: recent_keys(),
             storage_faults: LogLimiter::default(),

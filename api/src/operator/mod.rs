@@ -5,6 +5,7 @@
 
 mod reservations;
 mod schemas;
+mod upload;
 mod webhooks;
 
 // The path of earlier releases.
@@ -17,9 +18,9 @@ use entity::key::{KeyState, Record};
 use entity::lifecycle::{KeyFilter, KeyOrder};
 use entity::tables::operator_action::OperatorAction;
 use jobs::booking::{LookupResult, is_booking_id};
-use jobs::operator::booking_list::{self, Export, ExportFormat, ListFormat};
+use jobs::operator::booking_list::{self, ExportFormat, ListFormat};
 use jobs::operator::many::Decision;
-use jobs::operator::{Cause, DeclinedAction, Finding, KeyName, KeyTrace, Operator, OperatorError};
+use jobs::operator::{DeclinedAction, Finding, KeyName, KeyTrace, Operator, OperatorError};
 use poem::http::HeaderValue;
 use poem::{Endpoint, EndpointExt, IntoEndpoint, Request, Result, Route, get};
 use poem_openapi::param::{Path, Query};
@@ -39,6 +40,7 @@ use schemas::{
     ActionBody, BookingBody, DecisionBody, DoneBody, KeyBody, KeyDetailBody, ListReadingBody,
     ProposalBody, ResolveBody, SettleBody, SettledBody, SummaryBody,
 };
+use upload::with_list;
 use webhooks::WebhooksApi;
 
 /// Rows on one page at most.
@@ -420,30 +422,6 @@ fn list_format(
         list: ListFormat { encoding, reference_column, booking_id_column, confirmed_status },
         status_column,
     })
-}
-
-/// Reads a list and hands it to `examine`. Other uploads wait until both have ended, because one
-/// list may take hundreds of MiB. The handler runs in a task of its own, so a caller that leaves
-/// does not release the lock early.
-async fn with_list<T, F: Future<Output = Result<T, Problem>>>(
-    service: &Service,
-    bytes: Vec<u8>,
-    format: ExportFormat,
-    complete: bool,
-    examine: impl FnOnce(Export) -> F,
-) -> Result<T, Problem> {
-    let _only_list = service.list_lock.lock().await;
-    let forms = service.operator.forms().await.map_err(problem)?;
-    // A long list takes seconds, for which callers' requests must not wait.
-    let read = tokio::task::spawn_blocking(move || {
-        booking_list::examine_with(&bytes, &format, complete, &forms)
-    })
-    .await
-    .map_err(|_| Problem::internal())?;
-    let export = read.map_err(|error| {
-        invalid_request(format!("The list cannot be used: {error}.")).cause(&Cause::from(&error))
-    })?;
-    examine(export).await
 }
 
 fn parse_finding(booking_id: Option<String>, not_booked: bool) -> Result<Finding, Problem> {

@@ -117,6 +117,7 @@ pub async fn admit_operators<E: Endpoint<Output: 'static> + 'static>(
     mut request: Request,
 ) -> Result<E::Output> {
     let service = Service::of(&request)?;
+    let is_preview = matches!(request.uri().path(), "/lists/preview" | "/settle/preview");
     if request.uri().path() != "/openapi.json" {
         let operator = OperatorCaller::of(&service.authenticator, &request).await?;
         request.set_data(operator);
@@ -127,13 +128,15 @@ pub async fn admit_operators<E: Endpoint<Output: 'static> + 'static>(
             )])
             .into());
         }
-        match request.uri().path() {
-            "/lists/preview" | "/settle/preview" => receive_file(&mut request).await?,
-            _ => receive_strictly(&mut request).await?,
+        if is_preview {
+            receive_file(&mut request).await?;
+        } else {
+            receive_strictly(&mut request).await?;
         }
     }
-    // A read may pass over a whole table, so it ends when its caller leaves.
-    if request.method() == poem::http::Method::GET || request.uri().path() == "/search" {
+    // A read may pass over a whole table, and a preview makes other uploads wait. Neither changes
+    // anything, so they end when their caller leaves.
+    if request.method() == Method::GET || request.uri().path() == "/search" || is_preview {
         return next.call(request).await;
     }
     // A page that is closed, or a proxy that loses its patience, must not leave half of the keys as

@@ -1,5 +1,7 @@
 //! A list of bookings takes memory by its size, whatever its shape.
 
+use tokio::io::AsyncWriteExt as _;
+
 use crate::common::lists::ListShape;
 use crate::support::prelude::*;
 
@@ -7,6 +9,8 @@ tests!(sqlite [
     no_shape_of_json_fills_the_memory: "needs Linux",
     concurrent_uploads_take_the_memory_of_one: "needs Linux",
     a_command_refuses_a_huge_file_before_reading_it,
+] postgres [
+    an_upload_whose_caller_has_left_holds_up_no_other,
 ]);
 
 fn booking(number: usize) -> Value {
@@ -55,6 +59,26 @@ async fn concurrent_uploads_take_the_memory_of_one(case: &Case) {
     let three_kib = service.peak_memory_kib().unwrap() - idle_kib;
     eprintln!("{} bytes: {one_kib} KiB for one, {three_kib} KiB for three", list.len());
     assert!(three_kib < 2 * one_kib, "{one_kib} KiB for one, {three_kib} KiB for three");
+}
+
+async fn an_upload_whose_caller_has_left_holds_up_no_other(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let upload = |route: &str| {
+        let request = service.request("POST", &format!("/operator/{route}/preview"));
+        let request = request.header("Content-Type", "application/octet-stream");
+        request.bytes(json!([booking(1)]).to_string()).unchecked()
+    };
+    // Only the preview of a settlement reads the keys.
+    let lock = case.database.hold_lock("LOCK TABLE idempotency_key").await;
+    let mut abandoned = upload("settle").send().await.unwrap();
+    let waiting = "SELECT pid::text AS name FROM pg_stat_activity WHERE wait_event_type = 'Lock' \
+         AND datname = current_database()";
+    eventually("the upload waits", async || case.database.texts(waiting).await.pop()).await;
+    abandoned.stream.shutdown().await.unwrap();
+    assert_eq!(upload("lists").await.json()["ours"], 1);
+    assert!(!service.log().contains("lock timeout"), "{}", service.log());
+    lock.release().await;
 }
 
 async fn a_command_refuses_a_huge_file_before_reading_it(case: &Case) {
