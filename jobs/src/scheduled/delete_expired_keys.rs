@@ -94,42 +94,42 @@ impl DeleteExpiredKeys {
         &self,
         stop: &CancellationToken,
     ) -> Result<CleanupReport, StoreError> {
-        let began = BootInstant::now();
+        let mut pace = Pace {
+            began: BootInstant::now(),
+            time_limit: self.time_limit,
+            pause: self.pause,
+            stop,
+        };
         let db = self.keys.db();
         let retention_ms = millis(self.retention);
         let rows = self.batch * 10;
         broken_promise::delete_resolved(db).await?;
         self.keys.delete_obsolete_waiting_rows().await?;
-        let keys =
-            self.in_batches(self.batch, || self.keys.expire(self.batch), began, stop).await?;
+        let keys = pace.in_batches(self.batch, || self.keys.expire(self.batch)).await?;
         let orphans = OrphanSweep::new(db, retention_ms);
-        let orphaned = self
-            .in_batches(rows, || orphans.delete_next(rows), began, stop)
+        let orphaned = pace
+            .in_batches(rows, || orphans.delete_next(rows))
             .await
             .inspect_err(log_failure("delete old call log entries"));
-        let delete_references = || booking_reference::delete_orphaned(db, retention_ms, rows);
-        let references = self
-            .in_batches(rows, delete_references, began, stop)
+        let references = pace
+            .in_batches(rows, || booking_reference::delete_orphaned(db, retention_ms, rows))
             .await
             .inspect_err(log_failure("delete old booking references"));
-        let delete_events = || webhook::delete_old(db, EVENT_RETENTION_MS, rows);
-        let events = self
-            .in_batches(rows, delete_events, began, stop)
+        let events = pace
+            .in_batches(rows, || webhook::delete_old(db, EVENT_RETENTION_MS, rows))
             .await
             .inspect_err(log_failure("delete old webhook events"));
-        let delete_notes = || standing_booking::delete_cancelled(db, rows);
-        let notes = self
-            .in_batches(rows, delete_notes, began, stop)
+        let notes = pace
+            .in_batches(rows, || standing_booking::delete_cancelled(db, rows))
             .await
             .inspect_err(log_failure("delete notes on cancelled bookings"));
-        let review = || standing_booking::review_closed_orders(db, self.batch);
-        let reviewed = self
-            .in_batches(self.batch, review, began, stop)
+        let reviewed = pace
+            .in_batches(self.batch, || standing_booking::review_closed_orders(db, self.batch))
             .await
             .inspect_err(log_failure("review closed orders"));
         // This comes last, because the logs that an earlier release has left may take several runs.
         let surplus = self
-            .shorten_call_logs(rows, began, stop)
+            .shorten_call_logs(rows, &pace)
             .await
             .inspect_err(log_failure("shorten long call logs"));
         let (orphaned, references, events, notes) = (orphaned?, references?, events?, notes?);
@@ -137,16 +137,10 @@ impl DeleteExpiredKeys {
         Ok(CleanupReport { keys, log_entries: orphaned + surplus?, references, events, notes })
     }
 
-    async fn shorten_call_logs(
-        &self,
-        rows: u64,
-        began: BootInstant,
-        stop: &CancellationToken,
-    ) -> Result<u64, StoreError> {
+    async fn shorten_call_logs(&self, rows: u64, pace: &Pace<'_>) -> Result<u64, StoreError> {
         let db = self.keys.db();
         let rows = usize::try_from(rows.max(1)).unwrap_or(usize::MAX);
-        let has_time = || self.has_time(began, stop);
-        if !has_time() {
+        if !pace.has_time() {
             return Ok(0);
         }
         let mut deleted = 0;
@@ -156,40 +150,54 @@ impl DeleteExpiredKeys {
                 deleted += call_log_cleanup::delete_surplus(db, ids).await?;
                 // Thousands of keys may have a few entries each, and a run must reach them all.
                 let shortest = if ids.len() == rows { self.pause } else { Duration::ZERO };
-                pause_after_batch(batch_began, shortest, stop).await;
-                if !has_time() {
+                pause_after_batch(batch_began, shortest, pace.stop).await;
+                if !pace.has_time() {
                     break;
                 }
             }
-            if !has_time() {
+            if !pace.has_time() {
                 break;
             }
         }
         Ok(deleted)
     }
+}
 
-    fn has_time(&self, began: BootInstant, stop: &CancellationToken) -> bool {
-        !stop.is_cancelled() && began.elapsed() < self.time_limit
+/// Keeps one run within its time limit, and pauses between its batches.
+struct Pace<'a> {
+    began: BootInstant,
+    time_limit: Duration,
+    pause: Duration,
+    stop: &'a CancellationToken,
+}
+
+impl Pace<'_> {
+    fn has_time(&self) -> bool {
+        !self.stop.is_cancelled() && self.began.elapsed() < self.time_limit
     }
 
     /// Deletes batches until one has fewer than `full` rows, or the time is up. Waiting for an
     /// empty batch would never end on a busy service, where rows expire during every pause.
-    async fn in_batches<F: Future<Output = Result<u64, StoreError>>>(
-        &self,
+    ///
+    /// The time of a failed batch does not count. A long `statement_timeout` would otherwise use up
+    /// every run before its later steps.
+    async fn in_batches<E, F: Future<Output = Result<u64, E>>>(
+        &mut self,
         full: u64,
         delete: impl Fn() -> F,
-        began: BootInstant,
-        stop: &CancellationToken,
-    ) -> Result<u64, StoreError> {
+    ) -> Result<u64, E> {
         let mut all = 0;
-        while self.has_time(began, stop) {
-            let batch_began = Instant::now();
-            let deleted = delete().await?;
+        while self.has_time() {
+            let (batch_began, used_before) = (Instant::now(), self.began.elapsed());
+            let deleted = delete().await.inspect_err(|_| {
+                let wasted = self.began.elapsed() - used_before;
+                self.time_limit = self.time_limit.saturating_add(wasted);
+            })?;
             all += deleted;
             if deleted < full {
                 break;
             }
-            pause_after_batch(batch_began, self.pause, stop).await;
+            pause_after_batch(batch_began, self.pause, self.stop).await;
         }
         Ok(all)
     }
@@ -203,4 +211,24 @@ fn log_failure(step: &'static str) -> impl FnOnce(&StoreError) {
 /// only poll.
 async fn pause_after_batch(began: Instant, shortest: Duration, stop: &CancellationToken) {
     stop.run_until_cancelled(tokio::time::sleep(shortest.max(began.elapsed() * 2))).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::process::boot_clock::skip_for_test;
+
+    #[tokio::test]
+    async fn only_a_batch_that_succeeds_uses_up_the_time_of_a_run() {
+        let stop = &CancellationToken::new();
+        let mut pace =
+            Pace { began: BootInstant::now(), time_limit: TIME_LIMIT, pause: Duration::ZERO, stop };
+        let after_a_minute = async |result: Result<u64, ()>| {
+            skip_for_test(Duration::from_secs(60));
+            result
+        };
+        assert_eq!(pace.in_batches(10, || after_a_minute(Err(()))).await, Err(()));
+        assert_eq!(pace.in_batches(10, || after_a_minute(Ok(3))).await, Ok(3));
+        assert_eq!(pace.in_batches(10, || after_a_minute(Ok(3))).await, Ok(0));
+    }
 }

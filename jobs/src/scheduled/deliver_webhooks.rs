@@ -182,7 +182,7 @@ impl DeliverWebhooks {
             self.metrics.webhook_called(if is_delivered { "delivered" } else { "failed" });
         }
         if let Err(error) = self.apply_responses(answers).await {
-            tracing::warn!(%error, "cannot store answers of webhooks; their events are sent again");
+            tracing::warn!(%error, "cannot store answers of webhooks; their events may be sent again or late");
         }
     }
 
