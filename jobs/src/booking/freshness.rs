@@ -140,6 +140,12 @@ impl LookupStamp {
         self.is_uncached()
     }
 
+    /// Whether the result may confirm a booking of which the response had only the id. A cached
+    /// copy may show a deleted booking that had the same id.
+    pub(crate) fn may_confirm_new_id(self) -> bool {
+        self.is_uncached()
+    }
+
     /// Whether a mapping may build a change or a cancellation from the result.
     pub(crate) fn may_prepare_mapped_write(self, writes: &WriteHistory) -> bool {
         self.is_roughly_from_after(writes.last_write_ms())
@@ -354,6 +360,7 @@ mod tests {
             ("repeat a change", &|it| it.may_repeat_change(&unknown), [0, 0, 2, 4, 9, 91]),
             ("confirm a hold", &|it| it.may_confirm_hold(&unknown), [0, 0, 2, 4, 9, 91]),
             ("write to an id", &|it| it.may_write_to_id(), UNCACHED),
+            ("confirm a new id", &|it| it.may_confirm_new_id(), UNCACHED),
             ("an approval", &|it| it.may_confirm_approval(70_000), [0, 0, 0, 0, 0, NEVER]),
             ("final check", &|it| it.may_settle_call(Some(0), 70_000), [0, 0, 72, 74, 79, 161]),
             ("the same, no call", &|it| it.may_settle_call(None, 70_000), UNCACHED),

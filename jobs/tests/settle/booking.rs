@@ -66,13 +66,20 @@ impl BookingSystem {
     }
 }
 
-pub async fn respond(mut request: TcpStream, status: u16, body: &str) {
+pub async fn respond(request: TcpStream, status: u16, body: &str) {
+    respond_with_headers(request, status, "", body).await;
+}
+
+/// Each of the `headers` ends with CRLF.
+pub async fn respond_with_headers(mut request: TcpStream, status: u16, headers: &str, body: &str) {
     let head = format!(
         "HTTP/1.1 {status} Scripted\r\nContent-Type: application/json\r\nContent-Length: {}\r\n",
         body.len()
     );
     // The worker may have closed the connection.
-    let _ = request.write_all(format!("{head}Connection: close\r\n\r\n{body}").as_bytes()).await;
+    let _ = request
+        .write_all(format!("{head}{headers}Connection: close\r\n\r\n{body}").as_bytes())
+        .await;
 }
 
 /// Reads one whole request and returns its text.

@@ -89,6 +89,17 @@ fn list(rows: &[Value]) -> String {
     json!({"rows": rows, "next": null}).to_string()
 }
 
+async fn create(system: &RestBookingSystem, details: Details) -> WriteReply<Created> {
+    let new = NewBooking {
+        reference: ID,
+        reservation_id: ID,
+        details: &details,
+        used_before: false,
+        lease_lasts: &|| true,
+    };
+    system.create(&new, &worker_context(ID)).await
+}
+
 struct MappedSystem {
     system: RestBookingSystem,
     server: BookingSystem,
@@ -118,15 +129,7 @@ impl MappedSystem {
     }
 
     async fn create(&mut self, fields: &Value, responses: &[(u16, &str)]) -> WriteReply<Created> {
-        let new = NewBooking {
-            reference: ID,
-            reservation_id: ID,
-            details: &details(fields),
-            used_before: false,
-            lease_lasts: &|| true,
-        };
-        let context = worker_context(ID);
-        tokio::join!(self.system.create(&new, &context), self.server.respond(responses)).0
+        tokio::join!(create(&self.system, details(fields)), self.server.respond(responses)).0
     }
 
     async fn look_up(&mut self, responses: &[(u16, &str)]) -> Lookup {

@@ -7,6 +7,7 @@ use super::rows::{BookingRow, State};
 use super::rules::RuleMeaning;
 use super::{Mapping, MappingError, RestBookingSystem, lookup_fault, warnings};
 use crate::booking::adapter::{Fault, WriteReply};
+use crate::booking::age::with_lookup_stamp;
 use crate::booking::shown::Shown;
 use crate::booking::{Booking, Context, Created, traffic};
 use crate::process::boot_clock::BootInstant;
@@ -85,7 +86,8 @@ impl RestBookingSystem {
         }
         // The state counts even if another field is unreadable.
         let context = Context { booking_id: Some(id), ..*context };
-        let rows = traffic::without_retry_after(self.find_all(&context, &[])).await;
+        let find = traffic::without_retry_after(self.find_all(&context, &[]));
+        let (rows, stamp) = with_lookup_stamp(context.now_ms, find).await;
         let rows = rows.map_err(lookup_fault);
         // A further page concerns only this booking, and says that the search works.
         let has_failed = rows.as_ref().is_err_and(|why| *why != Fault::ListIncomplete);
@@ -95,7 +97,9 @@ impl RestBookingSystem {
                 format!("the lookup of a new booking failed ({why}), so its state is unread");
             warnings::log_mapping_problem("lookup of a new booking", what);
         };
-        rows.inspect_err(warn).ok()?.into_iter().find(|row| row.has_id(Some(id)))
+        let row = rows.inspect_err(warn).ok()?.into_iter().find(|row| row.has_id(Some(id)));
+        // An old row in any other state only makes the key wait for a further lookup.
+        row.filter(|row| row.state != State::Booked || stamp.may_confirm_new_id())
     }
 }
 

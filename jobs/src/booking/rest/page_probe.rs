@@ -22,6 +22,8 @@ pub(crate) struct ProbedList {
     pub(crate) advised_line: String,
     /// That line also tests a sign of a further page that the file ignores.
     pub(crate) adds_sign: bool,
+    /// The file's own count, if that is its whole condition. The line replaces it.
+    pub(crate) own_limit: Option<usize>,
 }
 
 impl Mapping {
@@ -75,9 +77,12 @@ impl RestBookingSystem {
             own_row_count: 0,
         };
         let (own, convention) = (complete.expression(), page.convention());
+        let own_limit = row_limit(own, rows_source);
         // The file's own condition may notice a partial list that neither sign nor count shows.
         let signs = match convention.map(|it| it.complete) {
-            Some(sign) if own == sign || adds_nothing(own, rows_source) => format!("({sign})"),
+            Some(sign) if own == sign || own == "true" || own_limit.is_some() => {
+                format!("({sign})")
+            }
             Some(sign) => format!("({sign}) and ({own})"),
             None => format!("({own})"),
         };
@@ -88,14 +93,18 @@ impl RestBookingSystem {
                 "{signs} and ({rows_source}) | length < {row_count}"
             )),
             adds_sign: convention.is_some_and(|it| !it.is_named_in(own)),
+            own_limit,
         }))
     }
 }
 
-/// Whether `expression` is `true` or only counts the rows, which the measured count does better.
-fn adds_nothing(expression: &str, rows_source: &str) -> bool {
+/// If `expression` only counts the rows, returns the smallest count that it rejects.
+fn row_limit(expression: &str, rows_source: &str) -> Option<usize> {
     let bare = |text: &str| text.replace([' ', '(', ')'], "");
     let (expression, count) = (bare(expression), bare(rows_source) + "|length<");
-    let limit = expression.strip_prefix(&count).map(|rest| rest.trim_start_matches('='));
-    expression == "true" || limit.is_some_and(|limit| limit.parse::<u64>().is_ok())
+    let limit = expression.strip_prefix(&count)?;
+    match limit.strip_prefix('=') {
+        Some(largest) => largest.parse::<usize>().ok()?.checked_add(1),
+        None => limit.parse().ok(),
+    }
 }

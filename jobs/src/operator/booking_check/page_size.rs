@@ -104,14 +104,20 @@ fn conclude(lists: &[(ProbedList, String)]) -> PagingFinding {
     // An incomplete list of the same length excuses nothing: a test of the total notices the cut
     // only above its own limit. The widest period is the likeliest to have more bookings.
     let accepted = lists.iter().rfind(|(list, _)| list.is_complete && list.row_count == longest);
-    let Some((ProbedList { advised_line, adds_sign, .. }, scope)) = accepted else {
+    let Some((ProbedList { advised_line, adds_sign, own_limit, .. }, scope)) = accepted else {
         return PagingFinding::Noticed;
     };
     let otherwise = if *adds_sign {
-        " If there are not, copy it without its last `and` and the count: `complete` must read \
-         the sign of a further page in any case."
+        // The file's count must stay, because the system may cut a longer list without a sign.
+        let edit = own_limit.map_or("without its last `and` and the count".into(), |limit| {
+            format!("with your own limit of {limit} in place of {longest}")
+        });
+        format!(
+            " If there are not, copy it {edit}: `complete` must read the sign of a further page in \
+             any case."
+        )
     } else {
-        ""
+        String::new()
     };
     PagingFinding::Unproven(format!(
         "that `complete` notices the end of a page. It accepted the longest list, which has \

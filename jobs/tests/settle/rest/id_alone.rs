@@ -1,6 +1,7 @@
 //! The lookup that completes a response with only an id.
 
 use super::*;
+use crate::booking::respond_with_headers;
 
 const ID_ALONE: (&str, &str) = ("is = \"booked\"", "is = 'booked', id = '= body.id'");
 const CONDITION: (&str, &str) = ("status = 201,", "status = 201, when = '= body.id > 0',");
@@ -8,8 +9,20 @@ const NAMES_PENDING: (&str, &str) = ("row.state", "'pending' if row.state == 'x'
 
 /// Books, gets the id 7, and names the result.
 async fn result(edits: &[(&str, &str)], lookup: (u16, &str)) -> &'static str {
+    result_with_headers(edits, "", lookup).await
+}
+
+async fn result_with_headers(
+    edits: &[(&str, &str)],
+    headers: &str,
+    lookup: (u16, &str),
+) -> &'static str {
     let mut mapped = MappedSystem::with(&[&[ID_ALONE], edits].concat()).await;
-    let reply = mapped.create(&json!({}), &[(201, r#"{"id":7}"#), lookup]).await;
+    let responses = async {
+        mapped.server.respond(&[(201, r#"{"id":7}"#)]).await;
+        respond_with_headers(mapped.server.next_request().await, lookup.0, headers, lookup.1).await;
+    };
+    let (reply, ()) = tokio::join!(create(&mapped.system, details(&json!({}))), responses);
     assert_eq!(mapped.targets(), ["POST /v1/rooms/7/", "GET /v1/search"]);
     let (name, booking) = match reply {
         WriteReply::Done { status: 201, result: Created::Booked(booking) } => ("booked", booking),
@@ -37,6 +50,18 @@ async fn the_row_with_that_id_is_the_response_and_never_a_refusal() {
         ] {
             assert_eq!(result(edits, (200, &list(&[row(7, state)]))).await, expected, "{edits:?}");
         }
+    }
+}
+
+#[tokio::test]
+async fn a_cached_row_confirms_nothing() {
+    for (edits, age_s, state, expected) in [
+        (&[NAMES_PENDING][..], 90, "booked", "look again"),
+        (&[NAMES_PENDING], 1, "booked", "booked"),
+        (&[], 90, "pending", "pending"),
+    ] {
+        let (age, rows) = (format!("Age: {age_s}\r\n"), list(&[row(7, state)]));
+        assert_eq!(result_with_headers(edits, &age, (200, &rows)).await, expected, "{age}");
     }
 }
 

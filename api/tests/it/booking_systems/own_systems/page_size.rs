@@ -22,6 +22,7 @@ tests!(sqlite [
     has_more_books_once,
     a_total_above_the_page_size_books_once,
     the_line_keeps_a_condition_of_the_file_and_always_offers_the_sign,
+    a_whole_list_keeps_the_count_of_the_file,
     fewer_than_five_rows_give_no_count,
     a_failed_probe_ends_the_search_and_not_the_check,
     a_list_without_pages_and_a_search_by_reference_are_not_probed,
@@ -42,6 +43,8 @@ enum Shape {
     WrappedLaravel,
     HasMore,
     NextToken,
+    /// Has a field for the next link, but cuts its lists without one.
+    UnusedNextLink,
 }
 
 impl Shape {
@@ -51,6 +54,7 @@ impl Shape {
             Self::OData => "body.value",
             Self::WrappedLaravel => "body.data.data",
             Self::HasMore | Self::NextToken => "body.data",
+            Self::UnusedNextLink => "body.results",
         }
     }
 
@@ -64,6 +68,7 @@ impl Shape {
                 "data": page, "next_page_url": has_more.then_some("/?page=2"), "total": rows.len()
             }}),
             Self::HasMore => json!({"data": page, "has_more": has_more}),
+            Self::UnusedNextLink => json!({"next": null, "previous": null, "results": page}),
             Self::NextToken => {
                 json!({"data": page, "nextPageToken": if has_more { "2" } else { "" }, "partial": false})
             }
@@ -273,15 +278,30 @@ async fn a_total_above_the_page_size_books_once(case: &Case) {
 async fn the_line_keeps_a_condition_of_the_file_and_always_offers_the_sign(case: &Case) {
     let system = PagedSystem::start(Shape::NextToken).await;
     system.add_bookings("A", BUSY_DAY, 7);
-    for (own, is_kept) in [("not body.partial", true), ("(body.data) | length <= 100", false)] {
+    let checked = system.check(case, "complete = \"= not body.partial\"", &[]).await;
+    let line = advised_line(&checked).unwrap();
+    assert!(line.contains("nextPageToken") && line.contains("not body.partial"), "{line}");
+    assert!(checked.stdout.contains("copy it without its last `and`"), "{checked:?}");
+    let without_count = format!("{}\"", line.rsplit_once(" and ").unwrap().0);
+    let rechecked = system.check(case, &without_count, &[]).await;
+    assert!(!rechecked.stdout.contains("without its last `and`"), "{rechecked:?}");
+}
+
+async fn a_whole_list_keeps_the_count_of_the_file(case: &Case) {
+    let system = PagedSystem::start(Shape::UnusedNextLink).await;
+    system.add_bookings("A", BUSY_DAY, 7);
+    let mut edited = String::new();
+    for own in ["(body.results) | length <= 9", "body.results | length < 10"] {
         let checked = system.check(case, &format!("complete = \"= {own}\""), &[]).await;
-        let line = advised_line(&checked).unwrap();
-        assert_eq!((line.contains("nextPageToken"), line.contains(own)), (true, is_kept), "{line}");
-        assert!(checked.stdout.contains("copy it without its last `and`"), "{checked:?}");
-        let without_count = format!("{}\"", line.rsplit_once(" and ").unwrap().0);
-        let rechecked = system.check(case, &without_count, &[]).await;
-        assert!(!rechecked.stdout.contains("without its last `and`"), "{rechecked:?}");
+        let advice = "If there are not, copy it with your own limit of 10 in place of 7:";
+        assert!(checked.stdout.contains(advice), "{checked:?}");
+        edited = advised_line(&checked).unwrap().replace('7', "10");
     }
+    system.add_bookings("A", BUSY_DAY, 5);
+    let service = system.program(case, "api", &edited, &[]).start().await;
+    system.lose_next_response();
+    expect_unsettled_request(case, &service, &case.key(), &request_on(BUSY_DAY)).await;
+    assert_eq!(system.our_bookings(), 1);
 }
 
 async fn fewer_than_five_rows_give_no_count(case: &Case) {
