@@ -216,22 +216,33 @@ fn next_step(world: &World, intent: &Intent, reply: Option<Reply>) -> CallerStep
 
 /// After all faults have ended, this server must make a new reservation within [`ACCEPTS_WITHIN`].
 pub async fn expect_new_reservation(world: &World, process: &str, port: u16) {
-    let item = format!("ITEM-after-{process}");
-    let body = json!({"item_code": item, "quantity": 1, "reserved_by": "hanako"}).to_string();
-    let intent = Intent {
-        method: "POST",
-        target: "/reservations".into(),
-        key: Some(new_key()),
-        if_match: None,
-        body,
+    let new_intent = || {
+        let key = new_key();
+        let item = format!("ITEM-after-{process}-{}", &key[key.len() - 8..]);
+        let intent = Intent {
+            method: "POST",
+            target: "/reservations".into(),
+            key: Some(key),
+            if_match: None,
+            body: json!({"item_code": item, "quantity": 1, "reserved_by": "hanako"}).to_string(),
+        };
+        world.ledger.record_intent(&intent);
+        intent
     };
-    world.ledger.record_intent(&intent);
+    let mut intent = new_intent();
     let began = Instant::now();
     let mut last = String::new();
     while began.elapsed() < ACCEPTS_WITHIN {
-        world.ledger.record_request(process, &item);
+        world.ledger.record_request(process, &item_of(&intent));
         match tokio::time::timeout(Duration::from_secs(8), exchange(port, &intent, "")).await {
             Ok(Ok(reply)) if reply.is_final() => return world.ledger.record_final(&intent, &reply),
+            // The call has timed out on a busy machine, and only an operator could settle its key.
+            Ok(Ok(reply))
+                if world.needs_operator() && text(&reply, "retry").as_deref() == Some("ask") =>
+            {
+                last = format!("{reply:?}");
+                intent = new_intent();
+            }
             Ok(Ok(reply)) => last = format!("{reply:?}"),
             Ok(Err(error)) => last = error.to_string(),
             Err(_) => last = "no response".into(),
