@@ -22,6 +22,7 @@ tests!(
         a_cached_search_counts_only_if_it_is_young_enough,
         a_cached_absence_books_nothing_and_ends_no_final_check,
         an_approval_from_an_old_copy_confirms_nothing,
+        an_old_copy_of_an_ended_booking_refuses_nothing,
         no_ticket_or_refresh_comes_from_an_old_copy,
         a_cached_search_gives_no_204_after_a_refused_cancellation,
     ]
@@ -289,6 +290,22 @@ async fn an_approval_from_an_old_copy_confirms_nothing(case: &Case) {
         office.look_despite_warnings().await;
         assert_eq!(office.status(&id).await, status);
     }
+}
+
+/// The copy stands for an earlier booking of this reference, whose id the system has used again.
+async fn an_old_copy_of_an_ended_booking_refuses_nothing(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.waiting().await;
+    office.rooms.state().age = 700;
+    office.rooms.decide(0, "cancelled");
+    office.rooms.lag();
+    office.rooms.decide(0, "booked");
+    office.look_despite_warnings().await;
+    assert_eq!(office.status(&id).await, "pending");
+    office.rooms.state().search = None;
+    office.rooms.state().age = 0;
+    office.look().await;
+    office.book().await.expect_reserved();
 }
 
 async fn no_ticket_or_refresh_comes_from_an_old_copy(case: &Case) {

@@ -97,6 +97,7 @@ impl ApprovalFacts {
         let may_be_withdrawn = self.writes.withdrawn_at_ms.is_some();
         let is_late = self.writes.is_past_call_window(self.stamp);
         let is_current = self.stamp.may_confirm_approval(self.writes.window_ms);
+        let may_refuse = self.stamp.may_refuse_waiting_key(&self.writes);
         match seen {
             _ if may_be_withdrawn && !seen.is_active() => self.after_cancelled(),
             ObservedBooking::Pending
@@ -108,7 +109,9 @@ impl ApprovalFacts {
             ObservedBooking::Declined => ApprovalStep::RefuseAndCancel,
             _ if self.may_be_replaced_booking(seen) => ApprovalStep::Wait,
             ObservedBooking::Lost => ApprovalStep::RefuseAndCancel,
-            ObservedBooking::Ended if self.no_call_in_flight() => ApprovalStep::Refuse,
+            ObservedBooking::Ended if self.no_call_in_flight() && may_refuse => {
+                ApprovalStep::Refuse
+            }
             // Keep waiting. Staff may have moved the booking out of the search's range, and may
             // still approve it.
             ObservedBooking::Ended | ObservedBooking::Absent => ApprovalStep::Wait,
