@@ -252,3 +252,13 @@ impl Lookup {
         }
     }
 }
+
+/// Runs a lookup for a caller that gets no stamp, and so must get no absence from a cache.
+pub(super) async fn reject_cached_absence(lookup: impl Future<Output = Lookup>) -> Lookup {
+    match super::age::with_lookup_stamp(0, lookup).await {
+        (Lookup::NotFound | Lookup::Spent, stamp) if !stamp.may_report_absence_unstamped() => {
+            Lookup::Unknown(Fault::Outdated)
+        }
+        (found, _) => found,
+    }
+}

@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use reqwest::header::{AGE, HeaderMap};
 
-use super::adapter::{Fault, Lookup};
 use super::freshness::LookupStamp;
 use crate::process::boot_clock::BootInstant;
 
@@ -43,16 +42,6 @@ pub async fn with_lookup_stamp<R>(
     let (result, age_s) = OLDEST_AGE.scope(Cell::default(), with_age).await;
     record_oldest_age(age_s);
     (result, LookupStamp { began_ms, took_ms: began.elapsed_ms(), age_s })
-}
-
-/// Runs a lookup for a caller that gets no stamp, and so must get no absence from a cache.
-pub(super) async fn reject_cached_absence(lookup: impl Future<Output = Lookup>) -> Lookup {
-    match with_lookup_stamp(0, lookup).await {
-        (Lookup::NotFound | Lookup::Spent, stamp) if !stamp.may_report_absence_unstamped() => {
-            Lookup::Unknown(Fault::Outdated)
-        }
-        (found, _) => found,
-    }
 }
 
 /// The HTTP client calls this for the response to every lookup.

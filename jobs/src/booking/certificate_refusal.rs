@@ -4,7 +4,7 @@ use std::error::Error as _;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use super::adapter::Fault;
+use super::fault::Fault;
 use crate::process::boot_clock::BootInstant;
 
 /// The alerts about a certificate (RFC 8446, section 6.2), as rustls names them.

@@ -4,7 +4,7 @@ use std::io::{self, BufRead, BufReader, Read};
 
 use reqwest::header::{self, HeaderMap};
 
-use crate::booking::adapter::Fault;
+use crate::booking::fault::Fault;
 
 /// 8 MiB, the window that every zstd decoder on the web supports (RFC 9659).
 const ZSTD_WINDOW_LOG: u32 = 23;

@@ -1,8 +1,9 @@
 //! [`BookingSystem`], the supported trait for adapters in other crates.
 //!
 //! Every [`Adapter`] of ours implements it, and [`adapter_of`] turns any implementation into an
-//! adapter. Its results have fewer causes than [`Fault`], so messages print the fault. Only
-//! operators' commands, the refresh and `identity` still sort failures by [`Unknown`].
+//! adapter. Its results have fewer causes than [`Fault`], so the engine decides by the fault.
+//! Operators' commands, the refresh and `identity` still decide by [`Unknown`], and the call log and
+//! the operator API keep its words.
 //! Only released signatures name this trait. All other code passes an [`Adapter`].
 
 use std::ops::Deref;
@@ -274,7 +275,7 @@ impl<A: Adapter + 'static> BookingSystem for A {
     }
 
     async fn look_up_with(&self, context: &Context<'_>) -> LookupResult {
-        super::age::reject_cached_absence(Adapter::look_up(self, context)).await.into()
+        super::adapter::reject_cached_absence(Adapter::look_up(self, context)).await.into()
     }
 
     fn form_of(&self, reference: &str) -> String {

@@ -26,9 +26,8 @@ pub use items::{Item, Items};
 
 use crate::booking::adapter::{
     Adapter, AdapterProperties, AppliedChange, BookingState, Fault, InspectedBooking, Lookup,
-    WriteReply,
+    WriteReply, reject_cached_absence,
 };
-use crate::booking::age::reject_cached_absence;
 use crate::booking::client::{Client, HttpReply, HttpSettings, SetUpError};
 use crate::booking::shown::{Shown, ShownTime};
 use crate::booking::{

@@ -86,11 +86,11 @@ impl RecoveryPermits {
     /// Records that a key is put back, so that the run can skip its item. Returns whether the
     /// item's circuit breaker blocks calls.
     pub(super) fn skip_item_if_blocked(&self, (account, code): &AccountItem) -> bool {
-        let is_paused = !self.blocked_for(account, code, CallKind::Send).is_zero();
-        if is_paused {
+        let is_blocked = !self.blocked_for(account, code, CallKind::Send).is_zero();
+        if is_blocked {
             self.lock().insert(code.clone(), account.clone());
         }
-        is_paused
+        is_blocked
     }
 
     fn blocked_for(&self, account: &str, code: &str, needs: CallKind) -> Duration {
