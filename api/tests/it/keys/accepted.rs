@@ -362,7 +362,7 @@ async fn a_202_that_was_handed_over_is_sent_again_after_a_5xx(case: &Case) {
     // As 0.5.0 leaves it.
     case.database.execute("UPDATE idempotency_key SET accepted_at_ms = NULL").await;
     let service = case.api(&upstream).start().await;
-    service.wait_for_state(&keys[0], "completed").await;
+    case.complete_after_the_window(&service, &keys[0]).await;
     assert_eq!(upstream.bookings_of(&body).len(), 1);
 }
 
@@ -377,7 +377,7 @@ async fn the_202_of_a_duplicate_is_kept_after_a_crash(case: &Case) {
     caller.abort();
     first.kill_9();
     case.expire_leases().await;
-    other.wait_for_state(&key, "completed").await;
+    case.complete_after_the_window(&other, &key).await;
     assert_eq!(upstream.bookings_of(&body).len(), 1);
 }
 

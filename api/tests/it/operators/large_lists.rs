@@ -7,7 +7,7 @@ use crate::support::prelude::*;
 
 tests!(sqlite [
     no_shape_of_json_fills_the_memory: "needs Linux",
-    concurrent_uploads_take_the_memory_of_one: "needs Linux",
+    concurrent_uploads_take_the_memory_of_one: "slow",
     a_command_refuses_a_huge_file_before_reading_it,
 ] postgres [
     an_upload_whose_caller_has_left_holds_up_no_other,

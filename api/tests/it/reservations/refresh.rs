@@ -467,7 +467,8 @@ async fn a_lookup_that_shows_a_cancelled_booking_confirms_nothing(case: &Case) {
     });
     upstream.on_lookup([vec![Packed("identity", Arc::new(shown.to_string().into_bytes()))]]);
     let service = case.api(&upstream).start().await;
-    service.settle(&key, &body).await.expect_problem(422, "booking-rejected");
+    case.complete_after_the_window(&service, &key).await;
+    service.post(&key, &body).await.expect_problem(422, "booking-rejected");
 }
 
 async fn a_response_that_shows_a_cancelled_booking_is_no_success(case: &Case) {

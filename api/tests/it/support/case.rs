@@ -205,6 +205,18 @@ impl Case {
             .await;
     }
 
+    /// Waits until the key is completed, and meanwhile ends the in-flight window of each call with
+    /// an unknown outcome, as time would.
+    pub async fn complete_after_the_window(&self, service: &Service, key: &str) {
+        let sql = "UPDATE idempotency_key SET maybe_sent_until_ms = created_at_ms - 60000, \
+             next_look_at_ms = 1 WHERE state = 'outcome_unknown'";
+        eventually("the key is completed", async || {
+            self.database.execute(sql).await;
+            (service.key_state(key).await? == "completed").then_some(())
+        })
+        .await;
+    }
+
     /// Makes all reservations so old that no search can lag behind them.
     pub async fn age_reservations(&self) {
         let reservations = "UPDATE reservation SET created_at_ms = 1, updated_at_ms = 1, \

@@ -16,17 +16,17 @@ use crate::support::prelude::*;
 use crate::support::service::{Exit, Setup};
 
 tests!(sqlite [
-    a_silently_capped_array_books_once,
-    odata_with_top_books_once,
-    a_laravel_paginator_inside_data_books_once,
-    has_more_books_once,
-    a_total_above_the_page_size_books_once,
+    a_silently_capped_array_books_once: "slow",
+    odata_with_top_books_once: "slow",
+    a_laravel_paginator_inside_data_books_once: "slow",
+    has_more_books_once: "slow",
+    a_total_above_the_page_size_books_once: "slow",
     the_line_keeps_a_condition_of_the_file_and_always_offers_the_sign,
-    a_whole_list_keeps_the_count_of_the_file,
+    a_whole_list_keeps_the_count_of_the_file: "slow",
     fewer_than_five_rows_give_no_count,
     a_failed_probe_ends_the_search_and_not_the_check,
     a_list_without_pages_and_a_search_by_reference_are_not_probed,
-    a_sorted_list_is_complete_once_it_has_passed_the_period,
+    a_sorted_list_is_complete_once_it_has_passed_the_period: "slow",
     the_item_of_book_is_probed,
 ]);
 
