@@ -206,7 +206,8 @@ impl Case {
     }
 
     /// Waits until the key is completed, and meanwhile ends the in-flight window of each call with
-    /// an unknown outcome, as time would.
+    /// an unknown outcome. The call ages by only a minute, because the service would no longer trust
+    /// the deduplication of a much older one.
     pub async fn complete_after_the_window(&self, service: &Service, key: &str) {
         let sql = "UPDATE idempotency_key SET maybe_sent_until_ms = created_at_ms - 60000, \
              next_look_at_ms = 1 WHERE state = 'outcome_unknown'";
