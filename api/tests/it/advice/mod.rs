@@ -4,6 +4,7 @@
 mod callers;
 mod causes;
 mod databases;
+mod given_up;
 mod operators;
 
 use crate::support::prelude::*;

@@ -18,11 +18,6 @@ async fn start(case: &Case) -> (Upstream, Service) {
     (upstream, service)
 }
 
-async fn end_in_flight_window(case: &Case) {
-    let sql = "UPDATE idempotency_key SET maybe_sent_until_ms = 1 WHERE maybe_sent_until_ms > 1";
-    case.database.execute(sql).await;
-}
-
 /// Lets the release job take the one unsettled key over, and returns its reference.
 async fn unknown_key(case: &Case, jobs: impl Fn() -> Setup) -> String {
     let unknown = "SELECT reference AS name FROM idempotency_key WHERE state = 'outcome_unknown'";
@@ -54,7 +49,7 @@ async fn an_operator_who_must_wait_checks_the_booking_system_again(case: &Case) 
     assert!(!advice.contains("--force"), "{advice}");
     upstream.open_barrier("on its way");
     upstream.wait_for_booking(&body).await;
-    end_in_flight_window(case).await;
+    case.end_in_flight_window("maybe_sent_until_ms > 1").await;
     if advice.contains("check the booking system again") {
         seen = finding();
     }
@@ -68,7 +63,7 @@ async fn an_operator_who_must_wait_checks_the_booking_system_again(case: &Case) 
 async fn answer(case: &Case, upstream: &Upstream, answer: &str) -> (String, String) {
     let jobs = || case.jobs(upstream);
     let reference = unknown_key(case, jobs).await;
-    end_in_flight_window(case).await;
+    case.end_in_flight_window("maybe_sent_until_ms > 1").await;
     let shown = run(jobs(), &format!("keys show {reference}")).await.stdout;
     let command = between(&shown, &format!("\nif {answer} "), "\n").trim();
     let settled = run(jobs(), command).await.expect_success().stdout.clone();

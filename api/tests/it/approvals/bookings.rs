@@ -192,7 +192,8 @@ async fn a_pending_booking_reopens_its_released_key(case: &Case) {
     // The booking has come late, after a lookup that showed none.
     case.database.execute("DELETE FROM waiting_key").await;
     let release = "UPDATE idempotency_key SET state = 'released', next_look_at_ms = 1, \
-         lease_until_ms = NULL, lease_ended_at_ms = NULL, maybe_sent_until_ms = 1";
+         lease_until_ms = NULL, lease_ended_at_ms = NULL";
+    case.end_in_flight_window("true").await;
     case.database.execute(release).await;
     office.look().await;
     office.look().await;

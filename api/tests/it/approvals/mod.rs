@@ -124,8 +124,7 @@ impl<'a> Office<'a> {
 
     async fn let_the_wait_pass(&self) {
         self.until_idle().await;
-        let sends = "UPDATE idempotency_key SET maybe_sent_until_ms = 1 WHERE state <> 'completed'";
-        self.case.database.execute(sends).await;
+        self.case.end_in_flight_window("state <> 'completed'").await;
         let rows = "UPDATE waiting_key SET absent_since_ms = absent_since_ms - 3600000, \
              withdrawn_at_ms = withdrawn_at_ms - 3600000";
         self.case.database.execute(rows).await;

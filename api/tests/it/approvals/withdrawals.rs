@@ -270,7 +270,8 @@ impl Office<'_> {
         self.make_due().await;
         let job = self.rooms.program(self.case, "jobs").arguments(["--once"]);
         assert_ne!(job.set("CRASH_AT", format!("cancel:{moment}")).run().await.status, Some(0));
-        let long_ago = "UPDATE idempotency_key SET lease_until_ms = 2, maybe_sent_until_ms = 1; \
+        self.case.end_in_flight_window("true").await;
+        let long_ago = "UPDATE idempotency_key SET lease_until_ms = 2; \
              UPDATE waiting_key SET withdrawn_at_ms = withdrawn_at_ms * 0 + 1";
         self.case.database.execute(long_ago).await;
         id

@@ -70,9 +70,8 @@ impl<'a> Office<'a> {
     /// The final response, as if `absent_after` had passed.
     async fn late_outcome(&self, request: &Request) -> Reply {
         eventually("the response is final", async || {
-            let sends = "UPDATE idempotency_key SET maybe_sent_until_ms = 1 \
-                 WHERE state <> 'completed' AND maybe_sent_until_ms > 1";
-            self.case.database.execute(sends).await;
+            let in_flight = "state <> 'completed' AND maybe_sent_until_ms > 1";
+            self.case.end_in_flight_window(in_flight).await;
             self.make_lookups_due().await;
             Some(request.clone().await).filter(Reply::is_final)
         })

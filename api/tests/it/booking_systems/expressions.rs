@@ -110,12 +110,12 @@ async fn a_booking_on_the_second_page_is_not_made_again(case: &Case) {
     let setup = system.program("api", &[("true", "body | length < headers['x-per-page']")]);
     let setup = setup.set("BOOKING_TIMEOUT", "1s").set("BOOKING_CONNECT_TIMEOUT", "900ms");
     let (service, key) = (setup.set("ANSWER_WITHIN", "1s").start().await, case.key());
-    let late = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, next_look_at_ms = 1 \
-         WHERE state = 'outcome_unknown'";
+    let due = "UPDATE idempotency_key SET next_look_at_ms = 1 WHERE state = 'outcome_unknown'";
     eventually("three later attempts have looked", async || {
         let reply = service.post(&key, &request()).await;
         assert!(!reply.is_final(), "{} bookings: {reply:?}", system.count() - 2);
-        case.database.execute(late).await;
+        case.end_in_flight_window("state = 'outcome_unknown'").await;
+        case.database.execute(due).await;
         (service.key_record(&key).await?["attempt"].as_u64()? > 4).then_some(())
     })
     .await;

@@ -1,7 +1,6 @@
 //! The commands and the API of operators.
 
 mod adopt;
-mod advice;
 mod attention;
 mod command_line;
 mod compare;

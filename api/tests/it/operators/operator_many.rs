@@ -113,8 +113,9 @@ async fn a_change_is_settled_as_its_booking_shows_it(case: &Case) {
 async fn a_recheck_that_died_counts_as_a_call(case: &Case) {
     let (upstream, service) = start(case).await;
     let (key, reference) = lose(case, &upstream, &service, vec![Status(500)]).await;
-    let stale = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, \
-         lease_until_ms = created_at_ms WHERE state = 'outcome_unknown'";
+    case.end_in_flight_window("state = 'outcome_unknown'").await;
+    let stale =
+        "UPDATE idempotency_key SET lease_until_ms = created_at_ms WHERE state = 'outcome_unknown'";
     case.database.execute(stale).await;
     let release = case
         .jobs(&upstream)

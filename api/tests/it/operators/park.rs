@@ -40,11 +40,6 @@ async fn ctl(setup: Setup, words: &str) -> String {
     setup.arguments(words.split(' ')).run().await.expect_success().stdout.clone()
 }
 
-async fn let_the_wait_pass(case: &Case) {
-    let age = "UPDATE idempotency_key SET maybe_sent_until_ms = 1 WHERE state = 'outcome_unknown'";
-    case.database.execute(age).await;
-}
-
 /// The 202s of this server wait for a slot that does not come.
 async fn stalled(case: &Case, setup: Setup, first: &Value) -> (Service, Reply) {
     let service = setup.set("SCHEDULER", "off").set("BOOKING_RATE", "1/h").start().await;
@@ -92,7 +87,7 @@ async fn a_restored_202_that_was_booked_again_is_not_sent(case: &Case) {
              VALUES ('{new}', 'local', 'confirmed', '{item}', 1, 'hanako', '{booking}', 1, 1, '17')"
         ))
         .await;
-    let_the_wait_pass(case).await;
+    case.end_in_flight_window("state = 'outcome_unknown'").await;
     assert!(ctl(jobs(), &release).await.contains("its caller had a 202"));
     let listed = ctl(jobs(), "attention list").await;
     assert!(listed.contains(&format!("has the reservation {new}")), "{listed}");
@@ -119,7 +114,7 @@ async fn a_restored_change_does_not_undo_a_later_one(case: &Case) {
     assert_eq!(upstream.requests("PATCH").len(), 2);
     let listed = ctl(case.jobs(&upstream), "attention list").await;
     assert!(listed.contains(&format!("change of {id}")) && listed.contains(" 17 "), "{listed}");
-    let_the_wait_pass(case).await;
+    case.end_in_flight_window("state = 'outcome_unknown'").await;
     let reference = parked.lines().nth(1).unwrap().split(' ').next().unwrap();
     let resolve = format!("keys resolve {reference} --not-booked --reason r");
     assert!(ctl(case.jobs(&upstream), &resolve).await.contains("is completed"));
@@ -216,7 +211,7 @@ async fn a_list_does_not_end_a_restored_cancellation(case: &Case) {
     case.jobs(&upstream).arguments(["--once"]).run().await;
     back_up(case).await;
     restore(case).await;
-    let_the_wait_pass(case).await;
+    case.end_in_flight_window("state = 'outcome_unknown'").await;
     export(case, &made, "confirmed", 1);
     let at = made.json()["created_at"].as_str().unwrap().to_owned();
     let settle =
@@ -256,7 +251,7 @@ async fn a_restored_202_may_have_been_booked_and_cancelled(case: &Case) {
     ctl(case.jobs(&upstream), &format!("reservations cancel {id} --reason r")).await;
 
     restore(case).await;
-    let_the_wait_pass(case).await;
+    case.end_in_flight_window("state = 'outcome_unknown'").await;
     ctl(case.jobs(&upstream), &format!("keys release {id} --reason r")).await;
     let listed = ctl(case.jobs(&upstream), "attention list").await;
     assert!(listed.contains("still wants it") && !listed.contains("again"), "{listed}");

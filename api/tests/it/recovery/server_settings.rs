@@ -69,8 +69,8 @@ async fn cron_waits_as_long_as_the_server_and_warns_only_of_its_own_values(case:
         matches!(&warnings[..], [one] if ["ABSENT_AFTER", "1s", "10m"].iter().all(|it| one.contains(it))),
         "{run:?}"
     );
-    let is_due = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, next_look_at_ms = 1 \
-         WHERE state = 'outcome_unknown'";
+    case.end_in_flight_window("state = 'outcome_unknown'").await;
+    let is_due = "UPDATE idempotency_key SET next_look_at_ms = 1 WHERE state = 'outcome_unknown'";
     case.database.execute(is_due).await;
     cron(case, &upstream).run().await.expect_success();
     let kept_days = "SELECT (expires_at_ms - completed_at_ms) / 86400000 AS n FROM idempotency_key";

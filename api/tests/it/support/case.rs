@@ -133,6 +133,13 @@ impl Case {
         self.has_short_timeouts.store(true, Ordering::Relaxed);
     }
 
+    /// Ends the in-flight window of the keys that meet this SQL condition, as if their last calls
+    /// were long ago.
+    pub async fn end_in_flight_window(&self, condition: &str) {
+        let sql = format!("UPDATE idempotency_key SET maybe_sent_until_ms = 1 WHERE {condition}");
+        self.database.execute(&sql).await;
+    }
+
     /// A booking system that deduplicates by key and answers lookups.
     pub async fn upstream(&self) -> Upstream {
         self.upstream_with(true, true).await

@@ -88,8 +88,9 @@ pub(super) fn advised_line(checked: &Exit) -> Option<&str> {
 
 /// Moves the calls of all unknown keys before the in-flight window, and makes their rechecks due.
 async fn end_in_flight_window(case: &Case) {
-    let sql = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, \
-         next_look_at_ms = next_look_at_ms * 0 + 1 WHERE state = 'outcome_unknown'";
+    case.end_in_flight_window("state = 'outcome_unknown'").await;
+    let sql = "UPDATE idempotency_key SET next_look_at_ms = next_look_at_ms * 0 + 1 \
+         WHERE state = 'outcome_unknown'";
     case.database.execute(sql).await;
 }
 
