@@ -4,7 +4,7 @@ use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
-use entity::database::StoreError;
+use entity::database::{Database, StoreError};
 use entity::key::{KeyState, Record};
 use entity::lifecycle::{Keys, LeasedKey};
 use entity::tables::operator_action::OperatorAction;
@@ -39,6 +39,7 @@ use crate::operator::refresh::{RefreshOptions, RefreshOutcome, Refresher};
 use crate::operator::{Cause, Contradiction, Finding, Operator, OperatorError};
 use crate::process::boot_clock::BootInstant;
 use crate::scheduled::RELEASE_TIME_LIMIT;
+use crate::scheduled::delete_expired_keys::DeleteExpiredKeys;
 use crate::scheduled::release_stale_leases::ReleaseStaleLeases;
 use crate::scheduled::scheduler::ScheduledJob;
 
@@ -382,6 +383,29 @@ impl From<&OperatorError> for Cause {
 /// Like [`examine_with`], for a list that has our references as they are.
 pub fn examine(bytes: &[u8], format: &ExportFormat, complete: bool) -> Result<Export, ExportError> {
     examine_with(bytes, format, complete, &ReferenceForms::default())
+}
+
+impl DeleteExpiredKeys {
+    /// Runs the cleanup, and returns the number of deleted keys.
+    ///
+    /// # Errors
+    /// [`StoreError`]: the next run goes on.
+    pub async fn run_once(&self, stop: &CancellationToken) -> Result<u64, StoreError> {
+        Ok(self.run_with_report(stop).await?.keys)
+    }
+}
+
+impl ScheduledJob {
+    /// Wraps the release job. `worker` names this process in the table `job_run`.
+    #[must_use]
+    pub fn release(
+        job: ReleaseStaleLeases,
+        db: Database,
+        worker: String,
+        stop: CancellationToken,
+    ) -> Self {
+        Self::release_with_server_settings(job, None, None, db, worker, stop)
+    }
 }
 
 /// The release job. `calls` is `RECOVERY_CALLS`; `worker` names this process.

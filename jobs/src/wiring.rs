@@ -48,7 +48,7 @@ pub struct WorkerRuntime {
     /// Names this process in the call log and in the runs of jobs.
     pub(crate) worker: String,
     /// Absent in `api`, whose own settings count.
-    pub(crate) follower: Option<Arc<ServerSettingsReader>>,
+    pub(crate) settings_reader: Option<Arc<ServerSettingsReader>>,
     /// Absent with the built-in sandbox.
     identity: Option<Arc<IdentityCheck>>,
     tasks: TaskTracker,
@@ -87,7 +87,7 @@ impl WorkerRuntime {
             stop: CancellationToken::new(),
             call_log,
             worker,
-            follower: None,
+            settings_reader: None,
             identity: booking.booking_url.is_some().then(|| config::identity_check(booking).into()),
             tasks,
             recovery_calls: usize::try_from(booking.recovery_calls)?,
@@ -119,9 +119,9 @@ impl WorkerRuntime {
         let calls = self.recovery_calls;
         let db = settler.keys().db().clone();
         let job = ReleaseStaleLeases { settler, calls, time_limit: scheduled::RELEASE_TIME_LIMIT };
-        let follower = self.follower.clone();
+        let settings_reader = self.settings_reader.clone();
         let identity = self.identity.clone();
-        ScheduledJob::release_with_server_settings(job, follower, identity, db, worker, stop)
+        ScheduledJob::release_with_server_settings(job, settings_reader, identity, db, worker, stop)
     }
 
     pub(crate) fn webhook_job(&self) -> ScheduledJob {

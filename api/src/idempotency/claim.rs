@@ -19,7 +19,7 @@ use uuid::Uuid;
 use super::keyed::{KeyedRequest, RequestIntent};
 use super::precondition::{ClaimPrecondition, refuse_or_withdraw_unsettled};
 use super::response::KeyedResponse;
-use super::take::claim_with_timeout;
+use super::send_claim::claim_with_timeout;
 use super::wait_policy::WaitPolicy;
 use super::waiting_room::MemoryPermit;
 use super::{accepted, problems, stored};

@@ -37,7 +37,8 @@ pub(crate) async fn handle_request(
         Some(response) => response,
         // Box this large future. Otherwise every middleware would copy it, even for a replay from
         // memory.
-        None => match Box::pin(current_answer(service, request, &policy)).await {
+        None => match Box::pin(handle_uncached_with_fresh_refusal(service, request, &policy)).await
+        {
             Ok(response) => response,
             Err(problem) => {
                 count_conflict(service, &problem);
@@ -62,7 +63,7 @@ pub(crate) async fn handle_request(
 }
 
 /// Like [`handle_uncached`], but a cancellation is sent anew if its stored refusal is outdated.
-async fn current_answer(
+async fn handle_uncached_with_fresh_refusal(
     service: &Arc<Service>,
     request: &KeyedRequest,
     policy: &WaitPolicy,

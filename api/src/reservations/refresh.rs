@@ -111,7 +111,8 @@ async fn find(service: &Service, account: &str, id: &str) -> Result<Arc<Reservat
     }
 }
 
-/// Also returns what [`Refresher::run`] says could be taken over.
+/// Also returns the reservation with the values that could be copied from the booking system, if
+/// there are any.
 pub(crate) async fn refresh_reservation(
     service: &Service,
     seen: Arc<Reservation>,

@@ -196,7 +196,7 @@ fn server_url(request: &Request, public_base: &str) -> String {
 }
 
 #[derive(Deserialize)]
-struct PageQuery {
+struct LanguageQuery {
     lang: Option<String>,
 }
 
@@ -214,7 +214,7 @@ fn icon() -> Response {
 fn problem_page(
     request: &Request,
     code: poem::web::Path<String>,
-    query: Query<PageQuery>,
+    query: Query<LanguageQuery>,
     service: Data<&Arc<Service>>,
 ) -> Result<Response, Problem> {
     let code: Code = code

@@ -226,8 +226,11 @@ impl NewKey {
     }
 }
 
-/// Inserts the key only if the reservation allows it. The reservation's row is locked meanwhile, so
-/// this statement sees a change that another one has just finalized.
+/// Inserts the key of a change or a cancellation, only if the reservation allows it. The
+/// reservation's row is locked meanwhile, so this statement sees a change that another one has just
+/// finalized.
+///
+/// `insert_creations_sql` in `shared_write/insert.rs` claims the key of a new booking.
 fn conditional_insert_sql(version: &str) -> String {
     format!(
         "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, \

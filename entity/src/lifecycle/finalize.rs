@@ -105,6 +105,8 @@ fn complete_key_sql(event: Event, owner: &str) -> String {
     )
 }
 
+// Completes one key in a transaction of its own, as a change or a cancellation needs. A new booking
+// runs `COMPLETE_BATCH` in `shared_write/completion.rs`.
 statement!(
     COMPLETE_LEASED = Event::Finalize.as_str(),
     "{}",

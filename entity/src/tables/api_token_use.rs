@@ -12,8 +12,8 @@ use crate::database::{Database, StoreError};
 pub struct Model {
     #[sea_orm(primary_key, auto_increment = false)]
     pub token_sha256: Vec<u8>,
-    /// A random number that the process chose at its start. The name of a worker is text, which no
-    /// unique index should depend on.
+    /// A random number that the process chose at its start. The worker's name would put text into
+    /// the primary key, and an update of the system's collations can corrupt an index on text.
     #[sea_orm(primary_key, auto_increment = false)]
     pub process: i64,
     /// Milliseconds since the Unix epoch.

@@ -22,7 +22,8 @@ pub struct Model {
     pub closings: i64,
     /// 1 if asking the booking system again would not help.
     pub is_refused: i64,
-    /// When it goes on the list, in milliseconds since the Unix epoch. `None`: it is dismissed.
+    /// When the booking appears in `GET /operator/attention`, in milliseconds since the Unix epoch.
+    /// `None` if an operator has dismissed it.
     pub listed_at_ms: Option<i64>,
 }
 
@@ -67,7 +68,7 @@ fn reservation_column(column: &str) -> String {
     format!("(SELECT {column} FROM reservation WHERE id{{by_bytes}} = reservation_id)")
 }
 
-fn is_listed_sql() -> String {
+fn needs_attention_sql() -> String {
     format!("listed_at_ms <= {{now}} AND {} = 'confirmed'", reservation_column("status"))
 }
 
@@ -134,7 +135,7 @@ statement!(LIST as Sql, {
          ORDER BY is_refused DESC, listed_at_ms, reservation_id LIMIT $1",
         of_reservation.join(", "),
         of_failure.join(", "),
-        is_listed_sql()
+        needs_attention_sql()
     );
     Sql::new("list standing bookings", &template)
 });
@@ -142,13 +143,13 @@ statement!(LIST as Sql, {
 statement!(
     COUNT = "count standing bookings",
     "SELECT count(*) FROM standing_booking WHERE {}",
-    is_listed_sql()
+    needs_attention_sql()
 );
 
 statement!(
     DISMISS = "dismiss standing booking",
     "UPDATE standing_booking SET listed_at_ms = NULL WHERE reservation_id = $1 AND {}",
-    is_listed_sql()
+    needs_attention_sql()
 );
 
 fn cancelled_sql() -> String {

@@ -42,9 +42,10 @@ async fn run_by_schedule(
     keys: Keys,
     stop_signal: &mut StopSignal,
 ) -> Result<ExitCode, RunError> {
-    let follower = Arc::new(ServerSettingsReader::new(&arguments.booking, &arguments.keys));
-    let followed = stop_signal.unless("the database", follower.read(keys.db())).await?;
-    let mut work = start_worker_runtime(arguments, (follower, followed), keys, stop_signal).await?;
+    let settings_reader = Arc::new(ServerSettingsReader::new(&arguments.booking, &arguments.keys));
+    let effective = stop_signal.unless("the database", settings_reader.read(keys.db())).await?;
+    let mut work =
+        start_worker_runtime(arguments, (settings_reader, effective), keys, stop_signal).await?;
     if let Some(address) = arguments.listen {
         let settler = &work.settler;
         let monitor = Monitor {
@@ -75,9 +76,9 @@ async fn run_once(
     stop_signal: &mut StopSignal,
 ) -> Result<ExitCode, RunError> {
     let db = keys.db().clone();
-    let follower = Arc::new(ServerSettingsReader::new(&arguments.booking, &arguments.keys));
-    let followed = stop_signal.unless("the database", follower.read(&db)).await?;
-    let mut cleanup = DeleteExpiredKeys::new(keys.clone(), followed.keys.key_retention);
+    let settings_reader = Arc::new(ServerSettingsReader::new(&arguments.booking, &arguments.keys));
+    let effective = stop_signal.unless("the database", settings_reader.read(&db)).await?;
+    let mut cleanup = DeleteExpiredKeys::new(keys.clone(), effective.keys.key_retention);
     cleanup.time_limit = Duration::MAX;
     let cleanup = |worker, stop| ScheduledJob::cleanup(cleanup, db.clone(), worker, stop);
     let mut stop = CancellationToken::new();
@@ -85,12 +86,13 @@ async fn run_once(
     let webhooks =
         scheduled::webhook_job(db.clone(), Metrics::default(), worker_id(), stop.clone());
     let mut is_refused = false;
-    let jobs = match (arguments.job, followed.check_protocol()) {
+    let jobs = match (arguments.job, effective.check_protocol()) {
         (Some(JobName::Cleanup), _) => vec![cleanup(worker_id(), stop.clone())],
         (Some(JobName::Webhooks), _) => vec![webhooks],
         (Some(JobName::Release), _) => {
             let work =
-                start_worker_runtime(arguments, (follower, followed), keys, stop_signal).await?;
+                start_worker_runtime(arguments, (settings_reader, effective), keys, stop_signal)
+                    .await?;
             let jobs = vec![work.release_job()];
             stop = work.stop;
             call_log = Some(work.call_log);
@@ -99,7 +101,8 @@ async fn run_once(
         (None, protocol) => {
             let started = match protocol {
                 Ok(()) => {
-                    start_worker_runtime(arguments, (follower, followed), keys, stop_signal).await
+                    start_worker_runtime(arguments, (settings_reader, effective), keys, stop_signal)
+                        .await
                 }
                 Err(why) => Err(why.into()),
             };
@@ -135,7 +138,7 @@ async fn run_once(
 
 async fn start_worker_runtime(
     arguments: &Arguments,
-    (follower, followed): (Arc<ServerSettingsReader>, EffectiveSettings),
+    (settings_reader, effective): (Arc<ServerSettingsReader>, EffectiveSettings),
     keys: Keys,
     stop_signal: &mut StopSignal,
 ) -> Result<WorkerRuntime, RunError> {
@@ -155,8 +158,8 @@ async fn start_worker_runtime(
              not call the booking system"
             .into());
     };
-    followed.check_protocol()?;
-    let EffectiveSettings { booking, keys: key_settings, protocol_of_server, .. } = &followed;
+    effective.check_protocol()?;
+    let EffectiveSettings { booking, keys: key_settings, protocol_of_server, .. } = &effective;
     if protocol_of_server.is_none() {
         tracing::warn!(
             "no server has noted its settings in this database yet; until `api` of this version \
@@ -167,6 +170,6 @@ async fn start_worker_runtime(
     let mut work =
         WorkerRuntime::start(keys, system, booking, key_settings, arguments.accepted, stop_signal)
             .await?;
-    work.follower = Some(follower);
+    work.settings_reader = Some(settings_reader);
     Ok(work)
 }

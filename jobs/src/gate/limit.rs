@@ -341,10 +341,11 @@ impl AdaptiveLimit {
         }
     }
 
-    /// Credits a successful call against lost calls. It can offset *later* losses only while the
-    /// trial is filling, because an overloaded system times out after its other calls have
-    /// succeeded. Light load earns at most 24 credits, so that it cannot hide the losses of the
-    /// next traffic spike.
+    /// Counts a successful call against lost calls. While the trial is filling, the success is
+    /// saved as a credit that offsets a *later* loss. After that it offsets only earlier losses: an
+    /// overloaded system times out after its other calls have succeeded, so their credits would
+    /// hide the overload. Light load saves at most `MAX_GROWTH_FACTOR * INITIAL_LIMIT` credits, so
+    /// that it cannot hide the losses of the next traffic spike.
     fn credit_success(&mut self, role: SampleRole) {
         let load = if role.is_baseline { self.trial.min(INITIAL_LIMIT) } else { self.trial };
         self.losses.credit_success(if self.round.needs_more_calls() {

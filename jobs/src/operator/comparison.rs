@@ -10,7 +10,7 @@ use entity::tables::reservation::{self, Status, Summary};
 use super::bookings::{Difference, ListedBooking, ListedStatus, is_left_to_release_job};
 use crate::booking::is_same_id;
 
-/// Rows of a list per batch. A power of two, because SQLite fills a batch up to one.
+/// Rows of a list per batch. On SQLite a batch is padded to a power of two, so this is one.
 pub(super) const BATCH_SIZE: usize = 512;
 
 /// What the database has about some reservations, by their ids.

@@ -43,13 +43,13 @@ impl History {
                 waits || said(PARKED) || entries().any(|it| it.what == EntryKind::Attempt.as_str());
             waits &= !said(&Finding::NotBooked.said(key.operation));
             if let Some(result) = unlogged_attempt_result(key, attempt).filter(|_| !is_explained) {
-                self.insert_derived_entry(key, attempt, result);
+                self.insert_unlogged_attempt(key, attempt, result);
             }
         }
     }
 
     /// The entry gets the time of the one before it, because its own is not stored.
-    fn insert_derived_entry(&mut self, key: &Record, attempt: i64, result: &str) {
+    fn insert_unlogged_attempt(&mut self, key: &Record, attempt: i64, result: &str) {
         let before = self.journal.iter().rposition(|entry| entry.attempt <= attempt);
         let entry = Model {
             id: 0,

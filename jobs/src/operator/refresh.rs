@@ -46,7 +46,7 @@ pub enum RefreshOutcome {
 #[derive(Debug)]
 pub struct RefreshReport {
     pub result: RefreshOutcome,
-    /// The reservation with the values that could be taken over, if there are any.
+    /// The reservation with the values that could be copied from the booking system, if any.
     pub there: Option<Reservation>,
     /// The exact cause of [`RefreshOutcome::Unanswered`].
     pub fault: Option<Fault>,

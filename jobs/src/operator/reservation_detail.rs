@@ -94,7 +94,8 @@ pub struct ReservationEvent {
     /// `done`, `refused`, `failed`, `pending`, `released` or `erased`; for an operator, what the
     /// audit says.
     pub result: String,
-    /// The quantity, times and note that it asked for or took over, as far as they are stored.
+    /// The quantity, times and note that were requested, or copied from the booking system, as far
+    /// as they are stored.
     #[oai(skip_serializing_if_is_none)]
     pub values: Option<Any<Value>>,
     /// The `reason` of a refusal.

@@ -33,13 +33,14 @@ pub struct DeleteExpiredKeys {
     pub pause: Duration,
     /// A run ends after this long, and the next one goes on.
     pub time_limit: Duration,
-    /// `KEY_RETENTION`. The call log of a deleted key is kept for this long.
+    /// `KEY_RETENTION`. A call log entry is deleted once it is this old and its key is gone, so a
+    /// log usually goes with its key.
     pub retention: Duration,
 }
 
 /// The rows that a run has deleted.
-pub(super) struct CleanupReport {
-    keys: u64,
+pub(crate) struct CleanupReport {
+    pub(crate) keys: u64,
     log_entries: u64,
     references: u64,
     events: u64,
@@ -78,19 +79,10 @@ impl DeleteExpiredKeys {
         }
     }
 
-    /// Deletes keys first, then call log entries of keys that are gone. Returns the number of
-    /// deleted keys.
-    ///
-    /// # Errors
-    /// [`StoreError`]: the next run goes on.
-    pub async fn run_once(&self, stop: &CancellationToken) -> Result<u64, StoreError> {
-        Ok(self.run_with_report(stop).await?.keys)
-    }
-
     /// Runs the later steps also after a failed sweep, logs each failure, and then returns the first
     /// one. The sweep of a huge call log may exceed a `statement_timeout` until the last step has
     /// shortened it.
-    pub(super) async fn run_with_report(
+    pub(crate) async fn run_with_report(
         &self,
         stop: &CancellationToken,
     ) -> Result<CleanupReport, StoreError> {

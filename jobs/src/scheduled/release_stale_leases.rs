@@ -157,16 +157,16 @@ impl ReleaseStaleLeases {
     /// another protocol.
     pub(super) async fn adopt_server_settings(
         &mut self,
-        follower: &ServerSettingsReader,
+        settings_reader: &ServerSettingsReader,
     ) -> Result<(), Box<dyn Error + Send + Sync>> {
-        let followed = follower.read(self.settler.keys().db()).await?;
-        followed.check_protocol()?;
-        let mut settings = config::settle_settings(&followed.booking, &followed.keys);
+        let effective = settings_reader.read(self.settler.keys().db()).await?;
+        effective.check_protocol()?;
+        let mut settings = config::settle_settings(&effective.booking, &effective.keys);
         // Never shorten the in-flight window, because the adapter still uses the timeout that it
         // got at startup.
         let timeout_ms = &mut settings.timing.booking_timeout_ms;
         *timeout_ms = self.settler.settings().timing.booking_timeout_ms.max(*timeout_ms);
-        let retry_for = followed.retry_accepted_for.unwrap_or(self.settler.retry_accepted_for());
+        let retry_for = effective.retry_accepted_for.unwrap_or(self.settler.retry_accepted_for());
         self.settler = self.settler.with_settings(settings, retry_for);
         Ok(())
     }

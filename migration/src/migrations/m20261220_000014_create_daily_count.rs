@@ -1,5 +1,5 @@
-//! The table `daily_count` holds how often things happened on each day. The attempt journal learns
-//! which request made an attempt, and which key an attempt without effect had.
+//! Creates the table `daily_count`, with one row per day and counter. Adds two columns to the call
+//! log: the `Request-Id` of an attempt, and the digest of a key that was unclaimed.
 
 use sea_orm_migration::prelude::*;
 use sea_orm_migration::sea_orm::DatabaseBackend;

@@ -1,6 +1,6 @@
-//! What the release job must not send, and what it must tell a person: requests with a 202 that
-//! were given up, parked keys, and the latest closing of an order. The entities explain the
-//! columns.
+//! Creates the table `broken_promise`, for accepted requests (202) that were given up. Adds
+//! `parked_at_ms` and `obstacle` to the keys, and `last_closed_at_ms` to the closed orders. The
+//! entities explain the columns.
 
 use sea_orm_migration::prelude::*;
 

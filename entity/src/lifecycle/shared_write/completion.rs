@@ -75,6 +75,8 @@ fn concat_columns<T>(
     std::array::from_fn(|_| all.next().expect("a value for each column"))
 }
 
+// Completes keys, and stores the reservations of new bookings. A change or a cancellation that
+// updates its reservation runs `COMPLETE_LEASED` in `lifecycle/finalize.rs`.
 statement!(COMPLETE_BATCH as BatchSql<COLUMNS>, {
     let update = format!(
         "UPDATE idempotency_key SET state = 'completed', lease_until_ms = NULL, \

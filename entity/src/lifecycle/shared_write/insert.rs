@@ -78,7 +78,7 @@ impl ClaimRow {
     }
 }
 
-statement!(INSERT_CREATIONS as BatchSql<10>, conditional_insert_sql(["true"; 2].map(String::from)));
+statement!(INSERT_CREATIONS as BatchSql<10>, insert_creations_sql(["true"; 2].map(String::from)));
 // Inserts a batch that contains at least one order. The other rows have a null order number, which
 // matches no reservation.
 //
@@ -90,12 +90,14 @@ statement!(INSERT_ORDERS as BatchSql<10>, {
     let had_no_key = "(SELECT 1 FROM idempotency_key WHERE digest = new_digest) IS NULL";
     let is_new =
         format!("{} AND {had_no_key}", has_no_reservation_sql("batch.account", "new_order"));
-    conditional_insert_sql(
+    insert_creations_sql(
         stays_open_sql("new_order", "new_digest").map(|is_open| format!("{is_new} AND {is_open}")),
     )
 });
 
-fn conditional_insert_sql([on_postgres, on_sqlite]: [String; 2]) -> BatchSql<10> {
+/// Claims the keys of new bookings. `conditional_insert_sql` in `lifecycle/claim.rs` claims the key
+/// of a change or a cancellation.
+fn insert_creations_sql([on_postgres, on_sqlite]: [String; 2]) -> BatchSql<10> {
     let columns = [
         ("new_digest", ColumnType::Bytes),
         ("account", ColumnType::Text),

@@ -123,8 +123,8 @@ pub(super) fn lock_in_order(which: Expr) -> WithClause {
     chosen_ids_cte(Entity::find().filter(which).order_by_asc(Column::Id).lock_exclusive())
 }
 
-/// The statement that tells the webhooks of its account what has become of a reservation in the
-/// booking system.
+/// Builds the statement that adds one event per webhook of the reservation's account. The trigger
+/// on the keys writes no event if a reservation changes without a key of its own.
 pub(crate) fn insert_for_reservation(
     db: &Database,
     reservation: &Reservation,

@@ -50,7 +50,7 @@ impl OctoBookingSystem {
         };
         let set = context.fields_to_set(details);
         let kept = shown_values(&before, &item.schedule).values_to_send(details, &set);
-        // An item without dates takes no time, whatever its booking shows.
+        // Send no `starts_at` for an item without dates, even if its booking shows one.
         let details = &Details { starts_at: details.starts_at.and(kept.starts_at), ..kept };
 
         let units = before.active_units();

@@ -64,7 +64,7 @@ pub struct Mapping {
     /// The file says `reuses_ids = false`.
     pub(super) has_unique_ids: bool,
     pub(super) headers: HeaderTemplates,
-    /// They follow the rules of each call.
+    /// The common rules, which are tried after a call's own rules.
     pub(super) rules: Vec<Rule>,
     pub(super) reference: Option<ReferenceFormat>,
     pub(super) login: Option<Login>,

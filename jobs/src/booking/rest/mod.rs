@@ -77,9 +77,9 @@ pub(crate) const WINDOW_MARGIN_US: i64 = 86_400_000_000;
 pub struct RestBookingSystem {
     client: Client,
     mapping: Arc<Mapping>,
-    /// Has `secret`.
+    /// The secrets of the mapping, as `{"secret": {NAME: VALUE}}`.
     secrets: Value,
-    /// The same, for expressions.
+    /// `secrets`, as variables for expressions.
     secret_scope: VariableScope,
     session: Option<LoginSession>,
     lookup_failures: id_alone::LookupFailures,

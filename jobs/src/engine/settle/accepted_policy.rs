@@ -78,8 +78,10 @@ impl SendConditions {
     #[must_use]
     pub fn verdict(&self, step: Step, situation: &KeySituation, timing: &Timing) -> SendVerdict {
         let is_unwanted = self.is_closed || self.order_has_reservation;
-        // With lookups, `policy.rs` proposes a call only after a trusted "not found". With
-        // deduplication, an earlier call may still book. The final check finds that booking.
+        // With lookups, `policy.rs` proposes a call only after a lookup has found no booking, so
+        // the key may be released instead. If the system also deduplicates, that lookup may be
+        // inside the in-flight window, and an earlier call may still book. The final check of the
+        // released key finds that booking.
         let is_absent = situation.capabilities.lookup || situation.no_call_in_doubt();
         let is_irreversible = self.is_closed && !self.can_cancel;
         match (step, self.trigger) {

@@ -41,11 +41,11 @@ pub struct SettleSettings {
 
 /// Runs the workers that settle keys. Clones share the database, the adapter and the limiter.
 #[derive(Debug, Clone)]
-pub struct Settler(Arc<SettlerInner>, Arc<SettlerSettings>);
+pub struct Settler(Arc<SettlerInner>, Arc<ExtendedSettings>);
 
 /// [`SettleSettings`] plus newer settings. That struct is public, and cannot gain a field.
 #[derive(Debug)]
-struct SettlerSettings {
+struct ExtendedSettings {
     settle: SettleSettings,
     retry_accepted_for: Duration,
 }
@@ -88,7 +88,7 @@ impl Settler {
             tasks,
             accepted_state: SharedAcceptedState::default(),
         });
-        Self(inner, Arc::new(SettlerSettings { settle: settings, retry_accepted_for }))
+        Self(inner, Arc::new(ExtendedSettings { settle: settings, retry_accepted_for }))
     }
 
     /// Returns a clone with other settings.
@@ -97,7 +97,7 @@ impl Settler {
         settle: SettleSettings,
         retry_accepted_for: Duration,
     ) -> Self {
-        Self(Arc::clone(&self.0), Arc::new(SettlerSettings { settle, retry_accepted_for }))
+        Self(Arc::clone(&self.0), Arc::new(ExtendedSettings { settle, retry_accepted_for }))
     }
 
     /// `RETRY_ACCEPTED_FOR`.

@@ -71,22 +71,13 @@ pub struct ScheduledJob {
 }
 
 impl ScheduledJob {
-    /// `worker` names this process in the table `job_run`.
-    #[must_use]
-    pub fn release(
-        job: ReleaseStaleLeases,
-        db: Database,
-        worker: String,
-        stop: CancellationToken,
-    ) -> Self {
-        Self::release_with_server_settings(job, None, None, db, worker, stop)
-    }
-
-    /// With a `follower`, each run first reads the settings of the server. With an `identity`, it
-    /// then checks that it has the booking system of the latest server.
+    /// Wraps the release job. `worker` names this process in the table `job_run`.
+    ///
+    /// With a `settings_reader`, each run first reads the settings of the server. With an
+    /// `identity`, it then checks that it has the booking system of the latest server.
     pub(crate) fn release_with_server_settings(
         job: ReleaseStaleLeases,
-        follower: Option<Arc<ServerSettingsReader>>,
+        settings_reader: Option<Arc<ServerSettingsReader>>,
         identity: Option<Arc<IdentityCheck>>,
         db: Database,
         worker: String,
@@ -96,11 +87,11 @@ impl ScheduledJob {
         let hangs_after = job.max_run_time() + DATABASE_GRACE_PERIOD;
         let run: JobFunction = Arc::new(move |stop| {
             let mut job = job.clone();
-            let follower = follower.clone();
+            let settings_reader = settings_reader.clone();
             let identity = identity.clone();
             Box::pin(async move {
-                if let Some(follower) = follower {
-                    job.adopt_server_settings(&follower).await?;
+                if let Some(settings_reader) = settings_reader {
+                    job.adopt_server_settings(&settings_reader).await?;
                 }
                 if let Some(identity) = identity {
                     job.check_booking_system(&identity).await?;
