@@ -2,9 +2,10 @@
 //! stores hundreds.
 //!
 //! If the channel is full or the database is unavailable, entries are dropped and the work goes on.
-//! Recovery never depends on the call log.
+//! Each cause is logged as a warning once per minute. Recovery never depends on the call log.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use entity::database::Database;
@@ -13,6 +14,7 @@ use entity::tables::attempt_journal::{self, BATCH, Entry, SHOWN_PENDING, UNCONFI
 use entity::tables::call_log_words::{EntryKind, NoEffectCause};
 use entity::tables::reservation::Details;
 use tokio::sync::mpsc;
+use tokio::sync::mpsc::error::TrySendError;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use uuid::Uuid;
@@ -22,6 +24,7 @@ use super::outcome::Outcome;
 use crate::booking::Unknown;
 use crate::booking::adapter::{Fault, FaultClass, Lookup, WriteReply};
 use crate::process::boot_clock::BootInstant;
+use crate::process::log_limiter::LogLimiter;
 use crate::process::telemetry::REQUEST_ID;
 
 // Programs written for earlier releases use this name.
@@ -29,7 +32,7 @@ pub use self::CallLog as Journal;
 
 /// At most this many entries wait to be written.
 const CAPACITY: usize = 10_000;
-/// Entries are collected for this long.
+/// Entries are collected for this long, unless the writer is behind.
 const BATCH_DELAY: Duration = Duration::from_millis(250);
 
 /// Accepts entries. Clones write to the same call log.
@@ -39,6 +42,7 @@ pub struct CallLog {
     counts: DailyCounts,
     closing: CancellationToken,
     writer: TaskTracker,
+    warnings: Arc<LogLimiter>,
 }
 
 impl CallLog {
@@ -50,9 +54,10 @@ impl CallLog {
         let writer = TaskTracker::new();
         let counts = DailyCounts::default();
         writer.spawn(counts.clone().run_flush_loop(db.clone(), closing.clone()));
-        writer.spawn(run_flush_loop(db, worker, waiting, closing.clone()));
+        let pause = || tokio::time::sleep(BATCH_DELAY);
+        writer.spawn(run_flush_loop(db, worker, waiting, closing.clone(), pause));
         writer.close();
-        Self { entries, counts, closing, writer }
+        Self { entries, counts, closing, writer, warnings: Arc::default() }
     }
 
     /// Writes the waiting entries and numbers, and ends the writers.
@@ -92,27 +97,47 @@ impl CallLog {
     }
 
     pub(crate) fn log(&self, entry: Entry) {
-        if self.entries.try_send((BootInstant::now(), entry)).is_err() {
-            tracing::debug!("the journal is full or closed; an entry is lost");
+        let now = BootInstant::now();
+        match self.entries.try_send((now, entry)) {
+            Ok(()) => {}
+            Err(TrySendError::Full(_)) => {
+                if let Some(left_out) = self.warnings.pass("full", now) {
+                    tracing::warn!(
+                        left_out,
+                        "the call log loses entries, because the database stores them too slowly; \
+                         no booking depends on them"
+                    );
+                }
+            }
+            // The process is ending, and has left this worker's key to its lease.
+            Err(TrySendError::Closed(_)) => {
+                tracing::debug!("the call log is closed; an entry is lost");
+            }
         }
     }
 }
 
-async fn run_flush_loop(
+/// Collects entries during a `pause`, and writes them. After a full batch it does not pause, which
+/// would limit the entries per second. After a failed write it does, or a short outage would drop
+/// all entries that wait.
+async fn run_flush_loop<F: Future<Output = ()>>(
     db: Database,
     worker: String,
     mut waiting: mpsc::Receiver<(BootInstant, Entry)>,
     closing: CancellationToken,
+    pause: impl Fn() -> F,
 ) {
+    let warnings = <LogLimiter>::default();
     let mut collected = Vec::with_capacity(BATCH);
+    let mut wrote_full_batch = false;
     loop {
         tokio::select! {
             biased;
             () = closing.cancelled() => waiting.close(),
-            _ = waiting.recv_many(&mut collected, BATCH) => tokio::select! {
-                () = closing.cancelled() => {}
-                () = tokio::time::sleep(BATCH_DELAY) => {}
-            },
+            _ = waiting.recv_many(&mut collected, BATCH) => {}
+        }
+        if !wrote_full_batch {
+            closing.run_until_cancelled(pause()).await;
         }
         while collected.len() < BATCH
             && let Ok(entry) = waiting.try_recv()
@@ -122,13 +147,18 @@ async fn run_flush_loop(
         if collected.is_empty() && closing.is_cancelled() {
             return;
         }
+        let is_full = collected.len() == BATCH;
         let entries = collected
             .drain(..)
             .map(|(ended, entry)| Entry { ended_ms_ago: ended.elapsed_ms(), ..entry })
             .collect();
         let entries = merge_single_calls(entries);
-        if let Err(error) = attempt_journal::write(&db, &worker, &entries).await {
-            tracing::warn!(%error, lost = entries.len(), "cannot write the journal");
+        let written = attempt_journal::write(&db, &worker, &entries).await;
+        wrote_full_batch = is_full && written.is_ok();
+        if let Err(error) = written
+            && let Some(left_out) = warnings.pass("failed", BootInstant::now())
+        {
+            tracing::warn!(%error, lost = entries.len(), left_out, "cannot write the journal");
         }
     }
 }
@@ -240,11 +270,22 @@ pub(super) fn entry_for_lookup(result: &Lookup) -> CallEntry {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use std::cell::Cell;
 
-    #[test]
-    fn a_booking_that_succeeds_immediately_leaves_one_entry() {
-        let entry = |reference: &str, attempt, what, result: &str, status| Entry {
+    use entity::database::DatabaseSettings;
+    use tempfile::{NamedTempFile, TempDir};
+
+    use super::*;
+    use crate::process::boot_clock::skip_for_test;
+
+    fn entry(
+        reference: &str,
+        attempt: i64,
+        what: &'static str,
+        result: &str,
+        status: Option<u16>,
+    ) -> Entry {
+        Entry {
             reference: reference.into(),
             attempt,
             what,
@@ -254,7 +295,63 @@ mod tests {
             ended_ms_ago: 0,
             request_id: None,
             unclaimed: None,
+        }
+    }
+
+    async fn database_without_tables(folder: &TempDir) -> Database {
+        let url = format!("sqlite://{}?mode=rwc", folder.path().join("test.db").display());
+        let settings = DatabaseSettings { url, pool: 2, acquire_timeout: Duration::from_secs(60) };
+        Database::connect(&settings).await.unwrap()
+    }
+
+    /// The entries are those of plain bookings, so each full batch shrinks to half as many rows.
+    async fn pauses_for_three_full_batches(db: &Database) -> usize {
+        let (entries, waiting) = mpsc::channel(3 * BATCH);
+        let booking = [("book", DONE), ("attempt", Outcome::COMPLETED)];
+        for (what, result) in booking.into_iter().cycle().take(3 * BATCH) {
+            entries.try_send((BootInstant::now(), entry("r", 1, what, result, None))).unwrap();
+        }
+        let (closing, pauses) = (CancellationToken::new(), Cell::new(0));
+        let pause = || async { pauses.set(pauses.get() + 1) };
+        let writer = run_flush_loop(db.clone(), "test".into(), waiting, closing.clone(), pause);
+        let close_when_empty = async {
+            drop(entries.reserve_many(3 * BATCH).await);
+            closing.cancel();
         };
+        tokio::join!(writer, close_when_empty);
+        pauses.get()
+    }
+
+    #[tokio::test]
+    async fn the_writer_pauses_after_a_full_batch_only_if_it_failed() {
+        let folder = TempDir::new().unwrap();
+        let db = database_without_tables(&folder).await;
+        assert_eq!(pauses_for_three_full_batches(&db).await, 3);
+        db.migrate().await.unwrap();
+        assert_eq!(pauses_for_three_full_batches(&db).await, 1);
+        let rows = attempt_journal::of_reference(&db, "r", 10_000).await.unwrap();
+        assert_eq!(rows.len(), 3 * BATCH / 2);
+    }
+
+    #[tokio::test]
+    async fn lost_entries_cause_one_warning_per_minute() {
+        let (folder, output) = (TempDir::new().unwrap(), NamedTempFile::new().unwrap());
+        let call_log = CallLog::start(database_without_tables(&folder).await, "test".into());
+        let log_one = || call_log.log(entry("r", 1, "book", DONE, None));
+        let logger = tracing_subscriber::fmt().json().with_writer(output.reopen().unwrap());
+        // The writer shares this thread, so it takes no entry meanwhile.
+        tracing::subscriber::with_default(logger.finish(), || {
+            (0..CAPACITY + 8).for_each(|_| log_one());
+            skip_for_test(Duration::from_secs(60));
+            log_one();
+        });
+        let lines = std::fs::read_to_string(output.path()).unwrap();
+        assert_eq!(lines.matches("WARN").count(), 2, "{lines}");
+        assert!(lines.contains(r#""left_out":7"#), "{lines}");
+    }
+
+    #[test]
+    fn a_booking_that_succeeds_immediately_leaves_one_entry() {
         let entries = vec![
             entry("plain", 1, "book", DONE, Some(201)),
             entry("repeated", 1, "book", "unknown: timeout", None),
