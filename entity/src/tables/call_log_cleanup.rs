@@ -131,7 +131,7 @@ impl<'a> OrphanSweep<'a> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let from_ms = self.from_ms.load(Ordering::Relaxed);
         let values = vec![from_ms.into(), self.retention_ms.into(), limit.into()];
-        let rows = self.db.in_index_order().read(&ORPHANS, values).await?;
+        let rows = self.db.in_index_order_unprepared().read(&ORPHANS, values).await?;
         if let Some(last) = rows.last() {
             self.from_ms.store(last.try_get("", "at_ms")?, Ordering::Relaxed);
         }

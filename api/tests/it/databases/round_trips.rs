@@ -1,5 +1,6 @@
 //! Bulk work makes few round trips. On loopback they cost nothing, so the tests count them.
 
+use crate::common::aged::KeyKind;
 use crate::common::distant::DistantDatabase;
 use crate::common::lists::ListShape;
 use crate::support::prelude::*;
@@ -8,6 +9,7 @@ use crate::support::receiver::{Receiver, ReceiverAction};
 tests!(postgres [
     a_batch_of_events_takes_four_round_trips,
     a_list_is_compared_in_batches,
+    the_cleanup_takes_one_round_trip_per_statement,
 ]);
 
 /// Returns the output of a command, and its round trips.
@@ -53,4 +55,24 @@ async fn a_list_is_compared_in_batches(case: &Case) {
         round_trips.push(count);
     }
     assert!(round_trips[1] < round_trips[0] + 20, "{round_trips:?}");
+}
+
+/// A batch has 100 keys, or 1,000 call log entries. Entries are first read and then deleted.
+async fn the_cleanup_takes_one_round_trip_per_statement(case: &Case) {
+    const BATCHES: usize = 20;
+    let upstream = case.upstream().await;
+    case.api(&upstream).start().await.kill_9();
+    let cleanup = || count(case, &upstream, "--once --job cleanup");
+    let (_, idle) = cleanup().await;
+
+    case.database.add_keys(0..BATCHES * 100, KeyKind::Expired).await;
+    let (output, round_trips) = cleanup().await;
+    assert!(output.contains("2000 deleted"), "{output}");
+    // A transaction around a statement would add two round trips per batch.
+    assert!(round_trips < idle + 2 * BATCHES as u64, "{round_trips}, and {idle} when idle");
+
+    case.database.add_calls(0..BATCHES * 1000, 1, 0).await;
+    let (output, round_trips) = cleanup().await;
+    assert!(output.contains("call log entries (20000)"), "{output}");
+    assert!(round_trips < idle + 3 * BATCHES as u64, "{round_trips}, and {idle} when idle");
 }
