@@ -31,7 +31,7 @@ pub struct DeleteExpiredKeys {
     pub batch: u64,
     /// Shortest pause between two batches, for other users of the database.
     pub pause: Duration,
-    /// A run ends after this long, and the next one goes on.
+    /// After this long, each remaining step gets one batch, and the next run goes on.
     pub time_limit: Duration,
     /// `KEY_RETENTION`. A call log entry is deleted once it is this old and its key is gone, so a
     /// log usually goes with its key.
@@ -79,8 +79,11 @@ impl DeleteExpiredKeys {
         }
     }
 
-    /// Runs the later steps also after a failed sweep, logs each failure, and then returns the first
-    /// one. The sweep of a huge call log may exceed a `statement_timeout` until the last step has
+    /// The keys get two thirds of the time first, and at the end what the other steps have left.
+    /// So a backlog of keys cannot keep a closed order with a booking from being reported.
+    ///
+    /// Runs the later steps also after a failed sweep, logs each failure, and then returns one of
+    /// them. The sweep of a huge call log may exceed a `statement_timeout` until a later step has
     /// shortened it.
     pub(crate) async fn run_with_report(
         &self,
@@ -97,7 +100,10 @@ impl DeleteExpiredKeys {
         let rows = self.batch * 10;
         broken_promise::delete_resolved(db).await?;
         self.keys.delete_obsolete_waiting_rows().await?;
-        let keys = pace.in_batches(self.batch, || self.keys.expire(self.batch)).await?;
+        let expire = || self.keys.expire(self.batch);
+        let time_for_keys = self.time_limit / 3 * 2;
+        let mut keys = pace.in_batches_until(time_for_keys, self.batch, expire).await?;
+        let may_have_more_keys = pace.began.elapsed() >= time_for_keys;
         let orphans = OrphanSweep::new(db, retention_ms);
         let orphaned = pace
             .in_batches(rows, || orphans.delete_next(rows))
@@ -119,11 +125,15 @@ impl DeleteExpiredKeys {
             .in_batches(self.batch, || standing_booking::review_closed_orders(db, self.batch))
             .await
             .inspect_err(log_failure("review closed orders"));
-        // This comes last, because the logs that an earlier release has left may take several runs.
+        // This follows the sweeps, because the logs that an earlier release has left may take
+        // several runs.
         let surplus = self
             .shorten_call_logs(rows, &pace)
             .await
             .inspect_err(log_failure("shorten long call logs"));
+        if may_have_more_keys && pace.has_time() {
+            keys += pace.in_batches(self.batch, expire).await?;
+        }
         let (orphaned, references, events, notes) = (orphaned?, references?, events?, notes?);
         reviewed?;
         Ok(CleanupReport { keys, log_entries: orphaned + surplus?, references, events, notes })
@@ -168,18 +178,29 @@ impl Pace<'_> {
         !self.stop.is_cancelled() && self.began.elapsed() < self.time_limit
     }
 
-    /// Deletes batches until one has fewer than `full` rows, or the time is up. Waiting for an
-    /// empty batch would never end on a busy service, where rows expire during every pause.
-    ///
-    /// The time of a failed batch does not count. A long `statement_timeout` would otherwise use up
-    /// every run before its later steps.
+    /// Like [`Self::in_batches_until`], with all the time that the run has left.
     async fn in_batches<E, F: Future<Output = Result<u64, E>>>(
         &mut self,
         full: u64,
         delete: impl Fn() -> F,
     ) -> Result<u64, E> {
+        self.in_batches_until(self.time_limit, full, delete).await
+    }
+
+    /// Deletes batches until one has fewer than `full` rows, or the run has lasted for `limit`.
+    /// Waiting for an empty batch would never end on a busy service, where rows expire during every
+    /// pause. The first batch runs however late it is, unless the process is stopping.
+    ///
+    /// The time of a failed batch does not count. A long `statement_timeout` would otherwise use up
+    /// every run before its later steps.
+    async fn in_batches_until<E, F: Future<Output = Result<u64, E>>>(
+        &mut self,
+        limit: Duration,
+        full: u64,
+        delete: impl Fn() -> F,
+    ) -> Result<u64, E> {
         let mut all = 0;
-        while self.has_time() {
+        while !self.stop.is_cancelled() {
             let (batch_began, used_before) = (Instant::now(), self.began.elapsed());
             let deleted = delete().await.inspect_err(|_| {
                 let wasted = self.began.elapsed() - used_before;
@@ -190,6 +211,9 @@ impl Pace<'_> {
                 break;
             }
             pause_after_batch(batch_began, self.pause, self.stop).await;
+            if self.began.elapsed() >= limit {
+                break;
+            }
         }
         Ok(all)
     }
@@ -220,7 +244,8 @@ mod tests {
             result
         };
         assert_eq!(pace.in_batches(10, || after_a_minute(Err(()))).await, Err(()));
+        assert!(pace.has_time());
         assert_eq!(pace.in_batches(10, || after_a_minute(Ok(3))).await, Ok(3));
-        assert_eq!(pace.in_batches(10, || after_a_minute(Ok(3))).await, Ok(0));
+        assert!(!pace.has_time());
     }
 }
