@@ -15,6 +15,7 @@ SHORT_CHAOS := CHAOS_SECONDS=10 CHAOS_SEED=1 CHAOS_FAULTS= CHAOS_MAX_FAULTS= car
 COMPUTING := runs:: gate::simulation::
 
 SHORT_REQUESTS := cargo bench --profile dev -p api --bench requests -- --check --mapped
+SHORT_SUSTAINED := cargo bench --profile dev -p api --bench requests -- --check --sustained
 SHORT_DESK := cargo bench --profile dev -p api --bench requests -- --check --desk --reservations
 SHORT_MOVE := cargo bench --profile dev -p api --bench requests -- --check --move --reservations --database sqlite
 SHORT_SPIKE := cargo bench --profile dev -p api --bench requests -- --check --rush --side-by-side
@@ -114,7 +115,7 @@ sql: ## regenerate entity/tests/sql: the schema and the final text of the statem
 	UPDATE_EXPECT=1 .ci/test -q --lib --test it -- sql_snapshots the_stored_schema
 
 # In /var/tmp, because /tmp is memory on some systems: a commit there would cost nothing. The cases of a traffic spike have many pools side by side.
-bench: ## measure requests, on SQLite and on PostgreSQL (BENCH="--workload fresh --connections 16", BENCH=--rush, BENCH=--help, FSYNC=off)
+bench: ## measure requests, on SQLite and on PostgreSQL (BENCH="--workload fresh --connections 16", BENCH=--sustained, BENCH=--rush, BENCH=--help, FSYNC=off)
 	$(if $(filter --desk --move,$(BENCH)),cargo build --release -p jobs --bin reservation-ctl)
 	TMPDIR=$${TMPDIR:-/var/tmp} POSTGRES_FSYNC=$(or $(FSYNC),on) POSTGRES_OPTIONS="-c max_connections=600 $(POSTGRES_OPTIONS)" \
 		.ci/with-postgres cargo bench -p api --bench requests -- $(BENCH)
@@ -126,7 +127,7 @@ backlog: ## clear stale leases, expired keys and a burst after a quiet week, com
 # The times mean nothing: it shows that the benchmarks still run, and that each request gets the status it should. Instructions do mean something.
 bench-short: build ## run both benchmarks for seconds and unoptimised, and count the instructions of a replay (part of CI)
 	.ci/needs "valgrind --version" valgrind
-	.ci/with-postgres bash -c '$(SHORT_REQUESTS) && $(SHORT_DESK) && $(SHORT_MOVE) && $(SHORT_SPIKE) && $(SHORT_BACKLOG) && $(SHORT_INSTRUCTIONS)'
+	.ci/with-postgres bash -c '$(SHORT_REQUESTS) && $(SHORT_SUSTAINED) && $(SHORT_DESK) && $(SHORT_MOVE) && $(SHORT_SPIKE) && $(SHORT_BACKLOG) && $(SHORT_INSTRUCTIONS)'
 
 chaos: build ## break everything at random and compare (SECONDS=60 MAX_FAULTS=1000 SEED=7 DB=sqlite FAULTS=kill,pause PROGRAMS=../old/target/debug)
 	CHAOS_SECONDS=$(or $(SECONDS),$(if $(MAX_FAULTS),600,60)) CHAOS_MAX_FAULTS=$(MAX_FAULTS) CHAOS_SEED=$(SEED) CHAOS_FAULTS=$(FAULTS) \

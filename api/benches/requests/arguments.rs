@@ -1,5 +1,6 @@
 //! Options of the benchmark.
 
+use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -95,6 +96,24 @@ pub struct Arguments {
         default_missing_value = "2000"
     )]
     pub waiting: Option<usize>,
+    /// Measure instead whether a rate of new bookings holds for this long while all jobs run
+    /// [default: 300]
+    #[arg(
+        long,
+        value_name = "SECONDS",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "300",
+        value_parser = seconds,
+        conflicts_with_all = [
+            "workload", "connections", "rounds", "seconds", "warm_up", "desk", "database_move",
+            "traces", "mapped", "waiting", "rush", "instructions"
+        ]
+    )]
+    pub sustained: Option<Duration>,
+    /// Bookings per second that --sustained offers; without it, the callers book at full speed
+    #[arg(long, value_name = "N", requires = "sustained")]
+    pub rate: Option<NonZeroU32>,
     /// Measure instead a rush on a booking system with limits: all cases, or those named
     #[arg(
         long,

@@ -93,21 +93,22 @@ impl Load {
         let (server_cpu, load_cpu) = cpu.await?;
         latencies.sort_unstable();
         let count = latencies.len() as f64;
-        let at = |share: f64| {
-            latencies
-                .get((count * share) as usize)
-                .map_or(f64::NAN, |latency| latency.as_secs_f64() * 1e3)
-        };
         let cores = std::thread::available_parallelism()?.get() as f64;
         Ok(LoadResult {
             per_second: count / self.length.as_secs_f64(),
-            p50_ms: at(0.5),
-            p99_ms: at(0.99),
+            p50_ms: percentile_ms(&latencies, 0.5),
+            p99_ms: percentile_ms(&latencies, 0.99),
             cpu_us: server_cpu * 1e6 / count,
             peak_mib: process.peak_mib(),
             load_share: load_cpu / self.length.as_secs_f64() / cores,
         })
     }
+}
+
+/// The latency that this share of the requests stayed below, or NaN without requests.
+pub fn percentile_ms(sorted: &[Duration], share: f64) -> f64 {
+    let latency = sorted.get((sorted.len() as f64 * share) as usize);
+    latency.map_or(f64::NAN, |latency| latency.as_secs_f64() * 1e3)
 }
 
 /// Latencies of the requests of one caller that were answered in time.

@@ -30,6 +30,7 @@ mod process;
 mod rounds;
 mod server;
 mod sqlite;
+mod sustained;
 mod table;
 mod traffic_spike;
 mod waiting;
@@ -82,6 +83,8 @@ fn run(arguments: &Arguments) -> BenchResult<()> {
         let servers = Servers::prepare(arguments).await?;
         let outcome = if let Some(callers) = arguments.waiting {
             unless_stopped(waiting::run(callers, &servers)).await
+        } else if let Some(length) = arguments.sustained {
+            unless_stopped(sustained::run(arguments, length, &servers)).await
         } else if arguments.desk {
             // The rates first: the scans of an earlier build may outlast its process.
             let compares = arguments.server.len() > 1;

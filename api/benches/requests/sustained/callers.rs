@@ -1,0 +1,68 @@
+//! Callers that book at the offered rate.
+
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use tokio::task::JoinSet;
+
+use super::Plan;
+use crate::BenchResult;
+use crate::connection::Connection;
+use crate::workload::{ExpectedResponse, new_key};
+
+pub const CALLERS: u32 = 16;
+
+pub struct Callers {
+    tasks: JoinSet<BenchResult<()>>,
+    latencies: Arc<Mutex<Vec<Duration>>>,
+}
+
+impl Callers {
+    /// A latency counts from the time when its request was due. Otherwise a stall would delay the
+    /// next requests, and hide how long they have waited.
+    pub fn start(port: u16, plan: &Plan, began: Instant) -> Self {
+        let mut callers = Self { tasks: JoinSet::new(), latencies: Arc::default() };
+        let (rate, end) = (plan.rate, began + plan.length);
+        for first in 0..u64::from(CALLERS) {
+            let latencies = Arc::clone(&callers.latencies);
+            callers.tasks.spawn(async move {
+                let mut connection = Connection::open(port).await?;
+                for number in (first..).step_by(CALLERS as usize) {
+                    let now = Instant::now();
+                    let due =
+                        rate.map_or(now, |rate| began + Duration::from_secs(number) / rate.get());
+                    if due.max(now) >= end {
+                        break;
+                    }
+                    if due > now {
+                        tokio::time::sleep_until(due.into()).await;
+                    }
+                    connection.exchange(new_key(), ExpectedResponse::Created).await?;
+                    latencies.lock().unwrap().push(due.elapsed());
+                }
+                Ok(())
+            });
+        }
+        callers
+    }
+
+    /// Fails if a caller has got a wrong response.
+    pub fn check(&mut self) -> BenchResult<()> {
+        while let Some(ended) = self.tasks.try_join_next() {
+            ended??;
+        }
+        Ok(())
+    }
+
+    pub async fn finish(&mut self) -> BenchResult<()> {
+        while let Some(ended) = self.tasks.join_next().await {
+            ended??;
+        }
+        Ok(())
+    }
+
+    /// Returns one latency per booking since the last call.
+    pub fn take_latencies(&self) -> Vec<Duration> {
+        std::mem::take(&mut self.latencies.lock().unwrap())
+    }
+}

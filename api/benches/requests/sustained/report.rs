@@ -1,0 +1,98 @@
+//! Prints a row after each cleanup, and decides whether the rate held.
+
+use std::time::Duration;
+
+use jobs::process::boot_clock::millis;
+use jobs::scheduled::delete_expired_keys::TIME_LIMIT;
+
+use super::Plan;
+use super::observer::{CallLogs, Cleanup};
+use crate::load::percentile_ms;
+
+pub const HEAD: &str = "| after, s | cleanup took, s | bookings/s | p99 ms | peak memory of api, \
+     MiB | bookings with lost log entries | expired keys that wait | old log entries that wait \
+     |\n|---:|---:|---:|---:|---:|---:|---:|---:|";
+
+/// The callers must make this share of the offered bookings.
+const REQUIRED_SHARE: f64 = 0.99;
+
+#[derive(Default)]
+pub struct Summary {
+    pub cleanups: Vec<Cleanup>,
+    pub logs: CallLogs,
+    pub latencies: Vec<Duration>,
+    pub peak_mib: f64,
+}
+
+impl Summary {
+    /// Adds and prints a cleanup, with the bookings of the time `length` since the one before.
+    pub fn add_row(
+        &mut self,
+        cleanup: Cleanup,
+        mut latencies: Vec<Duration>,
+        length: Duration,
+        peak_mib: f64,
+    ) {
+        println!(
+            "| {} | {:.1} | {:.0} | {:.1} | {peak_mib:.0} | {} | {} | {} |",
+            cleanup.ended_ms / 1000,
+            (cleanup.ended_ms - cleanup.due_ms) as f64 / 1e3,
+            latencies.len() as f64 / length.as_secs_f64(),
+            p99_ms(&mut latencies),
+            self.logs.incomplete,
+            cleanup.waiting_keys,
+            cleanup.waiting_entries,
+        );
+        self.cleanups.push(cleanup);
+        self.latencies.extend(latencies);
+    }
+
+    pub fn print(&mut self, plan: &Plan) {
+        let bookings = self.latencies.len();
+        let per_second = bookings as f64 / plan.length.as_secs_f64();
+        println!(
+            "\n{bookings} bookings, {per_second:.0} per second, p99 {:.1} ms, peak memory {:.0} \
+             MiB, {} with lost log entries",
+            p99_ms(&mut self.latencies),
+            self.peak_mib,
+            self.logs.incomplete
+        );
+        println!("{}", self.verdict(plan, per_second));
+    }
+
+    fn verdict(&self, plan: &Plan, per_second: f64) -> String {
+        // A run ends before its time limit only if it has run out of expired rows.
+        let has_caught_up = self.cleanups.iter().any(|cleanup| {
+            had_full_load(cleanup, plan) && cleanup.ended_ms - cleanup.due_ms < millis(TIME_LIMIT)
+        });
+        let long_enough = plan.retention + plan.period * 3;
+        let offered = plan.rate.map_or(0.0, |rate| rate.get().into());
+        let faults = [
+            (per_second < offered * REQUIRED_SHARE, "the bookings fell behind the offered rate"),
+            (self.logs.incomplete > 0, "the call log lost entries"),
+            (!has_caught_up && plan.length >= long_enough, "the cleanup did not catch up"),
+        ];
+        let faults: Vec<_> = faults.iter().filter_map(|(is, text)| is.then_some(*text)).collect();
+        if !faults.is_empty() {
+            format!("The rate did NOT hold: {}. Try a lower --rate.", faults.join(", and "))
+        } else if !has_caught_up {
+            format!("No verdict: the cleanup needs a run of at least {long_enough:?}.")
+        } else if self.logs.checked != self.latencies.len() as i64 {
+            format!("No verdict: the logs of only {} bookings were checked.", self.logs.checked)
+        } else {
+            format!("The rate held: {per_second:.0} bookings per second.")
+        }
+    }
+}
+
+/// Whether this is one of the last three runs, and keys had expired for a whole period before it.
+/// An earlier run has less to delete, so it proves nothing.
+fn had_full_load(cleanup: &Cleanup, plan: &Plan) -> bool {
+    let last_three = plan.length.saturating_sub(plan.period * 3);
+    cleanup.due_ms >= millis(last_three.max(plan.retention + plan.period))
+}
+
+fn p99_ms(latencies: &mut [Duration]) -> f64 {
+    latencies.sort_unstable();
+    percentile_ms(latencies, 0.99)
+}
