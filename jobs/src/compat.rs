@@ -8,7 +8,7 @@ use entity::database::{Database, StoreError};
 use entity::key::{KeyState, Record};
 use entity::lifecycle::{Keys, LeasedKey};
 use entity::tables::operator_action::OperatorAction;
-use entity::tables::reservation::Reservation;
+use entity::tables::reservation::{self, Details, Reservation};
 use entity::timestamp::Timestamp;
 use reqwest::Url;
 use tokio_util::sync::CancellationToken;
@@ -29,6 +29,7 @@ use crate::gate::{
     CallKind, CallResult, Concurrency, ConcurrencyLimiter, Lane, LimiterSettings, LoadSignal,
     Priority, QueuePlace, Slot, Ticket,
 };
+use crate::operator::adoption::{Adopter, Adoption, AdoptionError, Source};
 use crate::operator::booking_list::{
     BookingList, Export, ExportError, ExportFormat, ReferenceForms, examine_with,
 };
@@ -269,6 +270,44 @@ impl Settler {
 }
 
 impl Operator {
+    /// Does what `keys adopt` does, or without an `action` only its checks. `booked_as` is the
+    /// reference in the booking system, if that is not the reservation's id.
+    ///
+    /// # Errors
+    /// Nothing was stored, unless the database failed.
+    pub async fn adopt(
+        &self,
+        ListedBooking { reference: id, booking_id }: ListedBooking,
+        booked_as: Option<&str>,
+        account: String,
+        client_reference: Option<String>,
+        given: Option<Details>,
+        action: Option<&OperatorAction>,
+    ) -> Result<Details, OperatorError> {
+        let source = Source::Operator { booking_id, booked_as: booked_as.map(str::to_owned) };
+        let adoption =
+            Adoption { id, order_number: client_reference, values: given.into(), source };
+        let adopter = Adopter::prepare(self, &account, &[&adoption]).await?;
+        let error = match adopter.adopt(&adoption, action).await {
+            Ok(adopted) => return Ok(adopted.reservation.details),
+            Err(error) => error,
+        };
+        let is_stored = reservation::find_any(self.keys.db(), &adoption.id).await?.is_some();
+        Err(match error {
+            _ if is_stored => OperatorError::Exists,
+            AdoptionError::Operator(error) => error,
+            AdoptionError::Taken { .. } => OperatorError::Taken,
+            AdoptionError::OtherValues(_) => OperatorError::DescribedOtherwise,
+            AdoptionError::NoBooking => {
+                OperatorError::NoSuchBooking("it has none that is confirmed".into())
+            }
+            AdoptionError::NoAnswer(why) => {
+                OperatorError::NoSuchBooking(format!("it gave no clear answer ({why})"))
+            }
+            error => OperatorError::NoSuchBooking(error.to_string()),
+        })
+    }
+
     /// Like [`Operator::evidence_of`], for a list of which every row could be read.
     ///
     /// # Errors

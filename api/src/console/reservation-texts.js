@@ -192,6 +192,7 @@ export const WORDS = {
     operator_followed: ["Taken over from the booking system", "予約システムの内容を取り込みました"],
     operator_erased: ["Personal data was erased", "個人データを消去しました"],
     operator_adopted: ["Adopted from the booking system", "予約システムから引き継ぎました"],
+    "operator_order number added": ["The order number was added", "注文番号を追加しました"],
     operatorSaid: ["An operator recorded: {said}", "担当者の記録: {said}"],
     historyNote: [
         "Refused changes and earlier notes are shown for {time}.",

@@ -139,10 +139,15 @@ fn is_difference_explained(
     // step, unless the caller itself sent the name "(erased)".
     let has_other_changes = unnoted > i64::from(is_erased && sent["reserved_by"] != ERASED_NAME);
     let name = field.split('/').nth(1).unwrap_or_default();
-    // An adopted reservation may lack these fields, because the operator did not know them.
+    // An adopted reservation may lack what the operator did not know, such as the end of an OCTO
+    // booking. It may also have a time that the booking system chose, and its note may be
+    // shortened or changed.
+    let details = &found.details;
     let is_unknown = match name {
         "contact" | "metadata" => found.extras.is_empty(),
-        "note" => found.details.note.is_none(),
+        "note" => true,
+        "starts_at" | "ends_at" if sent[name].is_null() => true,
+        "ends_at" => details.starts_at.is_some() && details.ends_at.is_none(),
         _ => false,
     };
     history.has_changed(name)

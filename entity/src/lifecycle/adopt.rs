@@ -3,11 +3,14 @@
 
 use super::Keys;
 use super::finalize::{KeyToFinalize, insert_reservation};
+use super::refresh::{commit_if, update_unless_changed};
 use crate::database::StoreError;
+use crate::database::sql::{Sql, statement};
 use crate::key::{KeyState, Record, StoredResponse};
 use crate::tables::booking_reference;
 use crate::tables::operator_action::{AuditSubject, OperatorAction};
 use crate::tables::reservation::Reservation;
+use crate::tables::reservation_versions::KEEP_VERSION;
 
 /// The released or parked key of an adopted booking, and the response that completes it.
 #[doc(hidden)]
@@ -16,6 +19,22 @@ pub struct ReleasedKey<'a> {
     pub response: &'a StoredResponse,
     pub retention_ms: i64,
 }
+
+/// The values that an adopted booking has got since its request, and their audit entry.
+#[doc(hidden)]
+pub struct FollowedChange<'a> {
+    pub there: &'a Reservation,
+    pub action: OperatorAction,
+}
+
+// The new version counts as a recorded change of no field. Otherwise `ensure` would assume that any
+// field may have changed, and stop comparing them. Like an erasure, this keeps `updated_at_ms`.
+statement!(
+    ADD_ORDER_NUMBER = "add order number",
+    "UPDATE reservation SET client_reference = $3, version = version + 1, \
+     noted_changes = coalesce(noted_changes, 0) + 1, {KEEP_VERSION} \
+     WHERE id{{by_bytes}} = $1 AND version = $2"
+);
 
 impl Keys {
     /// Stores the reservation and the audit entry in one commit. Returns false if the reservation
@@ -30,18 +49,19 @@ impl Keys {
         booked_as: Option<&str>,
         action: &OperatorAction,
     ) -> Result<bool, StoreError> {
-        self.adopt_with_key(new, booked_as, None, action).await
+        self.adopt_with_key(new, booked_as, None, None, action).await
     }
 
-    /// Like [`Keys::adopt`], but also completes the key in the same commit. A key that stayed
-    /// released would let its caller book again. Also returns false if the key has changed since it
-    /// was read.
+    /// Like [`Keys::adopt`], but the same commit also completes the key and stores the `change`. A
+    /// key that stayed released would let its caller book again. Also returns false if the key has
+    /// changed since it was read.
     #[doc(hidden)]
     pub async fn adopt_with_key(
         &self,
         new: &Reservation,
         booked_as: Option<&str>,
         key: Option<ReleasedKey<'_>>,
+        change: Option<FollowedChange<'_>>,
         action: &OperatorAction,
     ) -> Result<bool, StoreError> {
         let tx = self.db.begin().await?;
@@ -64,7 +84,26 @@ impl Keys {
         action
             .write(&tx, AuditSubject { reference: &new.id, account: &new.account, attempt: 0 })
             .await?;
-        tx.commit().await?;
-        Ok(true)
+        if let Some(FollowedChange { there, action }) = change {
+            is_stored = self.follow_change(&tx, new, there, &action).await?;
+        }
+        commit_if(is_stored, tx).await
+    }
+
+    /// Stores the order number of a reservation that had none when it was `seen`. Returns false if
+    /// it has another version by now, which may have a number. Also returns false during an unsettled
+    /// change, which could never store its outcome over the new version.
+    #[doc(hidden)]
+    pub async fn add_order_number(
+        &self,
+        seen: &Reservation,
+        number: &str,
+        action: &OperatorAction,
+    ) -> Result<bool, StoreError> {
+        let tx = self.db.begin().await?;
+        let is_stored =
+            update_unless_changed(&tx, seen, &ADD_ORDER_NUMBER, vec![number.into()], action)
+                .await?;
+        commit_if(is_stored, tx).await
     }
 }

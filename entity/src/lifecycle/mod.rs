@@ -34,7 +34,7 @@ mod write_check;
 use std::sync::Arc;
 
 #[doc(hidden)]
-pub use adopt::ReleasedKey;
+pub use adopt::{FollowedChange, ReleasedKey};
 pub use claim::{ClaimMode, ClaimResult};
 #[doc(hidden)]
 pub use closed_order::{OrderCheck, OrderId};

@@ -4,8 +4,8 @@
 use sea_orm::Value;
 
 use super::Keys;
-use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
+use crate::database::{StoreError, Transaction};
 use crate::key::Operation;
 use crate::tables::operator_action::{AuditSubject, OperatorAction};
 use crate::tables::reservation::Reservation;
@@ -48,8 +48,12 @@ impl Keys {
         seen: &Reservation,
         action: &OperatorAction,
     ) -> Result<bool, StoreError> {
-        let event = ("reservation.cancelled", "refreshReservation");
-        self.refresh_update(seen, &CANCEL, Vec::new(), event, action).await
+        let tx = self.db.begin().await?;
+        let is_stored = update_unless_changed(&tx, seen, &CANCEL, Vec::new(), action).await?;
+        if is_stored {
+            self.write_events(&tx, seen, "reservation.cancelled", "refreshReservation").await?;
+        }
+        commit_if(is_stored, tx).await
     }
 
     /// Like [`Keys::follow_cancellation`], but stores the quantity, the times and the booking id of
@@ -61,43 +65,75 @@ impl Keys {
         there: &Reservation,
         action: &OperatorAction,
     ) -> Result<bool, StoreError> {
+        let tx = self.db.begin().await?;
+        let is_stored = self.follow_change(&tx, seen, there, action).await?;
+        commit_if(is_stored, tx).await
+    }
+
+    /// If this returns false, the transaction must be rolled back.
+    pub(super) async fn follow_change(
+        &self,
+        tx: &Transaction<'_>,
+        seen: &Reservation,
+        there: &Reservation,
+        action: &OperatorAction,
+    ) -> Result<bool, StoreError> {
         let values = vec![
             i64::from(there.details.quantity).into(),
             there.details.starts_at.map(Timestamp::micros).into(),
             there.details.ends_at.map(Timestamp::micros).into(),
             there.booking_id.clone().into(),
         ];
-        // Name the operation `changeReservation`, because webhook receivers treat every
-        // `refreshReservation` as a cancellation.
-        let event = ("reservation.changed", Operation::Change.as_str());
-        self.refresh_update(seen, &CHANGE, values, event, action).await
+        let is_stored = update_unless_changed(tx, seen, &CHANGE, values, action).await?;
+        if is_stored {
+            // Name the operation `changeReservation`, because webhook receivers treat every
+            // `refreshReservation` as a cancellation.
+            self.write_events(tx, seen, "reservation.changed", Operation::Change.as_str()).await?;
+        }
+        Ok(is_stored)
     }
 
-    async fn refresh_update(
+    async fn write_events(
         &self,
+        tx: &Transaction<'_>,
         seen: &Reservation,
-        update: &Sql,
-        values: Vec<Value>,
-        (event_type, operation): (&str, &str),
-        action: &OperatorAction,
-    ) -> Result<bool, StoreError> {
-        let values = [vec![seen.id.clone().into(), seen.version.into()], values].concat();
-        let tx = self.db.begin().await?;
-        // Update first, and then look for an unsettled change. Its claim locks the reservation too,
-        // so it has either committed by then or will see the new version. This needs two
-        // statements, because PostgreSQL does not read other tables again after waiting for a lock.
-        if tx.execute(update, values).await? == 0
-            || !tx.query(&UNSETTLED_CHANGE, vec![seen.id.clone().into()]).await?.is_empty()
-        {
-            tx.rollback().await?;
-            return Ok(false);
-        }
+        event_type: &str,
+        operation: &str,
+    ) -> Result<(), StoreError> {
         let events = webhook::event::insert_for_reservation(&self.db, seen, event_type, operation)?;
-        tx.execute_built("write events", &events).await?;
-        action
-            .write(&tx, AuditSubject { reference: &seen.id, account: &seen.account, attempt: 0 })
-            .await?;
-        tx.commit().await?;
-        Ok(true)
+        tx.execute_built("write events", &events).await.map(drop)
     }
+}
+
+/// Runs an `update` whose first parameters are the id and the version of `seen`, and writes its audit
+/// entry. Returns false if the reservation has changed since, or has an unsettled change. The
+/// transaction must then be rolled back.
+pub(super) async fn update_unless_changed(
+    tx: &Transaction<'_>,
+    seen: &Reservation,
+    update: &Sql,
+    values: Vec<Value>,
+    action: &OperatorAction,
+) -> Result<bool, StoreError> {
+    let values = [vec![seen.id.clone().into(), seen.version.into()], values].concat();
+    // Update first, and then look for an unsettled change. Its claim locks the reservation too, so
+    // it has either committed by then or will see the new version. This needs two statements,
+    // because PostgreSQL does not read other tables again after waiting for a lock.
+    if tx.execute(update, values).await? == 0
+        || !tx.query(&UNSETTLED_CHANGE, vec![seen.id.clone().into()]).await?.is_empty()
+    {
+        return Ok(false);
+    }
+    action
+        .write(tx, AuditSubject { reference: &seen.id, account: &seen.account, attempt: 0 })
+        .await?;
+    Ok(true)
+}
+
+pub(super) async fn commit_if(is_stored: bool, tx: Transaction<'_>) -> Result<bool, StoreError> {
+    match is_stored {
+        true => tx.commit().await?,
+        false => tx.rollback().await?,
+    }
+    Ok(is_stored)
 }

@@ -454,6 +454,29 @@ pub async fn for_each_confirmed(
     Ok(())
 }
 
+statement!(
+    BOOKING_REFERENCES = "scan booking references",
+    "SELECT coalesce({LATEST_REFERENCE}, id), id, booking_id FROM reservation \
+     WHERE id{{by_bytes}} >= $1 AND id{{by_bytes}} < $2 AND status = 'confirmed'"
+);
+
+/// Calls `visit` with the [reference](Reservation::reference), the id and the booking id of each
+/// confirmed reservation. It reads the whole table.
+#[doc(hidden)]
+pub async fn for_each_booking_reference(
+    db: &Database,
+    mut visit: impl FnMut(&str, String, String),
+) -> Result<(), StoreError> {
+    let mut scan = TableScan::reservations(db, &BOOKING_REFERENCES, Vec::new());
+    while let Some(rows) = scan.next().await? {
+        for row in rows {
+            let (reference, id, booking_id): (String, _, _) = row.try_get_many_by_index()?;
+            visit(&reference, id, booking_id);
+        }
+    }
+    Ok(())
+}
+
 /// Returns at most `limit` reservations of all accounts in the order of their ids, which are
 /// greater than `after`.
 ///

@@ -19,6 +19,7 @@ crate::on_both_databases![
     an_operator_moves_no_key_that_a_worker_holds,
     an_operator_moves_only_unknown_keys,
     a_reservation_is_adopted_once,
+    of_two_operators_only_one_adds_an_order_number,
     a_person_is_erased_only_from_settled_keys,
 ];
 
@@ -209,6 +210,14 @@ async fn nothing_is_adopted_if_the_key_was_claimed_meanwhile(fresh: TestDatabase
     let entity::lifecycle::ReservationEffect::Create(new) = booked(&first) else { unreachable!() };
     let response = response("x");
     let key = entity::lifecycle::ReleasedKey { seen: &seen, response: &response, retention_ms: 1 };
-    assert!(!fresh.keys.adopt_with_key(&new, None, Some(key), &action()).await.unwrap());
+    assert!(!fresh.keys.adopt_with_key(&new, None, Some(key), None, &action()).await.unwrap());
     assert_eq!(entity::tables::reservation::find_any(&fresh.db, &new.id).await.unwrap(), None);
+}
+
+async fn of_two_operators_only_one_adds_an_order_number(fresh: TestDatabase) {
+    let seen = confirmed(&fresh).await;
+    assert!(fresh.keys.add_order_number(&seen, "17", &action()).await.unwrap());
+    assert!(!fresh.keys.add_order_number(&seen, "18", &action()).await.unwrap());
+    let stored = reservation::find_any(&fresh.db, &seen.id).await.unwrap().unwrap();
+    assert_eq!((stored.details.client_reference.as_deref(), stored.version), (Some("17"), 2));
 }

@@ -84,6 +84,12 @@ pub trait Adapter: std::fmt::Debug + Send + Sync {
     async fn describe(&self, _reference: &str) -> Option<Details> {
         None
     }
+
+    /// Like [`Adapter::describe`], but tells a failed call from a booking that says too little.
+    #[doc(hidden)]
+    async fn try_describe(&self, reference: &str) -> Result<Option<Details>, Fault> {
+        Ok(self.describe(reference).await)
+    }
 }
 
 /// What the engine has to allow for with this adapter.
@@ -114,6 +120,8 @@ pub struct AdapterProperties {
     pub(crate) never_cancels: bool,
     /// No booking id ever passes to another booking.
     pub(crate) has_unique_ids: bool,
+    /// A lookup needs the start of the booking.
+    pub(crate) searches_by_period: bool,
 }
 
 /// Result of a request that creates, changes or cancels a booking.

@@ -194,9 +194,16 @@ impl Adapter for HttpBookingSystem {
     }
 
     async fn describe(&self, reference: &str) -> Option<Details> {
-        let reply = self.get(&Context::new(reference)).await.ok()?;
-        read_booking(&reply.body, reference, true).ok().filter(|_| reply.status == 200)?;
-        serde_json::from_slice(&reply.body).ok()
+        self.try_describe(reference).await.ok()?
+    }
+
+    async fn try_describe(&self, reference: &str) -> Result<Option<Details>, Fault> {
+        let reply = self.get(&Context::new(reference)).await?;
+        match classify_lookup(&reply, reference) {
+            Lookup::Unknown(why) => Err(why),
+            _ if reply.status == 200 => Ok(serde_json::from_slice(&reply.body).ok()),
+            _ => Ok(None),
+        }
     }
 }
 

@@ -37,11 +37,11 @@ pub async fn inspect(
     with_lookup_stamp(now_ms, system.inspect(context)).await
 }
 
-/// Calls [`Adapter::describe`].
+/// Calls [`Adapter::try_describe`].
 pub(crate) async fn describe(
     system: &dyn Adapter,
     reference: &str,
     now_ms: i64,
-) -> (Option<Details>, LookupStamp) {
-    with_lookup_stamp(now_ms, system.describe(reference)).await
+) -> (Result<Option<Details>, Fault>, LookupStamp) {
+    with_lookup_stamp(now_ms, system.try_describe(reference)).await
 }

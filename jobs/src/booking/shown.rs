@@ -105,6 +105,18 @@ impl Shown {
         }
     }
 
+    pub(crate) fn without_note(self) -> Self {
+        Self { note: None, ..self }
+    }
+
+    pub(crate) fn note(&self) -> Option<&str> {
+        self.note.as_ref()?.as_deref()
+    }
+
+    pub(crate) const fn has_only_days(&self) -> bool {
+        self.days_in.is_some()
+    }
+
     /// The quantity, the start and the end, as far as they are shown.
     #[doc(hidden)]
     #[must_use]
@@ -304,7 +316,7 @@ impl Shown {
 }
 
 /// Whether two texts differ in white space at most. An empty text is the same as none.
-pub(super) fn is_same_text(one: Option<&str>, other: Option<&str>) -> bool {
+pub(crate) fn is_same_text(one: Option<&str>, other: Option<&str>) -> bool {
     one.unwrap_or_default().split_whitespace().eq(other.unwrap_or_default().split_whitespace())
 }
 

@@ -118,6 +118,10 @@ impl Adapter for LimitedAdapter {
     }
 
     async fn describe(&self, reference: &str) -> Option<Details> {
-        self.call(self.booking.describe(reference)).await.ok()?
+        self.try_describe(reference).await.ok()?
+    }
+
+    async fn try_describe(&self, reference: &str) -> Result<Option<Details>, Fault> {
+        self.call(self.booking.try_describe(reference)).await?
     }
 }

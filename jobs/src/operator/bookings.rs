@@ -1,21 +1,12 @@
-//! Bookings that a restored database has forgotten: find them, and make their reservations.
+//! The bookings in a booking system's list, and how they can differ from our reservations.
 
 use std::borrow::Cow;
 use std::collections::HashSet;
 
-use entity::extras::Extras;
-use entity::key::{KeyMarks, KeyState, Record, State};
-use entity::lifecycle::ReleasedKey;
-use entity::tables::operator_action::OperatorAction;
-use entity::tables::reservation::{self, Details, Reservation};
+use entity::key::{KeyMarks, Record, State};
+use entity::tables::reservation;
 
 use super::{Operator, OperatorError};
-use crate::booking::adapter::{Fault, Lookup};
-use crate::booking::freshness::LookupStamp;
-use crate::booking::{Booking, Context, lookups};
-use crate::engine::representation;
-use crate::engine::settle::booking_response_and_effect;
-use crate::process::boot_clock::millis;
 
 // Programs written for earlier releases use these names.
 pub use self::{ListedBooking as Listed, ListedStatus as Standing};
@@ -102,164 +93,6 @@ impl Operator {
             );
         }
     }
-
-    /// Makes the reservation of a booking, or only checks everything without an `action`. The
-    /// booking system says what is booked; if it does not, the operator has `given` it. `booked_as`
-    /// is the reference under which it knows the booking, if that is not the reservation's id. It
-    /// does not know the caller's own `client_reference`.
-    ///
-    /// If the booking has a released or parked key, its request fills in the rest, and the key is
-    /// completed.
-    ///
-    /// # Errors
-    /// [`OperatorError`]
-    pub async fn adopt(
-        &self,
-        listed: ListedBooking,
-        booked_as: Option<&str>,
-        account: String,
-        client_reference: Option<String>,
-        given: Option<Details>,
-        action: Option<&OperatorAction>,
-    ) -> Result<Details, OperatorError> {
-        let ListedBooking { reference, booking_id } = listed;
-        let booking = self.adapter()?;
-        let known_as = match booked_as {
-            Some(reference) => reference.to_owned(),
-            None => self.current_booking_reference(&reference).await?,
-        };
-        let key =
-            self.find_adoptable_key(&reference, &account, client_reference.as_deref()).await?;
-        let requested = key.as_ref().map(|(_, (details, _))| details);
-        let record = key.as_ref().map(|(record, _)| record);
-        let now_ms = record.map_or(0, |record| record.now_ms);
-        let context = Context {
-            booking_id: Some(&booking_id),
-            ..Context::of(&known_as, given.as_ref().or(requested), None)
-        };
-        let (found, stamp) = lookups::look_up(&*booking, &context, now_ms).await;
-        self.ensure_lookup_is_fresh(stamp, record).await?;
-        let shown = match found {
-            Lookup::Found(found) if found.booking_id == booking_id => {
-                // Nobody has to type the note.
-                let mut others =
-                    given.as_ref().map(|given| found.shown.differences(given)).unwrap_or_default();
-                others.retain(|field| *field != "note");
-                // An adapter that describes its bookings gets a better message below.
-                if !others.is_empty()
-                    && lookups::describe(&*booking, &known_as, now_ms).await.0.is_none()
-                {
-                    return Err(OperatorError::NoSuchBooking(format!(
-                        "it shows another {}",
-                        others.join(" and ")
-                    )));
-                }
-                found.shown
-            }
-            Lookup::Found(found) => {
-                return Err(OperatorError::NoSuchBooking(format!("it has {}", found.booking_id)));
-            }
-            Lookup::Unknown(why) => return Err(inconclusive_lookup_error(&why)),
-            _ => return Err(OperatorError::NoSuchBooking("it has none that is confirmed".into())),
-        };
-        if reservation::find_any(self.keys.db(), &reference).await?.is_some() {
-            return Err(OperatorError::Exists);
-        }
-        if reservation::find_by_booking(self.keys.db(), &booking_id).await?.is_some() {
-            return Err(OperatorError::Taken);
-        }
-        // The booking may have been changed since its request.
-        let size = |details: &Details| (details.quantity, details.starts_at, details.ends_at);
-        let unchanged = requested.filter(|requested| {
-            shown.differences(requested).is_empty()
-                && given.as_ref().is_none_or(|given| size(given) == size(requested))
-        });
-        let (described, stamp) = lookups::describe(&*booking, &known_as, now_ms).await;
-        self.ensure_lookup_is_fresh(stamp, record).await?;
-        let described = match (described, given) {
-            (Some(shown), Some(given)) if shown != given => {
-                return Err(OperatorError::DescribedOtherwise);
-            }
-            (shown, given) => unchanged.cloned().or(shown).or(given),
-        };
-        let client_reference = requested.map_or(client_reference, |it| it.client_reference.clone());
-        let details = Details { client_reference, ..described.ok_or(OperatorError::NotDescribed)? };
-        let Some(action) = action else { return Ok(details) };
-        let created_at_ms = created_at_ms(&reference).ok_or(OperatorError::NotFound)?;
-        let mut new =
-            Reservation::new(reference, account, details.clone(), booking_id, created_at_ms);
-        let Some((seen, request)) = key else {
-            let is_stored = self.keys.adopt(&new, booked_as, action).await?;
-            return if is_stored { Ok(details) } else { Err(OperatorError::Exists) };
-        };
-        new.extras = request.1.clone();
-        new.created_at_ms = seen.created_at_ms;
-        let booking = Booking { booking_id: new.booking_id.clone(), shown };
-        let (response, _) =
-            booking_response_and_effect(&self.settings.public_base, &seen, request, booking);
-        let retention_ms = millis(self.settings.retention);
-        let key = ReleasedKey { seen: &seen, response: &response, retention_ms };
-        let is_stored = self.keys.adopt_with_key(&new, booked_as, Some(key), action).await?;
-        if is_stored { Ok(details) } else { Err(OperatorError::Changed) }
-    }
-
-    /// Refuses a lookup that may show a booking which has since been changed or cancelled.
-    async fn ensure_lookup_is_fresh(
-        &self,
-        stamp: LookupStamp,
-        key: Option<&Record>,
-    ) -> Result<(), OperatorError> {
-        let cancelled_at_ms = match key {
-            Some(key) if self.may_be_cancelled(key).await? => key.last_possible_send_ms(),
-            Some(_) | None => None,
-        };
-        if !stamp.may_adopt(cancelled_at_ms, self.settings.timing.in_flight_window_ms()) {
-            return Err(inconclusive_lookup_error(&Fault::Cached));
-        }
-        Ok(())
-    }
-
-    /// The released or parked key of this reservation, and its request. The operator must not
-    /// contradict it: the caller's retry would get a reservation that it cannot read, or book its
-    /// order again.
-    async fn find_adoptable_key(
-        &self,
-        reference: &str,
-        account: &str,
-        order: Option<&str>,
-    ) -> Result<Option<(Record, (Details, Extras))>, OperatorError> {
-        let key = self.keys.find_by_reference(reference).await?;
-        if self.awaits_release_job(key.as_ref()).await? {
-            return Err(OperatorError::KeyExists);
-        }
-        let Some(key) =
-            key.filter(|key| key.key_state() != KeyState::Completed && !key.is_expired())
-        else {
-            return Ok(None);
-        };
-        self.ensure_no_conflicting_call(&key, true).await.map_err(|error| match error {
-            // That error advises `--force`, which an adoption does not have.
-            OperatorError::MayStillArrive { seconds } => OperatorError::NoSuchBooking(format!(
-                "our cancellation may still arrive in the next {seconds} s"
-            )),
-            error => error,
-        })?;
-        let request = representation::stored_creation(&key)?;
-        let theirs = request.0.client_reference.as_deref();
-        let other = if key.account != account {
-            format!("it was made for the account {}", key.account)
-        } else if order.is_some() && order != theirs {
-            "its request has another order number or none; leave out --client-reference".to_owned()
-        } else {
-            return Ok(Some((key, request)));
-        };
-        Err(OperatorError::NoSuchBooking(other))
-    }
-
-    async fn awaits_release_job(&self, key: Option<&Record>) -> Result<bool, OperatorError> {
-        let Some(key) = key else { return Ok(false) };
-        Ok(is_left_to_release_job(key, &self.keys.marks(key).await?))
-    }
 }
 
 /// Whether the release job still has to settle this key. It will make the reservation if there is a
@@ -280,10 +113,6 @@ pub(super) fn with_lowercase_uuid(booking_id: &str) -> Cow<'_, str> {
     } else {
         booking_id.into()
     }
-}
-
-fn inconclusive_lookup_error(why: &Fault) -> OperatorError {
-    OperatorError::NoSuchBooking(format!("it gave no clear answer ({why})"))
 }
 
 /// A reference is a UUIDv7, which contains the time at which it was made.

@@ -1,6 +1,7 @@
 //! What an operator can do with a key: find it, look at its history, and settle it by hand if
 //! nobody else can.
 
+pub(crate) mod adoption;
 mod advice;
 #[doc(hidden)]
 pub mod attention;

@@ -8,7 +8,7 @@ use entity::lifecycle::{ERASED_NAME, Keys};
 use entity::tables::change_history;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Reservation};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use crate::booking::adapter::{Adapter, Fault};
 use crate::booking::{Context, Standing, Unknown, is_same_id, lookups};
@@ -133,28 +133,26 @@ impl Refresher {
         {
             return Ok(RefreshReport::of(RefreshOutcome::Busy));
         }
-        let action = |said: &str, reason: String| {
-            asked_by.map(|name| OperatorAction { said: said.into(), reason, operator: name.into() })
-        };
         let to_follow = there.as_ref().filter(|_| follows_changes);
         if (to_follow.is_some() || found == RefreshOutcome::Cancelled) && may_lag {
             return Ok(RefreshReport::of(RefreshOutcome::Busy));
         }
         let mut is_outdated = false;
         if let Some(there) = to_follow {
-            let (names, values): (Vec<_>, Map<String, Value>) = changed_fields(seen, there)
-                .map(|(name, value)| (name, (name.to_owned(), value)))
-                .unzip();
-            found = RefreshOutcome::Changed(names);
-            if let Some(action) = action(AUDIT_CHANGE_SYNCED, Value::from(values).to_string()) {
+            found = RefreshOutcome::Changed(
+                changed_fields(seen, there).map(|(name, _)| name).collect(),
+            );
+            if let Some(action) = asked_by.map(|name| audit_followed_change(seen, there, name)) {
                 is_outdated = !self.keys.store_external_change(seen, there, &action).await?;
             }
         } else if found == RefreshOutcome::Cancelled
-            && let Some(action) = action(
-                AUDIT_CANCELLATION_SYNCED,
-                "the booking system shows it as cancelled or expired".into(),
-            )
+            && let Some(name) = asked_by
         {
+            let action = OperatorAction {
+                said: AUDIT_CANCELLATION_SYNCED.into(),
+                reason: "the booking system shows it as cancelled or expired".into(),
+                operator: name.into(),
+            };
             is_outdated = !self.keys.follow_cancellation(seen, &action).await?;
         }
         Ok(if is_outdated {
@@ -207,6 +205,16 @@ impl Refresher {
                 .await?
                 .is_none_or(|now| now.version != seen.version))
     }
+}
+
+/// Returns the audit entry for copying the values of `there`.
+pub(super) fn audit_followed_change(
+    here: &Reservation,
+    there: &Reservation,
+    operator: &str,
+) -> OperatorAction {
+    let reason = Value::from_iter(changed_fields(here, there)).to_string();
+    OperatorAction { said: AUDIT_CHANGE_SYNCED.into(), reason, operator: operator.into() }
 }
 
 /// The fields in which `there` differs, with its values.

@@ -10,7 +10,7 @@ tests!(both [
 ]);
 
 /// Undoes the booking here, as if the backup had been made after its release.
-async fn restore_as_released(case: &Case) {
+pub(super) async fn restore_as_released(case: &Case) {
     let release = "DELETE FROM reservation; DELETE FROM idempotency_key \
          WHERE operation <> 'createReservation'; UPDATE idempotency_key \
          SET state = 'released', answer_status = NULL, answer_content_type = NULL, \

@@ -1,6 +1,8 @@
 //! The commands and the API of operators.
 
 mod adopt;
+mod adopt_list;
+mod adopt_mapped;
 mod attention;
 mod command_line;
 mod compare;

@@ -119,6 +119,7 @@ async fn only_commands_that_act_on_the_booking_system_are_refused(case: &Case) {
         &format!("keys resolve {unsettled} --not-booked --reason r"),
         &format!("keys adopt {unsettled} --booking-id 1 --account a --reason r"),
         "keys settle --bookings list.csv",
+        "bookings adopt list.csv --account a",
         "bookings refresh",
     ] {
         let refused = run(case.jobs(&other), words).await;

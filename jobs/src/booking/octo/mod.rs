@@ -383,11 +383,15 @@ impl Adapter for OctoBookingSystem {
     }
 
     async fn describe(&self, reference: &str) -> Option<Details> {
-        let booking = self.find(reference).await.ok()??;
+        self.try_describe(reference).await.ok()?
+    }
+
+    async fn try_describe(&self, reference: &str) -> Result<Option<Details>, Fault> {
+        let Some(booking) = self.find(reference).await? else { return Ok(None) };
         let catalogue = self.catalogue().await.ok();
-        self.items.reservation_details(&booking, |item_code| {
+        Ok(self.items.reservation_details(&booking, |item_code| {
             catalogue.as_ref()?.find(item_code)?.schedule.zone.clone()
-        })
+        }))
     }
 
     fn properties(&self) -> AdapterProperties {

@@ -605,6 +605,7 @@ impl Adapter for RestBookingSystem {
             delays_lookups: false,
             never_cancels: !self.mapping.has_cancel(),
             has_unique_ids: self.mapping.has_unique_ids,
+            searches_by_period: self.mapping.find.iter().any(|find| find.sends.has("window")),
             holds: false,
             asks_first: true,
             repeats_changes: true,

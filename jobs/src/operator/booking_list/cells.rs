@@ -94,12 +94,14 @@ fn with_plain_dashes(field: &str) -> String {
 /// Whether this is an id, and not a sign that there is none: `NULL`, a spreadsheet's `#REF!`, or a
 /// whole JSON object.
 pub(super) fn is_real_id(field: &str) -> bool {
-    let is_formula_error = field.starts_with('#') && field.ends_with(['!', '?']);
     let is_json = field.starts_with("{\"") || field.starts_with('[');
-    is_booking_id(field)
-        && !ID_PLACEHOLDERS.contains(&&*normalize_name(field))
-        && !is_formula_error
-        && !is_json
+    is_booking_id(field) && !is_placeholder(field) && !is_json
+}
+
+/// Whether the field stands for a missing value.
+pub(super) fn is_placeholder(field: &str) -> bool {
+    let is_formula_error = field.starts_with('#') && field.ends_with(['!', '?']);
+    is_formula_error || ID_PLACEHOLDERS.contains(&&*normalize_name(field))
 }
 
 /// Spreadsheets also write 7 as `7.0` or `7,00`. But `7,000` and `7.000` may be seven thousand.

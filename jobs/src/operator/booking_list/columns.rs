@@ -124,7 +124,7 @@ pub(super) struct ColumnLayout {
 }
 
 /// The indexes of the columns that have the `given` name, or else the best of the `usual` ones.
-fn column_indexes<'a>(
+pub(super) fn column_indexes<'a>(
     names: impl IntoIterator<Item = &'a String>,
     given: Option<&str>,
     usual: &[&str],

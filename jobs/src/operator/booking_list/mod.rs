@@ -14,6 +14,7 @@ mod columns;
 mod error;
 mod forms;
 mod json;
+mod reservations;
 mod rows;
 mod table;
 #[cfg(test)]
@@ -30,6 +31,8 @@ use crate::process::text_file;
 use columns::{ColumnLayout, ParsedRow};
 pub use error::{ExportError, ListError, RowError, RowPosition};
 pub use forms::ReferenceForms;
+pub(super) use reservations::read_reservations;
+use table::Table;
 
 // Programs written for earlier releases use these names.
 pub use self::{ReferenceForms as Forms, RowError as Flaw, RowPosition as Place};
@@ -150,11 +153,7 @@ pub fn examine_with(
     let text = decode(bytes, format.list.encoding.unwrap_or(UTF_8))?;
     let mut anywhere: BTreeSet<String> =
         text.lines().flat_map(|line| forms.extract_references(line)).collect();
-    let table = if text.trim_start().starts_with(['[', '{']) {
-        json::read(&text, format, complete)?
-    } else {
-        rows::read(&text, format)?
-    };
+    let table = read_table(&text, format, complete)?;
     let columns = ColumnLayout::find(&table, format)?;
     let mut export = columns.empty_export();
     let mut not_cancelled = BTreeSet::new();
@@ -254,6 +253,14 @@ pub fn read(bytes: &[u8], format: &ListFormat) -> Result<BookingList, ListError>
             .extend(unread.into_iter().map(|reference| (reference, "unread".into()))),
     }
     Ok(list)
+}
+
+fn read_table(text: &str, format: &ExportFormat, complete: bool) -> Result<Table, ExportError> {
+    if text.trim_start().starts_with(['[', '{']) {
+        json::read(text, format, complete)
+    } else {
+        Ok(rows::read(text, format)?)
+    }
 }
 
 fn decode(bytes: &[u8], encoding: &'static Encoding) -> Result<String, ListError> {

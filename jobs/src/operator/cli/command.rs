@@ -8,6 +8,7 @@ use migration::command::MigrationCommand;
 use program::StopSignal;
 use program::terminal::{print_error, show};
 
+use super::adopt_list::{self, AdoptList};
 use super::attention::{self, AttentionCommand};
 use super::booking::{self, BookingCommand, Checks};
 use super::booking_moved;
@@ -36,7 +37,8 @@ pub enum Command {
     /// List, show, release and resolve keys
     #[command(subcommand)]
     Keys(KeysCommand),
-    /// Compare the booking system's bookings with the reservations, and follow its cancellations
+    /// Compare the booking system's bookings with the reservations, follow its cancellations, and
+    /// adopt bookings after a restore
     #[command(subcommand)]
     Bookings(Bookings),
     /// Try the settings on the booking system, or record its new URL
@@ -87,6 +89,8 @@ pub enum Bookings {
     /// Ask about every reservation that has not ended, and cancel those that the booking system has
     /// cancelled
     Refresh(Refresh),
+    /// Recreate the reservations in a caller's list that are missing from a restored database
+    Adopt(AdoptList),
 }
 
 /// Whether the help of a command, such as `["keys", "list"]`, shows a setting. Every command
@@ -110,10 +114,10 @@ pub fn uses_setting(command: &[&str], setting: &str) -> bool {
         ["webhook", "test"] => &[DATABASE_SETTINGS, &["WEBHOOK_"]],
         ["person", ..] => &[DATABASE_SETTINGS, &["PUBLIC_URL"]],
         ["keys" | "reservations", "list" | "show" | "park"] => &[DATABASE_SETTINGS],
-        ["keys", "lookup" | "look-again" | "adopt"] | ["bookings", ..] => {
+        ["keys", "lookup" | "look-again"] | ["bookings"] | ["bookings", "compare" | "refresh"] => {
             &[DATABASE_SETTINGS, BOOKING_SETTINGS]
         }
-        ["keys" | "reservations", ..] => {
+        ["keys" | "reservations" | "bookings", ..] => {
             &[DATABASE_SETTINGS, BOOKING_SETTINGS, WAIT_SETTINGS, RESPONSE_SETTINGS]
         }
         _ => &[DATABASE_SETTINGS],
@@ -169,6 +173,12 @@ impl Command {
             Self::Bookings(Bookings::Refresh(command)) => {
                 self.run_with_operator(settings, stop, async |operator, _| {
                     refresh::run(operator, command).await
+                })
+                .await?
+            }
+            Self::Bookings(Bookings::Adopt(command)) => {
+                self.run_with_operator(settings, stop, async |operator, _| {
+                    adopt_list::run(operator, command).await
                 })
                 .await?
             }

@@ -11,11 +11,12 @@ use entity::tables::reservation::{self, Details};
 use entity::timestamp::Timestamp;
 use program::terminal::{print_error, printable};
 
+use super::adopt::{self, AdoptArgs};
 use super::many::{self, OneOrAll, Settle};
 use super::{Action, booking_id};
 use crate::booking::adapter::Lookup;
 use crate::config::{account, duration};
-use crate::operator::bookings::{self, ListedBooking};
+use crate::operator::adoption::{parse_guest, parse_item_code, parse_note};
 use crate::operator::question::{format_meaning, format_question};
 use crate::operator::{Finding, History, KeyName, KeyTrace, Operator, OperatorError};
 use crate::process::boot_clock::millis;
@@ -55,8 +56,8 @@ pub enum KeysCommand {
     Settle(Settle),
     /// Recreate a reservation that is missing from a restored database
     Adopt {
-        /// The reference of the booking, as the booking system shows it
-        #[arg(value_parser = reference)]
+        /// The id that the reservation had, or else the reference that the booking system shows
+        #[arg(value_parser = adopt::reference)]
         reference: String,
         /// Its id in the booking system
         #[arg(long, value_name = "ID", value_parser = booking_id)]
@@ -68,7 +69,7 @@ pub enum KeysCommand {
         /// Account that gets the reservation
         #[arg(long, value_parser = account)]
         account: String,
-        /// The caller's own reference, such as an order number
+        /// The caller's order number; repeat the command to add one that you left out
         #[arg(long, value_name = "TEXT", value_parser = reservation::client_reference)]
         client_reference: Option<String>,
         #[command(flatten)]
@@ -121,13 +122,13 @@ pub struct FindingArgs {
 #[group(requires_all = ["item_code", "quantity", "reserved_by"])]
 pub struct Booked {
     /// What is booked, if the booking system does not show it
-    #[arg(long, value_parser = text::<64>, required = false)]
+    #[arg(long, value_parser = parse_item_code, required = false)]
     item_code: String,
     /// How many
     #[arg(long, value_parser = clap::value_parser!(i32).range(1..), required = false)]
     quantity: i32,
     /// For whom
-    #[arg(long, value_parser = text::<128>, required = false)]
+    #[arg(long, value_parser = parse_guest, required = false)]
     reserved_by: String,
     /// When it begins, such as 2030-05-01T10:00:00Z
     #[arg(long, value_parser = Timestamp::parse)]
@@ -136,7 +137,7 @@ pub struct Booked {
     #[arg(long, value_parser = Timestamp::parse)]
     ends_at: Option<Timestamp>,
     /// A remark
-    #[arg(long, value_parser = text::<1000>)]
+    #[arg(long, value_parser = parse_note)]
     note: Option<String>,
 }
 
@@ -153,16 +154,6 @@ impl From<&Booked> for Details {
             ends_at: *ends_at,
             note: note.clone(),
         }
-    }
-}
-
-/// A text that a reservation can hold: the API has the same limits.
-fn text<const LONGEST: usize>(text: &str) -> Result<String, String> {
-    let fits = (1..=LONGEST).contains(&text.chars().count()) && !text.contains(char::is_control);
-    if fits {
-        Ok(text.to_owned())
-    } else {
-        Err(format!("1 to {LONGEST} characters without control characters"))
     }
 }
 
@@ -187,34 +178,6 @@ impl From<&Name> for KeyName {
             }
             None => Self::Any(key.clone()),
         }
-    }
-}
-
-const INVALID_REFERENCE_MESSAGE: &str =
-    "a reference is a UUID of version 7, or has the form that BOOKING_MAPPING gives it";
-
-fn reference(text: &str) -> Result<String, String> {
-    // A form has at least 64 bits.
-    let may_be_a_form = text.len() > 12 && text.bytes().all(|byte| byte.is_ascii_alphanumeric());
-    bookings::reference(text)
-        .or_else(|| may_be_a_form.then(|| text.to_owned()))
-        .ok_or_else(|| INVALID_REFERENCE_MESSAGE.into())
-}
-
-/// The id of the reservation of a reference. A form that nobody knows cannot be turned back, so it
-/// gets a new id and is returned beside it.
-async fn resolve_or_generate_id<'a>(
-    operator: &Operator,
-    reference: &'a str,
-) -> Result<(String, Option<&'a str>), Box<dyn Error>> {
-    if reference.contains('-') {
-        return Ok((reference.to_owned(), None));
-    }
-    let forms = operator.forms().await?;
-    match forms.extract_references(reference).pop() {
-        _ if !forms.looks_like_hashed_reference(reference) => Err(INVALID_REFERENCE_MESSAGE.into()),
-        Some(known) => Ok((known, None)),
-        None => Ok((uuid::Uuid::now_v7().to_string(), Some(reference))),
     }
 }
 
@@ -358,28 +321,15 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
             booked,
             action,
         } => {
-            let (reference, form) = resolve_or_generate_id(operator, reference).await?;
-            let listed =
-                ListedBooking { reference: reference.clone(), booking_id: booking_id.clone() };
-            let said = (!action.dry_run).then(|| action.audit_action("adopted"));
-            let known_as = booking_reference.as_deref().or(form);
-            let given = booked.as_ref().map(Into::into);
-            let details = operator
-                .adopt(
-                    listed,
-                    known_as,
-                    account.clone(),
-                    client_reference.clone(),
-                    given,
-                    said.as_ref(),
-                )
-                .await?;
-            let is = action.done_or_dry_run("is a");
-            Ok(format!(
-                "{reference} {is} confirmed reservation of {account}: {} {}\n",
-                details.quantity,
-                printable(&details.item_code)
-            ))
+            let args = AdoptArgs {
+                reference,
+                booking_id,
+                booking_reference: booking_reference.as_deref(),
+                account,
+                order_number: client_reference.clone(),
+                values: booked.as_ref().map(Details::from).into(),
+            };
+            adopt::run(operator, args, action).await
         }
         KeysCommand::Release { name, force, action } => {
             resolve(operator, name, &Finding::NotBooked, action, *force).await

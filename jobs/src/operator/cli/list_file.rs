@@ -8,7 +8,7 @@ use std::path::Path;
 const LIMIT_BYTES: u64 = 512 << 20;
 
 #[derive(Debug, thiserror::Error)]
-pub(super) enum ListFileError {
+enum ListFileError {
     #[error(
         "the list is larger than {} MiB; export a shorter period or fewer columns",
         LIMIT_BYTES >> 20
@@ -18,8 +18,15 @@ pub(super) enum ListFileError {
     Io(#[from] io::Error),
 }
 
-/// Reads the file, or standard input if there is none.
-pub(super) fn read(path: Option<&Path>) -> Result<Vec<u8>, ListFileError> {
+/// Returns the name of a list for messages, and its bytes. `-` or no file is standard input.
+pub(super) fn read_named(file: Option<&Path>) -> Result<(String, Vec<u8>), String> {
+    let file = file.filter(|file| file.as_os_str() != "-");
+    let name = file.map_or_else(|| "standard input".into(), |file| file.display().to_string());
+    let bytes = read(file).map_err(|error| format!("{name}: {error}"))?;
+    Ok((name, bytes))
+}
+
+fn read(path: Option<&Path>) -> Result<Vec<u8>, ListFileError> {
     let Some(path) = path else { return read_at_most(io::stdin(), LIMIT_BYTES) };
     let file = File::open(path)?;
     if file.metadata()?.len() > LIMIT_BYTES {

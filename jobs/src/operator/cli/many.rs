@@ -57,7 +57,8 @@ pub struct Settle {
     bookings: PathBuf,
     #[command(flatten)]
     format: ExportFormat,
-    /// The list has every booking; only then can it show that a key was not booked
+    /// The list has every booking that was created since before the keys, whatever its arrival date;
+    /// only then can it show that a key was not booked
     #[arg(long, requires = "listed_at")]
     complete: bool,
     /// With --complete: when the list was made, such as 2030-05-01T10:00:00Z

@@ -1,6 +1,8 @@
 //! The operator's commands. They work while the service runs. [`Command`] lists them, and each
 //! group has a file.
 
+mod adopt;
+mod adopt_list;
 mod any_command;
 mod attention;
 pub mod booking;
@@ -13,6 +15,7 @@ pub mod keys;
 mod list_file;
 mod many;
 pub mod octo;
+mod outage;
 mod park;
 pub mod person;
 mod refresh;
@@ -86,9 +89,7 @@ async fn read_booking_export(
     format: &ExportFormat,
     complete: bool,
 ) -> Result<Export, String> {
-    let file = file.filter(|file| file.as_os_str() != "-");
-    let name = file.map_or_else(|| "standard input".into(), |file| file.display().to_string());
-    let bytes = list_file::read(file).map_err(|error| format!("{name}: {error}"))?;
+    let (name, bytes) = list_file::read_named(file)?;
     let forms = operator.forms().await.map_err(|error| error.to_string())?;
     booking_list::examine_with(&bytes, format, complete, &forms)
         .map_err(|error| format!("{name}: {error}"))

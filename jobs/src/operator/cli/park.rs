@@ -31,6 +31,10 @@ pub(super) async fn run(keys: &Keys, park: &Park) -> Result<String, StoreError> 
     let mut text =
         if parked.is_empty() { String::new() } else { super::keys::format_key_table(&parked) };
     let are = if park.dry_run { "would be" } else { "are" };
-    let _ = writeln!(text, "{} keys {are} parked; go on with `bookings compare`", parked.len());
+    let _ = writeln!(
+        text,
+        "{} keys {are} parked; go on with `bookings compare`, but after a restore first follow docs/operate/backups.md#after-a-restore",
+        parked.len()
+    );
     Ok(text)
 }

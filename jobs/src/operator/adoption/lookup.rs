@@ -1,0 +1,99 @@
+//! Asks the booking system for the booking to adopt.
+
+use entity::key::Record;
+use entity::tables::reservation::Details;
+
+use super::{AdoptableKey, Adopter, Adoption, AdoptionError, values};
+use crate::booking::adapter::{Fault, Lookup};
+use crate::booking::freshness::LookupStamp;
+use crate::booking::shown::Shown;
+use crate::booking::{Booking, Context, is_same_id, lookups};
+use crate::operator::OperatorError;
+
+/// An active booking.
+pub(super) struct FoundBooking {
+    pub(super) booking_id: String,
+    pub(super) shown: Shown,
+    /// All values, if the system also shows the item and the guest.
+    pub(super) described: Option<Details>,
+}
+
+impl Adopter<'_> {
+    pub(super) async fn look_up(
+        &self,
+        adoption: &Adoption,
+        reference: &str,
+        key: Option<&AdoptableKey>,
+    ) -> Result<FoundBooking, AdoptionError> {
+        let properties = self.system.properties();
+        let searched = values::for_lookup(adoption, key.map(|key| &key.request));
+        if properties.searches_by_period
+            && searched.as_ref().is_none_or(|it| it.starts_at.is_none())
+        {
+            return Err(AdoptionError::NeedsStart);
+        }
+        // A mapping shows neither the item nor the guest, and may search by the item.
+        if properties.is_mapping && searched.is_none() {
+            return Err(OperatorError::NotDescribed.into());
+        }
+        let context = Context {
+            booking_id: adoption.booking_id(),
+            awaits_decision: true,
+            ..Context::of(reference, searched.as_ref(), None)
+        };
+        let key = key.map(|key| &key.record);
+        let now_ms = key.map_or(0, |key| key.now_ms);
+        let (found, stamp) = lookups::look_up(&*self.system, &context, now_ms).await;
+        self.ensure_lookup_is_fresh(stamp, key).await?;
+        let Booking { booking_id, shown } = active_booking(found)?;
+        if adoption.booking_id().is_some_and(|given| !is_same_id(given, &booking_id)) {
+            return Err(OperatorError::NoSuchBooking(format!("it has {booking_id}")).into());
+        }
+        if properties.is_mapping {
+            // A mapping may have put our reference or the guest's data into the note.
+            return Ok(FoundBooking { booking_id, shown: shown.without_note(), described: None });
+        }
+        let (described, stamp) = lookups::describe(&*self.system, reference, now_ms).await;
+        self.ensure_lookup_is_fresh(stamp, key).await?;
+        let described = described.map_err(AdoptionError::NoAnswer)?;
+        // Another author's adapter may show its values only in the description.
+        let shown = match &described {
+            Some(all) if shown == Shown::default() => {
+                Shown::read(serde_json::json!(all).to_string().as_bytes())
+            }
+            Some(_) | None => shown,
+        };
+        Ok(FoundBooking { booking_id, shown, described })
+    }
+
+    /// Refuses a lookup that may show a booking which has since been changed or cancelled.
+    async fn ensure_lookup_is_fresh(
+        &self,
+        stamp: LookupStamp,
+        key: Option<&Record>,
+    ) -> Result<(), AdoptionError> {
+        let cancelled_at_ms = match key {
+            Some(key) if self.operator.may_be_cancelled(key).await? => key.last_possible_send_ms(),
+            Some(_) | None => None,
+        };
+        if !stamp.may_adopt(cancelled_at_ms, self.operator.settings.timing.in_flight_window_ms()) {
+            return Err(AdoptionError::NoAnswer(Fault::Cached));
+        }
+        Ok(())
+    }
+}
+
+fn active_booking(found: Lookup) -> Result<Booking, AdoptionError> {
+    match found {
+        Lookup::Found(booking) => Ok(booking),
+        Lookup::Pending(_) => Err(AdoptionError::WaitsForApproval),
+        Lookup::Unknown(why) => Err(AdoptionError::NoAnswer(why)),
+        Lookup::NotFound
+        | Lookup::Spent
+        | Lookup::Held
+        | Lookup::HoldCancelled
+        | Lookup::Refused(_)
+        | Lookup::Declined
+        | Lookup::Lost => Err(AdoptionError::NoBooking),
+    }
+}

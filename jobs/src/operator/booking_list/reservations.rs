@@ -1,0 +1,292 @@
+//! Reads a caller's list of its reservations, for `bookings adopt`. Its columns have the names of
+//! the API, so `id` is the reservation's id and not the booking's.
+//!
+//! Nothing corrects a stored order number, and with a wrong one `ensure` books again. So the reader
+//! refuses each cell that a spreadsheet seems to have altered.
+
+use std::collections::HashMap;
+
+use encoding_rs::{Encoding, UTF_8};
+use entity::tables::reservation;
+use entity::timestamp::Timestamp;
+
+use super::cells::{
+    extract_references, is_float_formatted, is_placeholder, normalize_name, whole_number,
+};
+use super::columns::column_indexes;
+use super::table::{Row, Table};
+use super::{ExportError, ExportFormat, ListError, ListFormat, RowError, RowPosition};
+use crate::operator::adoption::{Adoption, KnownValues, Source, parse_guest, parse_item_code};
+
+const ID: &str = "id";
+const ORDER_NUMBER: &str = "client_reference";
+const OPTIONAL_COLUMNS: [&str; 6] =
+    ["item_code", "reserved_by", "quantity", "starts_at", "ends_at", "status"];
+
+/// One row: its adoption, or why it is refused.
+pub(crate) type ListedReservation = (RowPosition, Result<Adoption, String>);
+
+/// # Errors
+/// One line for the user, if no row can be read.
+pub(crate) fn read_reservations(
+    bytes: &[u8],
+    encoding: Option<&'static Encoding>,
+) -> Result<Vec<ListedReservation>, String> {
+    let table = read_table(bytes, encoding).map_err(|error| match error {
+        ExportError::List(ListError::Columns) => missing_header(),
+        error => error.to_string(),
+    })?;
+    let columns = Columns::find(table.names.as_deref().ok_or_else(missing_header)?)?;
+    if table.rows.is_empty() {
+        return Err(ListError::Empty.to_string());
+    }
+    let mut rows_per_id = HashMap::<_, usize>::new();
+    for id in table.rows.iter().filter_map(|(_, row)| columns.id(row).ok()) {
+        *rows_per_id.entry(id).or_default() += 1;
+    }
+    // We cannot tell which of two rows is right, so both are refused.
+    let ensure_unique = |adoption: Adoption| match rows_per_id.get(&adoption.id) {
+        Some(2..) => Err(format!("the list has the id {} more than once", adoption.id)),
+        _ => Ok(adoption),
+    };
+    let read = |(place, row): &(_, Row)| (*place, columns.parse_row(row).and_then(ensure_unique));
+    Ok(table.rows.iter().map(read).collect())
+}
+
+fn read_table(bytes: &[u8], encoding: Option<&'static Encoding>) -> Result<Table, ExportError> {
+    // The readers recognise a header by the two columns that every list needs.
+    let list = ListFormat {
+        reference_column: Some(ID.into()),
+        booking_id_column: Some(ORDER_NUMBER.into()),
+        ..ListFormat::default()
+    };
+    let text = super::decode(bytes, encoding.unwrap_or(UTF_8))?;
+    super::read_table(&text, &ExportFormat { list, status_column: None }, true)
+}
+
+fn missing_header() -> String {
+    format!("the list needs a header with the columns `{ID}` and `{ORDER_NUMBER}`")
+}
+
+struct Columns<'a> {
+    header: &'a [String],
+    indexes: HashMap<&'static str, usize>,
+}
+
+impl<'a> Columns<'a> {
+    fn find(header: &'a [String]) -> Result<Self, String> {
+        let mut indexes = HashMap::new();
+        for name in [ID, ORDER_NUMBER].into_iter().chain(OPTIONAL_COLUMNS) {
+            match column_indexes(header, Some(name), &[])[..] {
+                [at] => _ = indexes.insert(name, at),
+                [] if OPTIONAL_COLUMNS.contains(&name) => {}
+                [] => {
+                    let found: String = header.join(", ").chars().take(300).collect();
+                    return Err(format!(
+                        "no column is called `{name}`; the list has {found}; it needs `{ID}`, and \
+                         `{ORDER_NUMBER}` even if that is empty"
+                    ));
+                }
+                _ => return Err(format!("several columns are called `{name}`")),
+            }
+        }
+        Ok(Self { header, indexes })
+    }
+
+    fn parse_row(&self, row: &Row) -> Result<Adoption, String> {
+        if let Some(found) = row.width().filter(|found| *found != self.header.len()) {
+            return Err(RowError::Fields { found, expected: self.header.len() }.to_string());
+        }
+        let id = self.id(row)?;
+        // Its caller still retries, and the retry of a lost key books beside an adopted booking.
+        if normalize_name(self.cell(row, "status")) == "pending" {
+            return Err(format!(
+                "{id} has the status `pending`; a request that got only a 202 is unanswered, and \
+                 stays out of this list"
+            ));
+        }
+        if matches!(row, Row::Line(_)) {
+            ensure_number_is_unaltered(self.cell(row, ORDER_NUMBER))?;
+        }
+        let values = KnownValues {
+            item_code: self.parse(row, "item_code", parse_item_code)?,
+            reserved_by: self.parse(row, "reserved_by", parse_guest)?,
+            quantity: self.parse(row, "quantity", parse_quantity)?,
+            starts_at: self.parse(row, "starts_at", parse_time)?,
+            ends_at: self.parse(row, "ends_at", parse_time)?,
+            note: None,
+        };
+        let order_number = self.parse(row, ORDER_NUMBER, reservation::client_reference)?;
+        Ok(Adoption { id, order_number, values, source: Source::Caller })
+    }
+
+    fn id(&self, row: &Row) -> Result<String, String> {
+        let cell = self.cell(row, ID);
+        match &extract_references(cell)[..] {
+            [id] => Ok(id.clone()),
+            _ => Err(invalid(ID, cell, "must be the id of one reservation, a UUID of version 7")),
+        }
+    }
+
+    /// Returns `None` if the cell is empty, or the list lacks the column.
+    fn parse<T>(
+        &self,
+        row: &Row,
+        name: &str,
+        parse: fn(&str) -> Result<T, String>,
+    ) -> Result<Option<T>, String> {
+        let cell = self.cell(row, name);
+        let text = if matches!(row, Row::Line(_)) { without_text_marks(cell) } else { cell };
+        (!text.is_empty()).then(|| parse(text).map_err(|why| invalid(name, text, &why))).transpose()
+    }
+
+    fn cell<'r>(&self, row: &'r Row, name: &str) -> &'r str {
+        self.indexes.get(name).map_or("", |at| row.cell(*at, &self.header[*at]))
+    }
+}
+
+fn invalid(column: &str, cell: &str, why: &str) -> String {
+    format!("the {column} `{}` {why}", String::from_iter(cell.chars().take(80)))
+}
+
+/// Reads `="007"` and `"007"` as `007`. A quotation mark at only one end belongs to the text.
+fn without_text_marks(cell: &str) -> &str {
+    let opened = cell.strip_prefix("=\"").or_else(|| cell.strip_prefix('"'));
+    opened.and_then(|rest| rest.strip_suffix('"')).unwrap_or(cell)
+}
+
+fn ensure_number_is_unaltered(cell: &str) -> Result<(), String> {
+    let why = if cell.is_empty() || cell.starts_with("=\"") || cell == "\"\"" {
+        return Ok(());
+    } else if is_float_formatted(cell) || is_formatted_number(cell) || cell.starts_with('\'') {
+        "looks as if a spreadsheet has formatted it; export the column as text"
+    } else if is_placeholder(cell) {
+        "looks like a missing value; leave the cell empty"
+    } else {
+        return Ok(());
+    };
+    let why = format!("{why}, or write it as =\"...\" if the order has exactly this number");
+    Err(invalid(ORDER_NUMBER, cell, &why))
+}
+
+/// Whether the cell is a number such as `1,042`, `1 042` or `1042.00`.
+fn is_formatted_number(cell: &str) -> bool {
+    let groups = Vec::from_iter(cell.split([',', '.', '\'', ' ', '\u{a0}', '\u{202f}']));
+    let is_digits = |group: &&str| !group.is_empty() && group.bytes().all(|b| b.is_ascii_digit());
+    groups.iter().all(is_digits)
+        && match &groups[..] {
+            [] | [_] => false,
+            [.., "00"] => true,
+            [first, rest @ ..] => first.len() <= 3 && rest.iter().all(|group| group.len() == 3),
+        }
+}
+
+fn parse_quantity(cell: &str) -> Result<i32, String> {
+    let quantity = whole_number(cell).filter(|quantity| *quantity > 0);
+    quantity.ok_or_else(|| "must be a whole number above 0, in digits alone".into())
+}
+
+/// Also reads `2031-05-01 10:00:00+09`, as databases export a time. Without an offset, the zone would
+/// be a guess.
+fn parse_time(cell: &str) -> Result<Timestamp, String> {
+    let time = cell.parse::<jiff::Timestamp>().ok();
+    time.and_then(|time| Timestamp::from_micros(time.as_microsecond()).ok()).ok_or_else(|| {
+        "must be a time with an offset, such as 2031-05-01T10:00:00+09:00; export the column as text"
+            .into()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ONE: &str = "01a23514-c40e-747c-bfd2-7f8482d98e0e";
+    const TWO: &str = "01a23514-c809-7725-b0df-027ff534f0c3";
+
+    fn rows(text: &str) -> Result<Vec<Result<Adoption, String>>, String> {
+        let text = text.replace("ONE", ONE).replace("TWO", TWO);
+        Ok(read_reservations(text.as_bytes(), None)?.into_iter().map(|(_, row)| row).collect())
+    }
+
+    #[test]
+    fn a_list_as_programs_save_it_equals_a_clean_one() {
+        let values = KnownValues {
+            reserved_by: Some("Grace \"G\"".into()),
+            quantity: Some(2),
+            starts_at: Timestamp::parse("2031-05-01T01:00:00Z").ok(),
+            ..KnownValues::default()
+        };
+        let order_number = Some("007".into());
+        let clean = Adoption { id: ONE.into(), order_number, values, source: Source::Caller };
+        for text in [
+            "id,client_reference,reserved_by,quantity,starts_at\n\
+             ONE,007,\"Grace \"\"G\"\"\",2,2031-05-01T01:00:00Z\n",
+            "\u{feff}sep=;\r\nOur orders;;;;;\r\nStarts at;Quantity;ID;Client Reference;Reserved by;\r\n\
+             2031-05-01 10:00:00+09;2,00; ONE ;=\"007\";Grace \"G\";\r\n;;;;;\r\n",
+            r#"{"items": [{"id": "ONE", "client_reference": "007", "reserved_by": "Grace \"G\"",
+               "quantity": 2, "starts_at": "2031-05-01T01:00:00Z", "ends_at": null,
+               "booking_id": "9", "status": "confirmed"}], "next_cursor": null}"#,
+        ] {
+            assert_eq!(rows(text), Ok(vec![Ok(clean.clone())]), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_doubtful_row_is_refused_with_its_cause_and_the_next_is_read() {
+        for (row, cause) in [
+            ("ONE;4.7E+15;;;", "a spreadsheet has formatted"),
+            ("ONE;1,042;;;", "a spreadsheet has formatted"),
+            ("ONE;1042.00;;;", "a spreadsheet has formatted"),
+            ("ONE;'007;;;", "a spreadsheet has formatted"),
+            ("ONE;#N/A;;;", "a missing value"),
+            ("ONE;NULL;;;", "a missing value"),
+            ("ONE;7;2.000;;", "whole number"),
+            ("ONE;7;;01.05.2031 10:00;", "with an offset"),
+            ("ONE;7;;2031-05-01 10:00:00;", "with an offset"),
+            ("ONE;7;;;pending", "only a 202"),
+            ("ONE;Sato;7;;;", "6 fields instead of 5"),
+            ("BK-17;7;;;", "the id of one reservation"),
+        ] {
+            let text = format!("id;client_reference;quantity;starts_at;status\n{row}\nTWO;;;;");
+            let read = rows(&text).unwrap();
+            assert!(read[0].as_ref().is_err_and(|why| why.contains(cause)), "{row}: {read:?}");
+            assert_eq!(read[1].as_ref().unwrap().order_number, None);
+        }
+    }
+
+    #[test]
+    fn an_unusual_order_number_can_be_kept() {
+        for (text, number) in [
+            ("id;client_reference\nONE;=\"1,042\"", "1,042"),
+            ("id;client_reference\nONE;2026.117", "2026.117"),
+            ("id;client_reference\nONE;[web] #17", "[web] #17"),
+            (r#"[{"id": "ONE", "client_reference": " NULL"}]"#, " NULL"),
+        ] {
+            assert_eq!(rows(text).unwrap().remove(0).unwrap().order_number.unwrap(), number);
+        }
+    }
+
+    #[test]
+    fn each_row_of_a_repeated_id_is_refused() {
+        let read = rows("id,client_reference\nONE,1\nTWO,2\nONE,3").unwrap();
+        assert_eq!(Vec::from_iter(read.iter().map(Result::is_ok)), [false, true, false]);
+    }
+
+    #[test]
+    fn a_list_without_its_two_columns_or_its_last_page_is_refused() {
+        for (text, cause) in [
+            ("ONE,order-1", "needs a header"),
+            ("id\nONE", "needs a header"),
+            ("id,order\nONE,1", "no column is called `client_reference`"),
+            ("reference,booking_id\nONE,1", "no column is called `id`"),
+            ("id,ID,client_reference\nONE,TWO,1", "several columns"),
+            ("id,client_reference\n", "empty"),
+            (
+                r#"{"items": [{"id": "ONE", "client_reference": "1"}], "next_cursor": "x"}"#,
+                "one page",
+            ),
+        ] {
+            assert!(rows(text).is_err_and(|why| why.contains(cause)), "{text}: {:?}", rows(text));
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! `reservation-ctl keys adopt`
+
+use std::error::Error;
+
+use program::terminal::{print_warning, printable};
+
+use super::Action;
+use crate::operator::adoption::{
+    AUDIT_ADOPTED, Adopted, Adopter, Adoption, AdoptionError, KnownValues, Source,
+};
+use crate::operator::{Operator, bookings};
+
+const INVALID_REFERENCE_MESSAGE: &str =
+    "a reference is a UUID of version 7, or has the form that BOOKING_MAPPING gives it";
+
+const NEW_ID_WARNING: &str = "warning: a hashed reference does not reveal its id, so this \
+     reservation gets a new one; a caller that holds the old id gets 404 and may book again, so \
+     adopt by that id, or give the caller the new one";
+
+/// The arguments of the released `KeysCommand::Adopt`.
+pub(super) struct AdoptArgs<'a> {
+    pub(super) reference: &'a str,
+    pub(super) booking_id: &'a str,
+    pub(super) booking_reference: Option<&'a str>,
+    pub(super) account: &'a str,
+    pub(super) order_number: Option<String>,
+    pub(super) values: KnownValues,
+}
+
+pub(super) async fn run(
+    operator: &Operator,
+    args: AdoptArgs<'_>,
+    action: &Action,
+) -> Result<String, Box<dyn Error>> {
+    let AdoptArgs { reference, account, order_number, values, .. } = args;
+    let known_id = find_id(operator, reference).await?;
+    let has_new_id = known_id.is_none();
+    let source = Source::Operator {
+        booking_id: args.booking_id.to_owned(),
+        booked_as: args.booking_reference.or(has_new_id.then_some(reference)).map(str::to_owned),
+    };
+    let id = known_id.unwrap_or_else(|| uuid::Uuid::now_v7().to_string());
+    let adoption = Adoption { id, order_number, values, source };
+    let audit = (!action.dry_run).then(|| action.audit_action(AUDIT_ADOPTED));
+    let adopter = Adopter::prepare(operator, account, &[&adoption]).await?;
+    let Adopted { reservation, was_stored, warnings } =
+        adopter.adopt(&adoption, audit.as_ref()).await.map_err(|error| match error {
+            AdoptionError::OtherValues(_) => {
+                format!("{error}; check that it is the right one, and give the values that it has")
+            }
+            error => error.to_string(),
+        })?;
+
+    if has_new_id {
+        print_warning(NEW_ID_WARNING);
+    }
+    for warning in warnings {
+        print_warning(format_args!("warning: {warning}"));
+    }
+    let details = reservation.details;
+    let what = match details.client_reference.filter(|_| was_stored) {
+        Some(number) => format!("reservation of the order {number}"),
+        None => {
+            format!(
+                "confirmed reservation of {account}: {} {}",
+                details.quantity, details.item_code
+            )
+        }
+    };
+    Ok(format!("{} {} {}\n", reservation.id, action.done_or_dry_run("is a"), printable(&what)))
+}
+
+pub(super) fn reference(text: &str) -> Result<String, String> {
+    // A form has at least 64 bits.
+    let may_be_a_form = text.len() > 12 && text.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    bookings::reference(text)
+        .or_else(|| may_be_a_form.then(|| text.to_owned()))
+        .ok_or_else(|| INVALID_REFERENCE_MESSAGE.into())
+}
+
+/// Returns the reservation id of a reference, or `None` for a hash that the database does not know.
+async fn find_id(operator: &Operator, reference: &str) -> Result<Option<String>, Box<dyn Error>> {
+    if reference.contains('-') {
+        return Ok(Some(reference.to_owned()));
+    }
+    let forms = operator.forms().await?;
+    if !forms.looks_like_hashed_reference(reference) {
+        return Err(INVALID_REFERENCE_MESSAGE.into());
+    }
+    Ok(forms.extract_references(reference).pop())
+}
