@@ -7,6 +7,7 @@ pub(crate) mod jobs;
 mod leases;
 mod other_origin;
 mod restore_chaos;
+mod restore_drill;
 mod server_settings;
 mod sweeps;
 mod unknown_outcome;
