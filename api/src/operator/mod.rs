@@ -6,6 +6,7 @@
 mod reservations;
 mod schemas;
 mod upload;
+mod waiting;
 mod webhooks;
 
 // The path of earlier releases.
@@ -41,6 +42,7 @@ use schemas::{
     ProposalBody, ResolveBody, SettleBody, SettledBody, SummaryBody,
 };
 use upload::with_list;
+use waiting::describe_keys;
 use webhooks::WebhooksApi;
 
 /// Rows on one page at most.
@@ -143,7 +145,7 @@ impl OperatorApi {
         };
         let found =
             service.storage(async move { keys.list_in_order(&filter, order).await }).await?;
-        Ok(Json(found.iter().map(KeyBody::from).collect()))
+        Ok(Json(describe_keys(&service, &found).await?))
     }
 
     /// Show a key, its reservation and its history
@@ -171,15 +173,16 @@ impl OperatorApi {
             .history(found.reference())
             .await
             .map_err(|error| storage_problem(&error))?;
-        let is_waiting = if let KeyTrace::Key(key) = &found {
+        let (key, is_waiting) = if let KeyTrace::Key(key) = &found {
             let keys = service.keys.clone();
             let key = Record::clone(key);
-            service.storage(async move { keys.is_waiting(&key).await }).await?
+            let body = describe_keys(&service, std::slice::from_ref(&key)).await?.pop();
+            (body, service.storage(async move { keys.is_waiting(&key).await }).await?)
         } else {
-            false
+            (None, false)
         };
         let has_lookups = service.operator.settings.capabilities.lookup;
-        Ok(Json(KeyDetailBody::new(&found, reservation, history, is_waiting, has_lookups)))
+        Ok(Json(KeyDetailBody::new(&found, key, reservation, history, is_waiting, has_lookups)))
     }
 
     /// Ask the booking system for the booking of a key

@@ -8,6 +8,7 @@ use entity::timestamp::Timestamp;
 use jobs::booking::Unknown;
 use jobs::operator::booking_list::{Export, RowPosition};
 use jobs::operator::question::{ChangedField, changed_fields};
+use jobs::operator::refusal::StoredRefusal;
 use jobs::operator::{Cause, DeclinedAction, Finding, History, KeyTrace};
 use poem_openapi::Object;
 use poem_openapi::types::Any;
@@ -101,6 +102,30 @@ pub struct KeyBody {
     /// When the key expires; absent until it is settled.
     #[oai(skip_serializing_if_is_none)]
     expires_at: Option<String>,
+    /// The caller's own reference in the request. An ordinary key can have one too.
+    #[oai(skip_serializing_if_is_none)]
+    client_reference: Option<String>,
+    /// Whether this is the key of an order, which `ensureReservation` has made.
+    #[oai(skip_serializing_if_is_none)]
+    is_order: Option<bool>,
+    /// Whether the key only waits for approval in the booking system; absent in a `Proposal`.
+    #[oai(skip_serializing_if_is_none)]
+    waits_for_approval: Option<bool>,
+    /// Whether the lease has ended by the database's clock; absent unless the key is in progress.
+    #[oai(skip_serializing_if_is_none)]
+    stale_lease: Option<bool>,
+    /// Present if the stored response is a refusal, and was not erased.
+    #[oai(skip_serializing_if_is_none)]
+    refusal: Option<StoredRefusal>,
+    /// The database's clock when the key was read. Compare the other times with it.
+    #[oai(skip_serializing_if_is_none)]
+    read_at: Option<String>,
+}
+
+impl KeyBody {
+    pub(super) fn with_waiting(self, is_waiting: bool) -> Self {
+        Self { waits_for_approval: Some(is_waiting), ..self }
+    }
 }
 
 impl From<&Record> for KeyBody {
@@ -118,6 +143,8 @@ impl From<&Record> for KeyBody {
             State::Released { expires_at_ms, .. } => (None, None, *expires_at_ms),
             State::InProgress { .. } | State::OutcomeUnknown { .. } => (None, None, None),
         };
+        let request = requested_values(key).unwrap_or_default();
+        let requested = |name: &str| request[name].as_str().map(str::to_owned);
         Self {
             response_status,
             completed_at: completed_at.map(format_time),
@@ -126,8 +153,13 @@ impl From<&Record> for KeyBody {
             reservation_id: key.reservation_id.clone(),
             account: key.account.clone(),
             operation: key.operation.as_str().into(),
-            item_code: requested_values(key)
-                .and_then(|request| Some(request.get("item_code")?.as_str()?.to_owned())),
+            item_code: requested("item_code"),
+            client_reference: requested("client_reference"),
+            is_order: Some(key.digest.order(&key.account, &key.request).is_some()),
+            waits_for_approval: None,
+            stale_lease: key.lease_left_ms().map(|left| left == 0),
+            refusal: StoredRefusal::of(key),
+            read_at: Some(format_time(key.now_ms)),
             state: key.key_state().to_string(),
             attempt: key.attempt,
             created_at: format_time(key.created_at_ms),
@@ -204,6 +236,7 @@ pub struct EventBody {
 impl KeyDetailBody {
     pub(super) fn new(
         found: &KeyTrace,
+        key: Option<KeyBody>,
         reservation: Option<Reservation>,
         history: History,
         is_waiting: bool,
@@ -265,7 +298,7 @@ impl KeyDetailBody {
             waits_for_approval: is_waiting.then_some(true),
             nothing_done_cause: nothing_done.as_ref().map(Into::into),
             nothing_done: nothing_done.map(|cause| cause.text),
-            key: if let KeyTrace::Key(key) = found { Some(KeyBody::from(&**key)) } else { None },
+            key,
             request: if let KeyTrace::Key(key) = found {
                 requested_values(key).map(Any)
             } else {

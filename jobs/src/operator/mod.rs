@@ -22,6 +22,8 @@ pub mod person;
 pub mod question;
 pub mod refresh;
 #[doc(hidden)]
+pub mod refusal;
+#[doc(hidden)]
 pub mod reservation_detail;
 mod resolve;
 mod versions;

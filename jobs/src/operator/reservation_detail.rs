@@ -19,6 +19,7 @@ use uuid::Uuid;
 
 use super::cancel::{AUDIT_CANCELLED_LOCALLY, cancellation_failure_cause};
 use super::refresh::{AUDIT_CANCELLATION_SYNCED, AUDIT_CHANGE_SYNCED};
+use super::refusal::StoredRefusal;
 use super::{Cause, Operator, OperatorError, versions};
 use crate::engine::representation::ReservationBody;
 
@@ -419,7 +420,6 @@ impl ReservationEvent {
     }
 
     fn of_key(key: &Record) -> Self {
-        let mut refusal = Value::Null;
         let result = match &key.state {
             State::InProgress { .. } | State::OutcomeUnknown { .. } => "pending",
             State::Released { .. } => "released",
@@ -427,14 +427,9 @@ impl ReservationEvent {
             State::Completed { response, .. } if response.status == StoredResponse::ERASED => {
                 "erased"
             }
-            State::Completed { response, .. } => {
-                refusal = serde_json::from_slice(&response.body).unwrap_or_default();
-                "refused"
-            }
+            State::Completed { .. } => "refused",
         };
-        let field = |name: &str| refusal[name].as_str().map(str::to_owned);
-        // The later sentences of a `detail` advise the caller's program.
-        let own_words = || Some(field("detail")?.split_inclusive(". ").next()?.trim().to_owned());
+        let StoredRefusal { reason, text } = StoredRefusal::of(key).unwrap_or_default();
         let mut values: Map<String, Value> =
             serde_json::from_slice(&key.request).unwrap_or_default();
         values.retain(|name, _| ["quantity", "starts_at", "ends_at", "note"].contains(&&**name));
@@ -447,8 +442,8 @@ impl ReservationEvent {
             },
             result: result.into(),
             values: (!values.is_empty()).then(|| Any(values.into())),
-            reason: field("reason"),
-            text: field("reason_text").or_else(own_words),
+            reason,
+            text,
             key: Some(key.reference.clone()),
             ..Self::default()
         }

@@ -56,6 +56,8 @@ async fn a_waiting_booking_is_no_fault_and_is_confirmed_when_it_is_approved(case
     assert_eq!(office.listed().await, [""; 0]);
     case.database.execute("UPDATE waiting_key SET list_at_ms = list_at_ms - 86400000").await;
     assert_eq!(office.listed().await, ["waits_for_approval"]);
+    let keys = office.service.get("/operator/keys").unchecked().await.json();
+    assert_eq!(keys[0]["waits_for_approval"], true);
 
     office.rooms.decide(0, "booked");
     office.look().await;
@@ -146,6 +148,8 @@ async fn a_booking_that_is_approved_for_another_hour_is_listed(case: &Case) {
     office.rooms.set(0, json!({"state": "booked", "from": HOUR[1], "until": HOUR[2]}));
     office.look().await;
     assert_eq!(office.listed().await, ["approved_otherwise"]);
+    let keys = office.service.get("/operator/keys").unchecked().await.json();
+    assert_eq!(keys[0]["waits_for_approval"], false);
     assert_eq!(office.status(&id).await, "pending");
     office.service.delete(&id).until_final().await.expect_no_content();
     assert_eq!(office.rooms.states(), ["cancelled"]);

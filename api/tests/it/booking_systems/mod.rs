@@ -13,6 +13,6 @@ mod other_side;
 mod own_systems;
 mod pretix;
 mod proxies;
-mod sandbox;
+pub(crate) mod sandbox;
 mod time_zones;
 mod traffic_spike;

@@ -14,7 +14,7 @@ tests!(both [
     a_sandbox_file_that_cannot_be_written_stops_the_start,
 ]);
 
-async fn start_with_sandbox(case: &Case) -> Service {
+pub(crate) async fn start_with_sandbox(case: &Case) -> Service {
     let setup = case.program("api").set("SANDBOX_LISTEN", format!("127.0.0.1:{}", free_port()));
     setup.set("LEASE", "3s").set("BOOKING_TIMEOUT", "2s").set("ABSENT_AFTER", "1s").start().await
 }

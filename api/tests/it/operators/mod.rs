@@ -10,6 +10,7 @@ mod desk;
 mod erase_ended;
 mod erase_files;
 mod interrupted;
+mod key_results;
 mod large_lists;
 pub(crate) mod operator;
 mod operator_api;

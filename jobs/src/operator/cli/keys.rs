@@ -18,6 +18,7 @@ use crate::booking::adapter::Lookup;
 use crate::config::{account, duration};
 use crate::operator::adoption::{parse_guest, parse_item_code, parse_note};
 use crate::operator::question::{format_meaning, format_question};
+use crate::operator::refusal::StoredRefusal;
 use crate::operator::{Finding, History, KeyName, KeyTrace, Operator, OperatorError};
 use crate::process::boot_clock::millis;
 
@@ -447,6 +448,9 @@ fn format_key(key: &Record) -> String {
             "next recheck      {}\n", or_none(*next_check_at_ms)
         ),
     });
+    if let Some(refusal) = StoredRefusal::of(key) {
+        let _ = writeln!(text, "refused           {}", printable(&refusal.to_string()));
+    }
     text
 }
 
