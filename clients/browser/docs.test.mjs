@@ -131,6 +131,41 @@ test("the example begins with the item, and a line beside Execute tells a replay
   }
 });
 
+test("the line beside Execute describes only the latest click", async (t) => {
+  const service = await startService();
+  t.after(() => service.stop());
+  const { page } = await open(`${service.url}/docs`);
+  const lineIs = (text, operation = CREATE) => page.locator(`${operation} .result-line`, { hasText: new RegExp(`^${text}$`) }).waitFor({ state: "attached" });
+  const clickShows = async (text, operation = CREATE) => {
+    await page.click(`${operation} .btn.execute`);
+    await lineIs(text, operation);
+  };
+  await authorize(page);
+  await tryItOut(page);
+  await setBody(page, { item_code: "SOLD-OUT" });
+  await clickShows("422 · booking-rejected · not a replay");
+  await clickShows("422 · booking-rejected · a replay of the stored response");
+
+  const held = new Promise((resolve) => page.route("**/reservations", resolve, { times: 1 }));
+  await clickShows("");
+  await (await held).abort();
+  await lineIs("No response.*");
+  await page.click(`${CREATE} .new-key`);
+  await setBody(page, { item_code: "ROOM-101" });
+  await clickShows("201 · not a replay");
+  await keyInput(page).fill("");
+  await page.waitForTimeout(1000); // Swagger UI reads a field only after a pause in the typing
+  await clickShows("");
+  await page.waitForSelector(`${CREATE} .validation-errors`);
+
+  await tryItOut(page, ENSURE);
+  await setBody(page, { item_code: "SOLD-OUT" }, ENSURE);
+  await clickShows("422 · booking-rejected", ENSURE);
+  await clickShows("422 · booking-rejected · a replay of the stored response", ENSURE);
+  await tryItOut(page, KEY);
+  await clickShows("200", KEY);
+});
+
 test("the steps suggested on the page work", async () => {
   const service = await startService({ SHUTDOWN_GRACE: "1s" }); // the sandbox still delays repeated calls
   try {

@@ -87,17 +87,42 @@ const folds = () => ({
   },
 });
 
+function problemCode(response) {
+  try {
+    return JSON.parse(response.get('text')).code;
+  } catch {
+    return undefined; // a gateway may send any text
+  }
+}
+
+function describeResponse(response, hasKey) {
+  const status = response?.get('status');
+  if (!status) return response?.get('error') ? 'No response. It may have taken effect, so send it again unchanged.' : '';
+  const isReplay = String(response.getIn(['headers', 'idempotent-replayed'])) === 'true';
+  const replay = isReplay ? 'a replay of the stored response' : hasKey && 'not a replay';
+  return [status, status >= 400 && problemCode(response), replay].filter(Boolean).join(' · ');
+}
+
 // The response appears below the window, so one line beside Execute gives its status.
 const resultLine = () => ({
   wrapComponents: {
     execute: (Execute, { React }) => (props) => {
       const response = props.specSelectors.responseFor(props.path, props.method);
-      const status = response?.get('status');
-      const isReplay = String(response?.getIn(['headers', 'idempotent-replayed'])) === 'true';
-      let text = '';
-      if (status) text = `${status} · ${isReplay ? 'a replay of the stored response' : 'not a replay'}`;
-      else if (response?.get('error')) text = 'No response. It may have taken effect, so send it again unchanged.';
-      return React.createElement(React.Fragment, null, React.createElement(Execute, props),
+      // Swagger UI keeps a response until the next one arrives.
+      const [outdated, setOutdated] = React.useState();
+      const onExecute = () => {
+        setOutdated(response);
+        props.onExecute?.();
+      };
+      // Each click validates the form. An invalid one sends nothing, so the warning for no response still holds.
+      const validateParams = (...which) => {
+        if (response?.get('status')) setOutdated(response);
+        return props.specActions.validateParams(...which);
+      };
+      const hasKey = props.operation.get('parameters')?.some((parameter) => parameter.get('name') === 'Idempotency-Key');
+      const text = response === outdated ? '' : describeResponse(response, hasKey);
+      return React.createElement(React.Fragment, null,
+        React.createElement(Execute, { ...props, onExecute, specActions: { ...props.specActions, validateParams } }),
         React.createElement('output', { className: 'result-line', translate: 'no' }, text));
     },
   },
