@@ -1,12 +1,10 @@
 /** An operator reads keys in the console, and does what it says. */
 import assert from "node:assert/strict";
-import { randomUUID } from "node:crypto";
 import { after, before, test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 
 import { startBookingSystem } from "./booking-system.mjs";
 import { launch } from "./chromium.mjs";
-import { startService, TOKEN } from "./service.mjs";
+import { eventually, startConsole } from "./console-fixture.mjs";
 
 const BODY = { item_code: "ROOM-101", quantity: 1, reserved_by: "Hanako Yamada" };
 const PHONE = { locale: "ja-JP", colorScheme: "dark", viewport: { width: 375, height: 700 } };
@@ -18,40 +16,10 @@ before(async () => {
 });
 after(() => browser?.close());
 
-async function eventually(ask) {
-    for (let tries = 0; tries < 600; tries += 1) {
-        const answer = await ask();
-        if (answer) return answer;
-        await sleep(200);
-    }
-    throw new Error(`timed out waiting for ${ask}`);
-}
-
 async function setUp(t, hasLookups, settings) {
     const system = await startBookingSystem({ hasLookups });
     t.after(system.stop);
-    const service = await startService({ ...system.settings, SHUTDOWN_GRACE: "0s", RELEASE_SCHEDULE: "* * * * * *", ...settings });
-    t.after(service.stop);
-    const send = (method, path, body, key = randomUUID()) => fetch(service.url + path, {
-        method,
-        body: JSON.stringify(body),
-        headers: {
-            Authorization: `Bearer ${path.startsWith("/operator") ? service.operatorToken : TOKEN}`,
-            ...(body && { "Content-Type": "application/json", "Idempotency-Key": key }),
-            ...(method === "PATCH" && { "If-Match": "*" }),
-        },
-    });
-    const open = async (options) => {
-        const page = await browser.newPage(options);
-        t.after(() => page.close());
-        page.setDefaultTimeout(60_000);
-        page.on("pageerror", (error) => assert.fail(error));
-        await page.goto(`${service.url}/console`);
-        await page.locator("#login input").fill(service.operatorToken);
-        await page.keyboard.press("Enter");
-        return page;
-    };
-    return { system, service, send, open, get: async (path) => (await send("GET", path)).json() };
+    return { system, ...await startConsole(t, browser, { ...system.settings, ...settings }) };
 }
 
 for (const [options, words] of [
@@ -106,6 +74,7 @@ for (const [options, words] of [
             }
             await page.locator("#settle [name=reason]").fill("seen there");
             await page.locator("#settle").getByRole("button", { name: answer }).click();
+            await page.locator("#confirm", { hasText: await page.locator("#settle-question").textContent() }).locator("strong", { hasText: answer }).waitFor();
             await page.locator("#yes").click();
             const advice = await page.locator("#message.good").textContent();
             assert.equal(advice.includes(request.method === "PATCH" ? words.changeAgain : words.cancelAgain), request.fault === "before");
@@ -134,7 +103,7 @@ test("the console alone shows the lease of a killed server, and the recovery", a
     const { system, service, send, open } = await setUp(t, true, { SCHEDULER: "off", LEASE: "6s", BOOKING_TIMEOUT: "5m", ANSWER_WITHIN: "5m" });
     const page = await open(DESK);
     await page.getByText("No key is stored.").waitFor();
-    await page.getByText("Release job: no success yet").waitFor();
+    await page.locator("#health").getByText("Release job: no success yet").waitFor();
     system.fault = "hang";
     const lost = assert.rejects(send("POST", "/reservations", BODY, "crash"));
     await eventually(() => system.bookings.length);
@@ -145,25 +114,23 @@ test("the console alone shows the lease of a killed server, and the recovery", a
     await service.kill();
     await lost;
     await service.start();
-    await expectSteps(page, /^Key claimed\|Attempt 1 was interrupted\|Lease has ended$/);
+    await expectSteps(page, /^Key claimed\|Attempt 1 was interrupted\|Stale lease for \d+ s$/);
+    await page.locator("#states li", { hasText: /^1stale lease/ }).waitFor();
+    for (const table of ["#keys", "#latest"]) await page.locator(`${table} .badge`, { hasText: "stale lease" }).waitFor();
     await service.runJob("release");
-    await expectSteps(page, /^Key claimed\|Attempt 1 was interrupted\|Attempt 2\|Completed: 201\|Key expires in 2[34] h$/);
+    await expectSteps(page, /^Key claimed\|Attempt 1 was interrupted\|Attempt 2\|Booked: 201\|Key expires in 2[34] h$/);
     assert.match(await page.locator("#history").textContent(), /may have called.*Lookup in the booking system: found/);
     assert.equal(await page.locator("#history .bad time").count(), 0, "the time of a crash is not stored");
-    await page.locator("#latest tr", { hasText: /completed2012Key expires in/ }).waitFor();
-    await page.getByText("Release job: last success").waitFor();
-    for (const colorScheme of process.env.SCREENSHOTS ? ["light", "dark"] : []) {
-        await page.emulateMedia({ colorScheme });
-        await page.locator("#history").evaluate(({ style }) => style.setProperty("padding", "1rem 1.5rem"));
-        await page.locator("#history").screenshot({ path: `${process.env.SCREENSHOTS}/timeline-${colorScheme}.png` });
-    }
+    await page.locator("#latest tr", { hasText: /booked.*2 attemptsPOST 201.*Key expires in/ }).waitFor();
+    await page.locator("#health").getByText("Release job: last success").waitFor();
 
     const phone = await open(PHONE);
-    await phone.locator("#latest button").press("Enter");
-    await expectSteps(phone, /^キーを確保\|試行 1 が中断\|試行 2\|完了: 201\|キーの期限まで/);
+    // The README prints such a link, with the caller's key.
+    await phone.goto(`${service.url}/console#crash`);
+    await expectSteps(phone, /^キーを確保\|試行 1 が中断\|試行 2\|予約済み: 201\|期限まで/);
     await page.setViewportSize(PHONE.viewport);
     for (const narrow of [page, phone]) {
-        const overflows = await narrow.locator("html, .wide:has(#latest)").evaluateAll((all) => all.map((one) => one.scrollWidth - one.clientWidth));
+        const overflows = await narrow.locator("html, .card:has(#latest)").evaluateAll((all) => all.map((one) => one.scrollWidth - one.clientWidth));
         assert.deepEqual(overflows, [0, 0]);
     }
     assert.equal((await send("POST", "/reservations", BODY, "crash")).status, 201);
@@ -176,7 +143,7 @@ test("the twenty latest keys are listed, and never the oldest of a server that i
     for (const item of items) await send("POST", "/reservations", { ...BODY, item_code: item });
     const page = await open(DESK);
     await page.locator("#latest").waitFor();
-    assert.deepEqual(await page.locator("#latest td:nth-child(2)").allTextContents(), items.slice(1).reverse());
+    assert.deepEqual(await page.locator("#latest .item strong").allTextContents(), items.slice(1).reverse());
     await page.route(/newest_first/, (route) => route.continue({ url: route.request().url().replace("newest_first=true&", "") }));
     await page.getByText("cannot list the latest keys").waitFor();
     assert.equal(await page.locator("#latest").isVisible(), false);

@@ -39,18 +39,18 @@ const book = (key, item, more = {}) => fetch(`${service.url}/reservations`, {
 const picture = (page, name) => process.env.SCREENSHOTS && page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}.png` });
 
 test("an operator finds the stuck keys and settles them", async () => {
-  const { page, problems } = await open({ locale: "en-GB", viewport: { width: 1100, height: 1000 } });
+  const { page, problems } = await open({ locale: "en-GB", viewport: { width: 1280, height: 800 } });
   // A token typed into the search field would end up in an address.
   assert.deepEqual(await page.locator("input:visible").evaluateAll((inputs) => inputs.map((input) => input.name)), ["token"]);
   await page.getByLabel("Operator token").fill(service.operatorToken);
   await page.keyboard.press("Enter");
-  await page.getByText("None. Every key is settled").waitFor();
+  await page.getByText("None is stuck.").waitFor();
 
   for (const item of ["ROOM-101", "DROP", "ERROR", "DROP"]) await book(`${item}-${Math.random()}`, item);
   await page.locator("#keys tbody tr", { hasText: "outcome unknown" }).nth(2).waitFor();
-  assert.deepEqual(await page.locator("#keys tbody td:nth-child(3)").allTextContents(), ["DROP", "ERROR", "DROP"]);
+  assert.deepEqual(await page.locator("#keys .item strong").allTextContents(), ["DROP", "ERROR", "DROP"]);
   await page.locator("#health li.bad", { hasText: "Booking system" }).getByText("calls failed").waitFor();
-  await page.locator("#states li", { hasText: "outcome unknown" }).getByText("Never guess").waitFor();
+  await page.locator("#advice").getByText("Never guess").waitFor();
   // The charts of a picture need some traffic.
   for (let i = 0; process.env.SCREENSHOTS && i < 45; i += 1) {
     await Promise.all(Array.from({ length: 1 + (i % 7) }, (_, n) => book(`traffic-${i}-${n}`, "ROOM-101")));
@@ -259,13 +259,14 @@ for (const [name, options, words] of [
 
 test("what cannot be read is shown as unknown", async () => {
   const { page, problems } = await signedIn({ locale: "en-GB" });
+  await page.locator("#states button", { hasText: "outcome unknown" }).click();
   await page.locator("#filter [name=account]").fill("nobody");
   await page.keyboard.press("Tab");
   await page.getByText("No key matches the filter").waitFor();
   await page.getByText("Database: works").waitFor();
   const needsDatabase = /\/(operator\/|health\/ready)/;
   const isUnknown = async (database) => {
-    await page.getByText(`Database: ${database}`).waitFor();
+    await page.locator("#health").getByText(`Database: ${database}`).waitFor();
     await page.locator("#none", { hasText: "could not be read" }).waitFor();
     assert.deepEqual(await page.locator("#states strong").allTextContents(), Array(4).fill("unknown"));
   };
@@ -286,7 +287,7 @@ test("what cannot be read is shown as unknown", async () => {
 test("a page that was just opened knows the calls that failed before", async () => {
   await lose();
   const { page } = await signedIn({ locale: "en-GB" });
-  assert.match(await page.locator("#health li", { hasText: "Booking system" }).textContent(), /\d+ of \d+ calls failed.* at most \d+ calls at once · \d+ waiting, last wait \d+\.\d s/);
+  assert.match(await page.locator("#health li", { hasText: "Booking system" }).textContent(), /\d+ of \d+ calls failed.*at most \d+ calls at once\d+ waiting, last wait \d+\.\d s/);
 });
 
 test("a key that a filter hides is no longer selected", async () => {

@@ -33,7 +33,7 @@ export async function startService(settings = {}) {
     API_TOKENS: `acme:${TOKEN}`,
     ...settings,
   };
-  const run = (...command) => execFileSync(API, command, { env, stdio: ["ignore", "pipe", "ignore"] }).toString().trim();
+  const run = (...command) => execFileSync(join(API, "../reservation-ctl"), command, { env, stdio: ["ignore", "pipe", "ignore"] }).toString().trim();
   const operatorToken = run("token", "create", "--account", "ops", "--role", "operator");
   const url = `http://127.0.0.1:${port}`;
   let child, ended;

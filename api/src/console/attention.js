@@ -1,7 +1,8 @@
 // The list "Needs a person": what the service cannot finish by itself.
 import { explain } from "./causes.js";
-import { $, element, fill, language, ROOT, t, time } from "./page.js";
+import { $, capitalized, element, fill, ROOT, t, time } from "./page.js";
 import { agreed, ask, say } from "./session.js";
+import { update } from "./update.js";
 
 /**
  * @typedef {object} Entry
@@ -17,8 +18,9 @@ import { agreed, ask, say } from "./session.js";
  */
 /** @typedef {{ items: Entry[], more: boolean, more_broken_promises?: number }} Attention */
 
-/** What the list shows. It is drawn only when that changes, so a link or a button keeps the focus. */
-let drawn = "";
+/** An outage fills the list. Only so many entries are shown at first, so the keys below stay in reach. */
+const FIRST_ENTRIES = 3;
+let showsAll = false;
 
 /** @param {Entry} entry */
 const nameOf = (entry) => entry.client_reference ?? entry.reservation_id;
@@ -49,11 +51,12 @@ function item(entry, changed) {
     const text = element("div");
     text.append(
         element("a", nameOf(entry), { href }),
+        " ",
         element("strong", t(`needs_${entry.kind}`)),
-        element("div", why[0].toUpperCase() + why.slice(1)),
-        element("small", [changes, entry.item_code, entry.account, time(entry.since)].filter(Boolean).join(" · ")),
+        element("small", [capitalized(why), changes, entry.item_code, entry.account, time(entry.since)].filter(Boolean).join(" · ")),
     );
     const row = element("li");
+    row.dataset.id = `${entry.kind} ${entry.key ?? entry.reservation_id}`;
     row.append(text);
     if (!entry.key) {
         const onclick = () => dismiss(entry, changed);
@@ -67,12 +70,20 @@ function item(entry, changed) {
  * @type {(list: Attention | undefined, changed: () => unknown) => void}
  */
 export function showAttention(list, changed) {
-    const state = language + JSON.stringify(list);
-    if (state === drawn) return;
-    drawn = state;
     const items = list?.items ?? [];
-    $("attention").replaceChildren(...items.map((entry) => item(entry, changed)));
-    $("attention-note").hidden = items.length > 0 && !list?.more;
+    const shown = showsAll ? items : items.slice(0, FIRST_ENTRIES);
+    update($("attention"), shown.map((entry) => item(entry, changed)));
+    Object.assign($("all-attention"), {
+        hidden: items.length <= FIRST_ENTRIES,
+        ariaExpanded: `${showsAll}`,
+        textContent: showsAll ? t("showFewer") : fill("showMore", { n: items.length - FIRST_ENTRIES }),
+        onclick: () => {
+            showsAll = !showsAll;
+            showAttention(list, changed);
+        },
+    });
+    $("person").classList.toggle("calm", list?.items.length === 0);
+    $("attention-note").hidden = items.length > 0 && !(list?.more && shown.length === items.length);
     const note = t(list ? (list.more ? "needsMore" : "needsNobody") : "listNotRead");
     const n = list?.more_broken_promises;
     $("attention-note").textContent = n ? fill("needsMorePromises", { n }) : note;

@@ -1,11 +1,22 @@
 // The charts of the console: the differences between two readings of /metrics.
-import { $, element, t } from "./page.js";
+import { $, element, fill, group, t } from "./page.js";
 
 const POINTS = 60;
 const charts = { answers: [], failures: [], calls: [], latency: [] };
 let before = null;
 
+/** `text` is empty if it could not be read. The charts then begin anew, because old values would look current. */
 export function chartMetrics(text) {
+  if (text) {
+    addPoints(text);
+  } else {
+    before = null;
+    for (const points of Object.values(charts)) points.length = 0;
+  }
+  $("charts").replaceChildren(...Object.entries(charts).map(([name, points]) => chart(name, points)));
+}
+
+function addPoints(text) {
   const sum = (name, matches = () => true) => text.split("\n")
     .filter((line) => line.startsWith(`reservation_api_${name}`) && matches(line))
     .reduce((total, line) => total + Number(line.slice(line.lastIndexOf(" ") + 1)), 0);
@@ -22,29 +33,33 @@ export function chartMetrics(text) {
       points.push(values[name]);
       points.splice(0, points.length - POINTS);
     }
-    drawCharts();
   }
   before = now;
 }
 
-function drawCharts() {
-  const svg = (tag, attributes) => {
-    const made = document.createElementNS("http://www.w3.org/2000/svg", tag);
-    for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
-    return made;
-  };
-  $("charts").replaceChildren(...Object.entries(charts).map(([name, points]) => {
-    const top = Math.max(1, ...points);
-    const x = (i) => (100 * (POINTS - points.length + i)) / (POINTS - 1);
-    const line = points.map((value, i) => `${x(i)},${38 - (36 * value) / top}`).join(" ");
-    const short = (value) => value.toFixed(value < 10 ? 1 : 0);
-    const last = short(points.at(-1));
-    const picture = svg("svg", { viewBox: "0 0 100 40", preserveAspectRatio: "none", role: "img", "aria-label": `${t(name)}: ${last}` });
-    picture.append(svg("polyline", { points: line }));
-    const caption = element("figcaption", t(name));
-    caption.append(element("strong", last));
-    const figure = element("figure");
-    figure.append(caption, picture, element("small", `0 – ${short(top)}, ${t("lastMinutes")}`));
-    return figure;
-  }));
+function svg(tag, attributes) {
+  const made = document.createElementNS("http://www.w3.org/2000/svg", tag);
+  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
+  return made;
+}
+
+const short = (value) => value.toFixed(value < 10 ? 1 : 0);
+
+function plot(points) {
+  const peak = Math.max(...points);
+  const x = (i) => (100 * (POINTS - points.length + i)) / (POINTS - 1);
+  const line = points.map((value, i) => `${x(i)},${39 - (26 * value) / peak}`).join(" ");
+  const picture = svg("svg", { viewBox: "0 0 100 40", preserveAspectRatio: "none", "aria-hidden": "true" });
+  picture.append(svg("polygon", { points: `${x(0)},40 ${line} 100,40` }), svg("polyline", { points: line }));
+  return [picture, element("small", fill("peak", { n: short(peak) }))];
+}
+
+function chart(name, points) {
+  const hasData = Object.values(charts).some((values) => values.some(Boolean));
+  // Without a call there is no average.
+  const hasLast = hasData && (name !== "latency" || points.at(-1) > 0);
+  return group("figure", "", [
+    group("figcaption", "", [t(name), element("strong", hasLast ? short(points.at(-1)) : "–")]),
+    group("div", "plot", points.some(Boolean) ? plot(points) : [element("small", t(hasData ? "noneSeen" : "noData"))]),
+  ]);
 }

@@ -1,14 +1,19 @@
 // The console. Everything that comes from the server is shown as text, never as HTML.
 import { showAttention } from "./attention.js";
-import { explain, stays } from "./causes.js";
+import { stays } from "./causes.js";
 import { chartMetrics } from "./charts.js";
+import { showFirstBooking } from "./first-booking.js";
 import { READ_WITHIN_MS, showHealth } from "./health.js";
+import { closeKey, drawKey, drawUnreadKey, revealKey } from "./key-detail.js";
+import { showKeys } from "./key-table.js";
+import { ageInSeconds } from "./key.js";
 import { listPreview } from "./list-preview.js";
-import { $, duration, element, fill, t, time } from "./page.js";
-import { comparison, CREATION, describeLookup, showQuestion, wording } from "./question.js";
+import { $, duration, element, fill, group, t, time } from "./page.js";
+import { CREATION, describeLookup, repeatQuestion, wording } from "./question.js";
 import { agreed, ask, query, say, showSignedIn, start } from "./session.js";
+import { showSummary } from "./summary.js";
 import { TEXTS } from "./texts.js";
-import { deadline, timeline } from "./timeline.js";
+import { update } from "./update.js";
 
 const EVERY_MS = 3000;
 
@@ -19,50 +24,11 @@ const read = (path) => ask(path, undefined, AbortSignal.timeout(READ_WITHIN_MS))
 
 const age = (time) => duration((Date.now() - Date.parse(time)) / 1000);
 
-const state = (key) => t(key.state === "released" && !key.next_at ? "final" : key.state);
-
 const until = (time) => (Date.parse(time) > Date.now() ? duration((Date.parse(time) - Date.now()) / 1000) : t("due"));
-
-const subject = (key) => [key.operation !== CREATION && t(key.operation), key.item_code].filter(Boolean).join(" · ");
-
-function nextStep(key) {
-  if (!key.next_at) return key.state === "outcome_unknown" ? t("by_hand") : "";
-  return `${t("release_job")}: ${until(key.next_at)}`;
-}
-
-/** An empty summary could not be read. */
-function showStates(summary) {
-  const oldest = { lapsed: summary.oldest_lapsed_s, outcome_unknown: summary.oldest_unknown_s };
-  $("states").replaceChildren(...["in_progress", "lapsed", "outcome_unknown", "released"].map((state) => {
-    const bad = summary[state] > 0 && (state === "outcome_unknown" || oldest[state] > 30);
-    const item = element("li", undefined, { className: bad ? "bad" : summary[state] > 0 ? "busy" : "" });
-    item.append(element("strong", summary[state] ?? t("notRead")), t(state));
-    if (oldest[state] != null) item.append(element("small", `${t("oldest")}: ${duration(oldest[state])}`));
-    item.append(element("small", t(`${bad ? "fix" : "then"}_${state}`)));
-    return item;
-  }));
-}
 
 const PAGE = 100;
 const after = { keys: "", deliveries: "" }; // the last row before the page that is shown
 const selected = new Map(); // the keys that the operator has chosen, as they were seen
-
-/** `id` names the member that identifies a row. `cells` returns texts and elements. What had the focus keeps it. */
-function showRows(table, items, id, cells) {
-  const focused = document.activeElement?.dataset.focus;
-  $(table).hidden = items.length === 0;
-  $(table).tBodies[0].replaceChildren(...items.map((item) => {
-    const row = element("tr");
-    for (const content of cells(item)) {
-      const cell = element("td");
-      cell.append(content ?? "");
-      if (content?.dataset) content.dataset.focus = `${content.tagName} ${table} ${item[id]}`;
-      row.append(cell);
-    }
-    return row;
-  }));
-  if (focused) document.querySelector(`[data-focus="${CSS.escape(focused)}"]`)?.focus({ preventScroll: true });
-}
 
 function showPageButtons(table, items, id) {
   const turnTo = (last) => () => { after[table] = last; refresh(); };
@@ -79,28 +45,58 @@ function showEmptiness(id, rows, text) {
   $(id).textContent = t(rows ? text : "listNotRead");
 }
 
-function showUnread(table, note) {
-  showEmptiness(note);
-  showPageButtons(table, [], "");
-  showRows(table, []);
+/** The default filter lists a key with a live lease from this age on. */
+const SLOW_S = 30;
+
+/** Whether the operator has opened or closed the filters. Until then, they are open while the list has keys. */
+let wantsTools;
+
+function showTools() {
+  $("tools").hidden = !(wantsTools ?? !$("keys").hidden);
+  $("toggle-tools").ariaExpanded = `${!$("tools").hidden}`;
+}
+
+/** Resets the other filters. An empty state is the default. */
+function filterByState(state) {
+  $("filter").reset();
+  $("filter").elements.state.value = state;
+  $("filter").dispatchEvent(new Event("change"));
+}
+
+function listState(state) {
+  wantsTools = true;
+  showTools();
+  filterByState(state);
+  $("waiting").focus();
 }
 
 async function readKeys() {
   const filter = $("filter").elements;
   const chosen = () => [filter.state.value, filter.account.value.trim(), filter.older.value, after.keys].filter(Boolean).join();
   const asked = chosen();
-  const list = (state, older) => read(`keys?${query({ state, account: filter.account.value.trim(), older_than_s: older, after: after.keys, limit: PAGE })}`);
-  const keys = await list(filter.state.value || "outcome_unknown", filter.older.value);
-  const running = filter.state.value || after.keys ? [] : await list("in_progress", Math.max(30, filter.older.value));
+  const list = (state) => read(`keys?${query({ state, account: filter.account.value.trim(), older_than_s: filter.older.value, after: after.keys, limit: PAGE })}`);
+  const keys = await list(filter.state.value || "outcome_unknown");
+  const running = filter.state.value || after.keys ? [] : await list("in_progress");
   if (asked !== chosen()) return;
-  showEmptiness("none", [...keys, ...running], asked ? "noMatch" : "none");
-  keepSelected(keys);
-  showPageButtons("keys", keys, "reference");
-  showRows("keys", [...keys, ...running], "reference", (key) => {
-    const box = key.state === "outcome_unknown" && element("input", undefined, { type: "checkbox", checked: selected.has(key.reference), ariaLabel: key.reference });
-    if (box) box.onchange = () => { box.checked ? selected.set(key.reference, key) : selected.delete(key.reference); showSelection(); };
-    return [box || "", state(key), subject(key), button(key.reference, () => show(key.reference)), key.account, age(key.created_at), nextStep(key)];
-  });
+  const stuck = running.filter((key) => key.stale_lease || ageInSeconds(key) >= SLOW_S);
+  showEmptiness("none", [...keys, ...stuck], asked ? "noMatch" : "none");
+  showUnsettled(keys, stuck);
+}
+
+function checkbox(key) {
+  const onclick = ({ target }) => {
+    if (target.checked) selected.set(key.reference, key);
+    else selected.delete(key.reference);
+    showSelection();
+  };
+  return key.state === "outcome_unknown" && element("input", undefined, { type: "checkbox", checked: selected.has(key.reference), ariaLabel: key.reference, onclick });
+}
+
+function showUnsettled(page, stuck) {
+  keepSelected(page);
+  showPageButtons("keys", page, "reference");
+  showKeys("keys", [...page, ...stuck], { open: show, checkbox });
+  showTools();
   const boxes = [...$("keys").tBodies[0].querySelectorAll("input")];
   $("all").checked = boxes.length > 0 && boxes.every((box) => box.checked);
 }
@@ -129,24 +125,39 @@ function showLatest(keys) {
   const isOldestFirst = keys?.length > 1 && keys[0].reference < keys[1].reference;
   const latest = !isOldestFirst ? keys : keys.length < LATEST ? keys.reverse() : [];
   showEmptiness("no-latest", latest, isOldestFirst ? "olderServer" : "noKeys");
-  showRows("latest", latest ?? [], "reference", (key) => [
-    // References begin with their time, so their ends tell them apart.
-    Object.assign(button(`…${key.reference.slice(-6)}`, () => show(key.reference)), { title: key.reference }),
-    subject(key), state(key), key.response_status ?? "–", key.attempt, deadline(key)?.title ?? nextStep(key),
-  ]);
+  showKeys("latest", latest ?? [], { open: show });
+}
+
+async function readLatest() {
+  const keys = await read(`keys?newest_first=true&limit=${LATEST}`);
+  showLatest(keys);
+  // After a quiet day, a service in production has no keys either.
+  showFirstBooking(keys.length === 0 && (await read("reservations?limit=1")).items.length === 0);
 }
 
 /** Nobody pays for this list while it is closed. */
 async function readDeliveries() {
   if (!$("webhooks").open) return;
-  const events = await read(`deliveries?${query({ undelivered: $("which").elements.undelivered.value, before: after.deliveries, limit: PAGE })}`);
+  showDeliveries(await read(`deliveries?${query({ undelivered: $("which").elements.undelivered.value, before: after.deliveries, limit: PAGE })}`));
+}
+
+/** `events` is absent if they could not be read. */
+function showDeliveries(events) {
   showEmptiness("no-deliveries", events, "noDeliveries");
-  showPageButtons("deliveries", events, "id");
-  showRows("deliveries", events, "id", (event) => [
+  showPageButtons("deliveries", events ?? [], "id");
+  update($("deliveries").tBodies[0], (events ?? []).map(deliveryRow));
+  $("deliveries").hidden = !events?.length;
+}
+
+function deliveryRow(event) {
+  const cells = [
     t(event.event_type.replace("reservation.", "")), button(event.client_reference ?? event.reservation_id, () => show(event.reservation_id)), `${event.webhook} · ${event.account}`, age(event.created_at),
     event.next_attempt_at ? fill("nextTry", { when: until(event.next_attempt_at) }) : t(event.state), t(event.last_answer ?? ""),
     button(t("sendAgain"), () => sendAgain(`${event.id}/send-again`, {}).catch((error) => say(error.message))),
-  ]);
+  ];
+  const row = group("tr", "", cells.map((content) => group("td", "", [content])));
+  row.dataset.id = event.id;
+  return row;
 }
 
 async function sendAgain(which, body) {
@@ -164,37 +175,20 @@ async function sendSince({ webhook, since }) {
 async function show(name, keepFocus = false) {
   try {
     const detail = await (keepFocus ? read : ask)(`keys/${encodeURIComponent(name)}`);
-    // The operator has opened another key meanwhile.
-    if (keepFocus && name !== $("name").textContent) return;
+    // The operator has closed the key meanwhile, or opened another.
+    if (keepFocus && ($("detail").hidden || name !== $("name").textContent)) return;
     shownDetail = detail;
-    const shown = detail.key;
-    $("detail").hidden = false;
-    $("name").textContent = detail.reference;
-    const facts = [
-      ["state", detail.waits_for_approval ? t("waits_for_approval") : shown ? state(shown) : !detail.nothing_done && t("expired")], ["next", shown && nextStep(shown)], ["nothingDone", explain(detail.nothing_done_cause, detail.nothing_done)], ["reservation", detail.reservation_status && t(detail.reservation_status)],
-      ["booking", detail.booking_id], ["operation", shown && t(shown.operation)], ["account", shown?.account], ["attempt", shown?.attempt],
-      ["created", shown && time(shown.created_at)], ["maybeSent", shown?.maybe_sent_until && time(shown.maybe_sent_until)],
-      ...Object.entries(detail.request ?? {}).map(([name, value]) => [name, typeof value === "object" ? JSON.stringify(value) : name.endsWith("_at") ? time(value) : `${value}`]),
-    ];
-    $("facts").replaceChildren(...facts.filter(([, value]) => value).flatMap(([label, value]) => [element("dt", t(label)), element("dd", value)]));
-    $("settle").hidden = shown?.state !== "outcome_unknown";
-    $("help").textContent = t(detail.waits_for_approval ? "checkWaiting" : shown?.next_at ? "checkEarlier" : "checkThere");
-    $("settle").querySelector("[value=look-again]").hidden = !shown?.next_at;
-    $("settle").querySelector("[value=ask]").hidden = detail.without_lookups === true;
-    $("history").replaceChildren(...timeline(detail));
     // It would belong to the key that was shown before.
     if (!keepFocus) $("settle").elements.booking.value = "";
-    if (shown) showQuestion(detail);
+    drawKey(detail);
     if (keepFocus) return;
     // A link to this key, for a colleague.
     window.history.replaceState(null, "", `#${encodeURIComponent(detail.reference)}`);
-    $("name").focus({ preventScroll: true });
-    $("detail").scrollIntoView({ block: "start" });
     say("");
+    revealKey();
   } catch (error) {
     if (keepFocus) {
-      $("facts").replaceChildren(element("dt", t("state")), element("dd", t("notRead")));
-      $("settle").hidden = true;
+      drawUnreadKey();
       throw error;
     }
     $("detail").hidden = true;
@@ -229,7 +223,7 @@ async function settle(action) {
     // The preview changes nothing. The attempt makes sure that the key is still as it was seen.
     await ask(path, { ...body, dry_run: true });
     const answer = action === "booked" ? "yes" : "no";
-    const isAgreed = action === "look-again" ? confirmed(t("askLook")) : confirmed(wording(key.operation, `${answer}Confirm`, { id: body.booking_id }), comparison(detail));
+    const isAgreed = action === "look-again" ? confirmed(t("askLook")) : confirmed(wording(key.operation, `${answer}Confirm`, { id: body.booking_id }), repeatQuestion(detail, answer));
     if (!(await isAgreed)) return;
     const done = await ask(path, body);
     await show(key.reference);
@@ -311,18 +305,18 @@ let complaint = ""; // of the last refresh
 async function refresh() {
   const errors = [];
   const part = (reading, unread) => reading.catch((error) => { errors.push(error); unread?.(); });
-  const health = showHealth().then((metrics) => metrics && chartMetrics(metrics));
+  const health = showHealth().then(chartMetrics);
   const summary = await part(read("summary"));
   if (summary) showSignedIn(true);
   // Without its database the server cannot check the token either, and that is when the operator needs this page.
   if ($("login").hidden) {
     $("main").hidden = false;
-    showStates(summary ?? {});
+    showSummary(summary ?? {}, listState);
     await Promise.all([
       part(read("attention")).then((list) => showAttention(list, refresh)),
-      part(readKeys(), () => { showUnread("keys", "none"); keepSelected([]); }),
-      part(read(`keys?newest_first=true&limit=${LATEST}`)).then(showLatest),
-      part(readDeliveries(), () => showUnread("deliveries", "no-deliveries")),
+      part(readKeys(), () => { showEmptiness("none"); showUnsettled([], []); }),
+      part(readLatest(), () => { showLatest(); showFirstBooking(false); }),
+      part(readDeliveries(), showDeliveries),
       $("detail").hidden || part(show($("name").textContent, true)),
     ]);
   }
@@ -348,13 +342,22 @@ for (const [filter, table] of [["filter", "keys"], ["which", "deliveries"]]) {
   $(filter).addEventListener("change", () => { after[table] = ""; if (table === "keys") keepSelected([]); refresh(); });
   $(filter).addEventListener("submit", (event) => event.preventDefault());
 }
+$("toggle-tools").addEventListener("click", () => {
+  wantsTools = $("tools").hidden;
+  showTools();
+  // A hidden filter would hide keys without saying so.
+  if (!wantsTools) filterByState("");
+});
+// The filters must not close under the operator's hands when the list becomes empty.
+for (const type of ["focusin", "input"]) $("tools").addEventListener(type, () => { wantsTools = true; });
+$("close").addEventListener("click", closeKey);
 $("by-list").addEventListener("input", () => $("list-preview").replaceChildren());
 $("webhooks").addEventListener("toggle", refresh);
 $("all").addEventListener("change", (event) => {
   for (const box of $("keys").tBodies[0].querySelectorAll("input")) if (box.checked !== event.target.checked) box.click();
 });
 $("settle").addEventListener("submit", (event) => { event.preventDefault(); settle(event.submitter?.value); });
-$("settle").querySelector("[value=ask]").addEventListener("click", () => settle("ask"));
+$("ask").addEventListener("click", () => settle("ask"));
 
 /** A link names a key. Whoever opens it may have to sign in first. */
 async function openLink() {

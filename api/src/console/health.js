@@ -1,10 +1,11 @@
 // Booking system, database and jobs: whether each works at this moment. What cannot be read is shown as unknown, never as it was before.
-import { $, duration, element, fill, ROOT, t } from "./page.js";
+import { $, duration, element, fill, group, ROOT, t } from "./page.js";
+import { update } from "./update.js";
 
 /** A server whose database hangs may not answer at all. */
 export const READ_WITHIN_MS = 8000;
 
-/** @typedef {{ name: string, look: "" | "bad" | "unknown", text: string }} Line */
+/** @typedef {{ name: string, look: "" | "bad" | "unknown", text: string, details?: string[] }} Line */
 /** @typedef {{ job: string, overdue: boolean, last_success_age_ms: number }} Job */
 /** @typedef {{ job: string, overdue: boolean }} MissingJob */
 
@@ -29,8 +30,8 @@ function bookingSystem(metrics) {
   const failed = metric(metrics, 'recent_booking_calls{result="failed"}');
   const all = failed + metric(metrics, 'recent_booking_calls{result="answered"}');
   if (Number.isNaN(all)) return unknown(name);
-  if (all === 0) return { name, look: "unknown", text: `${t("noCalls")} · ${gate(metrics)}` };
-  return { name, look: failed > all / 5 ? "bad" : "", text: `${failed > 0 ? fill("failing", { n: failed, all }) : t("good")} · ${gate(metrics)}` };
+  if (all === 0) return { name, look: "unknown", text: t("noCalls"), details: gate(metrics) };
+  return { name, look: failed > all / 5 ? "bad" : "", text: failed > 0 ? fill("failing", { n: failed, all }) : t("good"), details: gate(metrics) };
 }
 
 /** The calls that had their turn until the reading before, and how long they had waited together. */
@@ -38,20 +39,19 @@ let turnsBefore = { count: 0, seconds: 0 };
 
 /**
  * The limit, the queue, and the mean wait of the calls since the reading before.
- * @type {(metrics: string) => string}
+ * @type {(metrics: string) => string[]}
  */
 function gate(metrics) {
   const turns = { count: metric(metrics, "booking_gate_wait_seconds_count"), seconds: metric(metrics, "booking_gate_wait_seconds_sum") };
   const waited = turns.count > turnsBefore.count ? Math.max(0, turns.seconds - turnsBefore.seconds) / (turns.count - turnsBefore.count) : 0;
   turnsBefore = turns;
   const limit = metric(metrics, "booking_gate_limit");
-  const parts = [
+  return [
     Number.isNaN(limit) ? t("noLimit") : fill("limit", { n: limit }),
     fill("queue", { n: metric(metrics, "booking_gate_waiting"), seconds: waited.toFixed(1) }),
     ...(metric(metrics, "booking_gate_paused") === 1 ? [t("paused")] : []),
     ...(metric(metrics, "booking_gate_too_narrow") === 1 ? [t("tooNarrow")] : []),
   ];
-  return parts.join(" · ");
 }
 
 /** @returns {Promise<Line[]>} */
@@ -74,6 +74,11 @@ export async function showHealth() {
     databaseAndJobs().catch(() => [unknown("database"), unknown("jobs")]),
   ]);
   const lines = [bookingSystem(metrics), ...others];
-  $("health").replaceChildren(...lines.map(({ name, look, text }) => element("li", `${t(name)}: ${text}`, { className: look })));
+  /** @param {Line} line */
+  const item = ({ name, look, text, details = [] }) =>
+    group("li", look, [element("strong", `${t(name)}:`), ` ${text}`, ...details.map((detail) => element("small", detail))]);
+  update($("health"), lines.map(item));
+  // The whole list can be far below the keys.
+  update($("failing"), lines.filter(({ look }) => look === "bad").map((line) => item({ ...line, details: [] })));
   return metrics;
 }

@@ -19,7 +19,12 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/attention.js", SCRIPT, include_str!("attention.js")),
     ("/charts.js", SCRIPT, include_str!("charts.js")),
     ("/causes.js", SCRIPT, include_str!("causes.js")),
+    ("/first-booking.js", SCRIPT, include_str!("first-booking.js")),
     ("/health.js", SCRIPT, include_str!("health.js")),
+    ("/key-detail.js", SCRIPT, include_str!("key-detail.js")),
+    ("/key-table.js", SCRIPT, include_str!("key-table.js")),
+    ("/key.js", SCRIPT, include_str!("key.js")),
+    ("/keys.css", CSS, include_str!("keys.css")),
     ("/list-preview.js", SCRIPT, include_str!("list-preview.js")),
     ("/page.js", SCRIPT, include_str!("page.js")),
     ("/question.js", SCRIPT, include_str!("question.js")),
@@ -30,8 +35,10 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/reservations.css", CSS, include_str!("reservations.css")),
     ("/reservations.js", SCRIPT, include_str!("reservations.js")),
     ("/session.js", SCRIPT, include_str!("session.js")),
+    ("/summary.js", SCRIPT, include_str!("summary.js")),
     ("/texts.js", SCRIPT, include_str!("texts.js")),
     ("/timeline.js", SCRIPT, include_str!("timeline.js")),
+    ("/update.js", SCRIPT, include_str!("update.js")),
 ];
 
 /// Paths of the pages and their files.

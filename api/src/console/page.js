@@ -51,6 +51,19 @@ export function element(tag, text, properties = {}) {
   return made;
 }
 
+/**
+ * An element around those of the children that exist.
+ * @type {(tag: string, className: string, children: (Node | string | false | undefined)[]) => HTMLElement}
+ */
+export function group(tag, className, children) {
+  const made = element(tag, undefined, { className });
+  made.append(...children.flatMap((child) => child || []));
+  return made;
+}
+
+/** @param {string} text */
+export const capitalized = (text) => text.replace(/^./, (first) => first.toUpperCase());
+
 /** @param {number} seconds */
 export function duration(seconds) {
   for (const [unit, length] of Object.entries({ days: 86400, hours: 3600, minutes: 60 })) {

@@ -3,10 +3,11 @@
 import { $, element, fill, t, time } from "./page.js";
 
 /** @typedef {{ name: string, before: unknown, requested: unknown }} ChangedField */
-/** @typedef {{ operation: string, reservation_id: string }} Key */
+/** @typedef {import("./key.js").Key} Key */
 /** @typedef {{ key: Key, booking_id: string | null, changed_fields?: ChangedField[] }} Detail */
 
 export const CREATION = "createReservation";
+export const CANCELLATION = "cancelReservation";
 const CHANGE = "changeReservation";
 
 /**
@@ -83,7 +84,7 @@ function formatValue(name, value) {
  * The values to compare for a change. A server of 0.10.0 does not send them.
  * @type {(detail: Detail) => HTMLElement[]}
  */
-export function comparison({ key, changed_fields: fields }) {
+function comparison({ key, changed_fields: fields }) {
     if (key.operation !== CHANGE) return [];
     if (!fields?.length) return [element("p", t("compareRequest"))];
     const table = /** @type {HTMLTableElement} */ (element("table", undefined, { className: "comparison" }));
@@ -93,6 +94,17 @@ export function comparison({ key, changed_fields: fields }) {
         table.insertRow().append(element("th", t(name), { scope: "row" }), ...values);
     }
     return [table];
+}
+
+/**
+ * The dialog covers the form, so it repeats the question and the answer, and names the key.
+ * @type {(detail: Detail, answer: "yes" | "no") => HTMLElement[]}
+ */
+export function repeatQuestion(detail, answer) {
+    const { operation, item_code: item, client_reference: order, reference } = detail.key;
+    const subject = element("p", [item, order, reference].filter(Boolean).join(" · "), { className: "note" });
+    const chosen = element("strong", fill("yourAnswer", { answer: wording(operation, answer) }));
+    return [element("h2", wording(operation, "question")), subject, ...comparison(detail), chosen];
 }
 
 /** @param {Detail} detail */

@@ -1,8 +1,9 @@
 // One reservation: its values, its history, and what an operator can do with it.
 import { explain } from "./causes.js";
-import { $, element } from "./page.js";
+import { $, capitalized, element } from "./page.js";
 import { keptFor, when, word, WORDS } from "./reservation-texts.js";
 import { agreed, ask, say } from "./session.js";
+import { update } from "./update.js";
 
 /**
  * @typedef {object} Reservation
@@ -77,7 +78,7 @@ const linesOf = (values) =>
 
 /** @param {Step} step */
 function why({ reason, text, cause }) {
-    if (cause) return explain(cause, text ?? "").replace(/^./, (first) => first.toUpperCase());
+    if (cause) return capitalized(explain(cause, text ?? ""));
     return [reason && reason !== "other" && word(reason), text].filter(Boolean).join(": ");
 }
 
@@ -91,10 +92,12 @@ function historyItem(step) {
     // The title of a refresh says all that its reason does.
     const lines = [...linesOf(values ?? {}), result !== "refresh" && why(step)];
     if (step.booking_stands) lines.push(word("bookingStands"));
+    const footer = element("small", [when(at), by_account ? `${by_account} (${by})` : by].filter(Boolean).join(" · "));
+    if (step.key) footer.append(" · ", element("a", word("toKey"), { href: `./#${step.key}` }));
     item.append(
         element("strong", title),
         ...lines.flatMap((line) => (line ? [element("div", line)] : [])),
-        element("small", [when(at), by_account ? `${by_account} (${by})` : by].filter(Boolean).join(" · ")),
+        footer,
     );
     return item;
 }
@@ -203,7 +206,7 @@ export function drawDetail() {
         ...(answer ? answerLines(answer, one) : []),
         ...(booking ? ticketLines(booking.details) : []),
     );
-    $("history").replaceChildren(...history.map(historyItem));
+    update($("history"), history.map(historyItem));
     const missing = shown.values_missing ? `${word("valuesMissing")} ` : "";
     $("history-note").textContent = missing + word("historyNote", { time: keptFor() });
 }

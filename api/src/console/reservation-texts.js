@@ -72,19 +72,10 @@ export const WORDS = {
     everyItem: ["Every item", "すべての商品"],
     everyAccount: ["Every account", "すべてのアカウント"],
     zone: ["Times are in the time zone {zone}.", "時刻のタイムゾーンは {zone} です。"],
-    close: ["Close", "閉じる"],
 
     // The members of a reservation.
     id: ["Reservation id", "予約 ID"],
     status: ["Status", "状態"],
-    reserved_by: ["Guest", "予約者"],
-    item_code: ["Item", "商品"],
-    quantity: ["Quantity", "数量"],
-    starts_at: ["Start", "開始"],
-    ends_at: ["End", "終了"],
-    note: ["Note", "メモ"],
-    client_reference: ["Order number", "注文番号"],
-    contact: ["Contact", "連絡先"],
     email: ["E-mail", "メール"],
     phone: ["Phone", "電話番号"],
     booking_id: ["Booking id", "予約システムの ID"],
@@ -130,9 +121,7 @@ export const WORDS = {
         "お客様が予約を希望しない場合は、ショップから今すぐ注文をキャンセルできます。",
     ],
     showKey: ["Show the request", "リクエストを表示"],
-    sold_out: ["Sold out", "売り切れ"],
-    not_available: ["Not available", "予約できない商品または日時"],
-    too_many: ["The quantity is too large", "数量が多すぎます"],
+    toKey: ["Show the key", "キーを表示"],
 
     // The history.
     create_done: ["Booked", "予約しました"],

@@ -6,6 +6,8 @@ let token = saved("token");
 /** An action met an invalid token. The readings after it must not hide that. */
 let hasLostAction = false;
 
+export const hasToken = () => Boolean(token);
+
 /** @type {(text: string, good?: boolean) => void} */
 export function say(text, good = false) {
     $("message").textContent = text;

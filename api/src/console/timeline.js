@@ -1,18 +1,10 @@
 // Draws the life of a key. Every step comes from the key or its call log, so a step without a stored time shows none.
 import { resultOf } from "./causes.js";
-import { duration, element, fill, t, time } from "./page.js";
-import { CREATION } from "./question.js";
+import { refusalParts, requestResult, resultText, secondsUntil } from "./key.js";
+import { capitalized, duration, element, fill, t, time } from "./page.js";
+import { CANCELLATION, CREATION } from "./question.js";
 
-/**
- * @typedef {object} Key
- * @property {string} operation
- * @property {string} state
- * @property {string} created_at
- * @property {string | null} next_at
- * @property {number} [response_status] A server of 0.10.0 sends neither this nor the next two.
- * @property {string} [completed_at]
- * @property {string} [expires_at]
- */
+/** @typedef {import("./key.js").Key} Key */
 /**
  * @typedef {object} LogEntry
  * @property {string} at
@@ -39,30 +31,46 @@ const STEPS = {
     change: ["Call to change", "変更の呼び出し"],
     cancel: ["Call to cancel", "キャンセルの呼び出し"],
     "look up": ["Lookup in the booking system", "予約システムへの照会"],
+    call: ["Call to the booking system", "予約システムの呼び出し"],
     end: ["Result", "結果"],
     process: ["process {id}", "プロセス {id}"],
     operator: ["Operator {name}", "運用担当者 {name}"],
-    completed: ["Completed", "完了"],
+    stored: ["response stored", "レスポンスを保存"],
     replays: ["Every retry gets the stored response.", "再送には、保存したレスポンスを返します。"],
-    released: ["Released", "解放済み"],
+    orderBooked: ["This order never books again. A retry gets its reservation as it is now.", "この注文で再び予約が入ることはありません。再送には、その時点の予約を返します。"],
+    orderRefused: [
+        "A retry gets this refusal until the key expires or the order is corrected. The order can then book, unless it was cancelled.",
+        "キーの期限が切れるか注文を修正するまで、再送にはこの拒否を返します。その後は、注文を取り下げていなければ予約できます。",
+    ],
+    erased: ["The stored response was erased with the guest's data.", "保存したレスポンスは、個人データとともに消去されました。"],
     mayRetry: ["No booking is known. A retry with the same key may book.", "予約は確認されていません。同じキーで再送すると予約できます。"],
     noEffect: ["No effect of this request is known.", "このリクエストの反映は確認されていません。"],
-    unknown: ["Outcome unknown", "結果不明"],
-    waiting: ["Waits for approval", "承認待ち"],
     needsPerson: ["A person must check the booking system.", "担当者が予約システムで確認する必要があります。"],
     lease: ["Lease ends in {left}", "リース終了まで {left}"],
     leaseOver: ["Lease has ended", "リース終了"],
+    leaseStale: ["Stale lease for {since}", "リース切れから {since}"],
     leaseNote: ["A live worker renews its lease. Once it has ended, a retry or the release job takes over.", "動作中のワーカーはリースを延長します。リースが切れると、再送か解放ジョブが引き継ぎます。"],
     check: ["Next check in {left}", "次の確認まで {left}"],
     checkOver: ["Next check is due", "次の確認待ち"],
     checkNote: ["The release job asks the booking system again.", "解放ジョブが予約システムに再度問い合わせます。"],
-    expiry: ["Key expires in {left}", "キーの期限まで {left}"],
+    expiry: ["Key expires in {left}", "期限まで {left}"],
     expiryOver: ["Key has expired", "キーは期限切れ"],
-    expiryNote: ["The cleanup job deletes an expired key. The same key then counts as new.", "期限切れのキーは削除ジョブが削除します。以後、同じキーは新しいキーとして扱われます。"],
+    expiryNote: ["The cleanup job deletes an expired key.", "期限切れのキーは削除ジョブが削除します。"],
+    countsAsNew: [
+        "From its expiry, the same key counts as new, even before the cleanup job deletes it.",
+        "期限が切れた時点から、削除ジョブが削除する前でも、同じキーは新しいキーとして扱われます。",
+    ],
 };
 
 /** @type {(name: string, values?: Record<string, string | number>) => string} */
 const text = (name, values = {}) => fill(name, values, STEPS);
+
+/**
+ * Whether the caller chose this key. Orders and cancellations have other rules for retries, and an earlier server does
+ * not say which creation is an order.
+ * @param {Key} key
+ */
+const isCallersKey = (key) => (key.operation === CREATION ? key.is_order === false : key.operation !== CANCELLATION);
 
 /**
  * The end of the lease, the next check or the expiry, if the key has one.
@@ -72,26 +80,53 @@ export function deadline(key) {
     const at = key.next_at ?? key.expires_at;
     if (!at) return undefined;
     const kind = key.state === "in_progress" ? "lease" : key.next_at ? "check" : "expiry";
-    const seconds = Math.ceil((Date.parse(at) - Date.now()) / 1000);
-    const title = seconds > 0 ? text(kind, { left: duration(seconds) }) : text(`${kind}Over`);
-    return { title, at, lines: [text(`${kind}Note`)], look: "open" };
+    const seconds = Math.ceil(secondsUntil(key, at));
+    const over = key.stale_lease ? text("leaseStale", { since: duration(-seconds) }) : text(`${kind}Over`);
+    const title = seconds > 0 ? text(kind, { left: duration(seconds) }) : over;
+    const note = kind === "expiry" && isCallersKey(key) ? "countsAsNew" : `${kind}Note`;
+    return { title, at, lines: [text(note)], look: "open" };
 }
 
+/** @type {(name: string, details: unknown[]) => string} */
+const logLine = (name, details) => `${text(name)}: ${details.filter(Boolean).join(" · ")}`;
+
 /** @param {LogEntry} entry */
-function logLine(entry) {
-    const isEnd = entry.what === "attempt";
-    // The key may have had its final check since.
-    const result = entry.result_code === "released" ? t("final") : resultOf(entry);
+function logLines(entry) {
     const took = entry.duration_ms && `${entry.duration_ms} ms`;
-    const details = [result, entry.status, took, isEnd && text("process", { id: entry.by })];
-    return `${text(isEnd ? "end" : entry.what)}: ${details.filter(Boolean).join(" · ")}`;
+    if (entry.what !== "attempt") return [logLine(entry.what, [resultOf(entry), entry.status, took])];
+    /** @type {Record<string, string>} A released key may have had its final check since. */
+    const results = { released: t("final"), completed: text("stored") };
+    const end = logLine("end", [results[entry.result_code ?? ""] ?? resultOf(entry), took, text("process", { id: entry.by })]);
+    // The call log merges a single successful call into its attempt, and keeps only its status.
+    return entry.status ? [logLine("call", [t("done"), entry.status]), end] : [end];
+}
+
+/**
+ * An entry has the time of its end. The earliest start is that of the attempt, or of its first call if it logged no end.
+ * @type {(history: LogEntry[], attempt: number) => string}
+ */
+function startOf(history, attempt) {
+    const timed = history.filter((entry) => entry.attempt === attempt && entry.duration_ms != null);
+    return new Date(Math.min(...timed.map((entry) => Date.parse(entry.at) - Number(entry.duration_ms)))).toISOString();
+}
+
+/**
+ * Under load the times of the call log are inexact, so the end of an attempt can precede its last call.
+ * @param {LogEntry[]} history
+ */
+function withEndsLast(history) {
+    /** @param {LogEntry} entry */
+    const position = (entry) => (entry.what === "attempt"
+        ? history.findLastIndex(({ attempt, what }) => attempt === entry.attempt && what !== "operator") + 0.5
+        : history.indexOf(entry));
+    return history.toSorted((one, other) => position(one) - position(other));
 }
 
 /** @param {LogEntry[]} history */
 function loggedSteps(history) {
     /** @type {Step[]} */
     const steps = [];
-    for (const entry of history) {
+    for (const entry of withEndsLast(history)) {
         const { at, attempt: n, result_code: code } = entry;
         if (entry.what === "operator") {
             steps.push({ title: text("operator", { name: entry.by }), at, lines: [entry.result] });
@@ -99,28 +134,42 @@ function loggedSteps(history) {
             steps.push({ title: text(code, { n }), lines: [text("mayHaveCalled")], look: code === "interrupted" ? "bad" : undefined });
         } else {
             const title = text("attempt", { n });
-            if (steps.at(-1)?.title !== title) steps.push({ title, at, lines: [] });
+            if (steps.at(-1)?.title !== title) steps.push({ title, at: startOf(history, n), lines: [] });
             const step = steps[steps.length - 1];
-            step.lines.push(logLine(entry));
+            step.lines.push(...logLines(entry));
             if (code === "unknown") step.look = "bad";
         }
     }
     return steps;
 }
 
-/** @type {(key: Key, isWaiting?: boolean) => Step | undefined} */
-function outcome({ operation, state, response_status: status, completed_at: at, next_at: nextAt, expires_at: expiresAt }, isWaiting) {
-    const isExpired = expiresAt && Date.parse(expiresAt) <= Date.now();
-    switch (state) {
+/**
+ * Says what a retry of a completed key gets, if that is certain.
+ * @type {(key: Key, isExpired: boolean, hasReservation: boolean) => string | false}
+ */
+function retryNote(key, isExpired, hasReservation) {
+    if (key.is_order && hasReservation) return text("orderBooked");
+    if (key.is_order) return requestResult(key) === "refused" && text("orderRefused");
+    return isCallersKey(key) && !isExpired && requestResult(key) !== "erased" && text("replays");
+}
+
+/** @type {(key: Key, hasReservation: boolean) => Step | undefined} */
+function outcome(key, hasReservation) {
+    const { response_status: status } = key;
+    const isExpired = key.expires_at !== undefined && secondsUntil(key, key.expires_at) <= 0;
+    const title = [capitalized(resultText(key)), status].filter(Boolean).join(": ");
+    switch (key.state) {
         case "completed": {
-            const title = [text("completed"), status].filter(Boolean).join(": ");
-            return { title, at, lines: isExpired ? [] : [text("replays")], look: status && status < 300 ? "good" : undefined };
+            const result = requestResult(key);
+            const lines = [refusalParts(key).join(": "), result === "erased" && text("erased"), retryNote(key, isExpired, hasReservation)];
+            const look = result === "refused" ? "bad" : status && status < 300 ? "good" : undefined;
+            return { title, at: key.completed_at, lines: lines.flatMap((line) => line || []), look };
         }
         case "released":
-            return { title: text("released"), lines: isExpired ? [] : [text(operation === CREATION ? "mayRetry" : "noEffect")] };
+            return { title, lines: isExpired ? [] : [text(key.operation === CREATION ? "mayRetry" : "noEffect")] };
         case "outcome_unknown":
-            if (isWaiting) return { title: text("waiting"), lines: [] };
-            return { title: text("unknown"), lines: nextAt ? [] : [text("needsPerson")], look: "bad" };
+            if (key.waits_for_approval) return { title, lines: [] };
+            return { title, lines: key.next_at ? [] : [text("needsPerson")], look: "bad" };
         default:
             return undefined;
     }
@@ -128,14 +177,14 @@ function outcome({ operation, state, response_status: status, completed_at: at, 
 
 /**
  * Only the call log remains of a deleted key.
- * @type {(detail: { key: Key | null, history: LogEntry[], waits_for_approval?: boolean }) => HTMLElement[]}
+ * @type {(detail: { key: Key | null, history: LogEntry[], reservation_status: string | null }) => HTMLElement[]}
  */
-export function timeline({ key, history, waits_for_approval: isWaiting }) {
+export function timeline({ key, history, reservation_status: reservationStatus }) {
     /** @type {(Step | null | undefined)[]} */
     const steps = [
         key && { title: text("claim"), at: key.created_at, lines: [text("claimed")] },
         ...loggedSteps(history),
-        key && outcome(key, isWaiting),
+        key && outcome(key, Boolean(reservationStatus)),
         key && deadline(key),
     ];
     return steps.filter((step) => step != null).map(({ title, at, lines, look }) => {

@@ -1,0 +1,17 @@
+// Tells the reader of an empty console how to make a booking.
+import { $, ROOT } from "./page.js";
+import { hasToken } from "./session.js";
+import { update } from "./update.js";
+
+/** @param {boolean} isEmpty */
+export function showFirstBooking(isEmpty) {
+    $("first-booking").hidden = !isEmpty;
+    $("first-token").hidden = !hasToken();
+    const lines = [
+        `curl '${ROOT.replaceAll("'", "%27")}/reservations'`,
+        ...(hasToken() ? ['-H "Authorization: Bearer $TOKEN"'] : []),
+        `-H 'Idempotency-Key: "my-first-booking"' -H 'Content-Type: application/json'`,
+        `-d '{"item_code":"ROOM-101","quantity":1,"reserved_by":"guest"}'`,
+    ];
+    update($("first-command"), [new Text(lines.join(" \\\n  "))]);
+}

@@ -1,0 +1,27 @@
+// The counts of the unsettled keys, and what to do if one of them is alarming.
+import { $, duration, element, group, t } from "./page.js";
+import { update } from "./update.js";
+
+/** A running release job takes over a stale lease long before this. */
+const STALE_TOO_LONG_S = 30;
+
+/**
+ * An empty summary could not be read. A click on a count calls `list` with the state of its keys.
+ * @type {(summary: Record<string, number>, list: (state: string) => void) => void}
+ */
+export function showSummary(summary, list) {
+    /** @type {Record<string, number>} */
+    const oldest = { lapsed: summary.oldest_lapsed_s, outcome_unknown: summary.oldest_unknown_s };
+    const names = ["in_progress", "lapsed", "outcome_unknown", "released"];
+    const alarming = names.filter((name) => summary[name] > 0 && (name === "outcome_unknown" || oldest[name] > STALE_TOO_LONG_S));
+    update($("states"), names.map((name) => {
+        const button = group("button", "", [
+            element("strong", `${summary[name] ?? t("notRead")}`, { className: name in summary ? "" : "unread" }),
+            element("span", t(name === "released" ? "finalCheckDue" : name)),
+            element("small", oldest[name] == null ? t(`then_${name}`) : `${t("oldest")}: ${duration(oldest[name])}`),
+        ]);
+        button.onclick = () => list(name === "lapsed" ? "in_progress" : name);
+        return group("li", alarming.includes(name) ? "bad" : summary[name] > 0 ? "busy" : "", [button]);
+    }));
+    update($("advice"), alarming.map((name) => element("li", t(`fix_${name}`))));
+}

@@ -1,0 +1,41 @@
+/** Starts a service for one test, and opens its console. */
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { startService, TOKEN } from "./service.mjs";
+
+export async function eventually(ask) {
+    for (let tries = 0; tries < 600; tries += 1) {
+        const answer = await ask();
+        if (answer) return answer;
+        await sleep(200);
+    }
+    throw new Error(`timed out waiting for ${ask}`);
+}
+
+export async function startConsole(t, browser, settings) {
+    const service = await startService({ SHUTDOWN_GRACE: "0s", RELEASE_SCHEDULE: "* * * * * *", ...settings });
+    t.after(service.stop);
+    const send = (method, path, body, key = randomUUID()) => fetch(service.url + path, {
+        method,
+        body: JSON.stringify(body),
+        headers: {
+            Authorization: `Bearer ${path.startsWith("/operator") ? service.operatorToken : TOKEN}`,
+            ...(body && { "Content-Type": "application/json" }),
+            ...(body && !path.endsWith("/ensure") && { "Idempotency-Key": key }),
+            ...(method === "PATCH" && { "If-Match": "*" }),
+        },
+    });
+    const open = async (options) => {
+        const page = await browser.newPage(options);
+        t.after(() => page.close());
+        page.setDefaultTimeout(60_000);
+        page.on("pageerror", (error) => assert.fail(error));
+        await page.goto(`${service.url}/console`);
+        await page.locator("#login input").fill(service.operatorToken);
+        await page.keyboard.press("Enter");
+        return page;
+    };
+    return { service, send, open, get: async (path) => (await send("GET", path)).json() };
+}
