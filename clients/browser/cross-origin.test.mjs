@@ -64,6 +64,16 @@ test("a page may send the key and read the ETag", async () => {
   await page.close();
 });
 
+test("a page may add headers of its own, but no cookies", async () => {
+  const { page } = await open();
+  const headers = { Authorization: `Bearer ${TOKEN}`, "sentry-trace": "1", baggage: "a=b", "X-Requested-With": "XMLHttpRequest" };
+  const send = ([url, options]) => fetch(url, options).then((response) => response.status, () => "blocked");
+  const url = `${service.url}/reservations`;
+  assert.equal(await page.evaluate(send, [url, { headers }]), 200);
+  assert.equal(await page.evaluate(send, [url, { headers, credentials: "include" }]), "blocked");
+  await page.close();
+});
+
 test("a reload during the request keeps the key", async () => {
   const { page, requests } = await open();
   const sent = page.waitForRequest((request) => request.method() === "POST");

@@ -186,10 +186,8 @@ pub async fn add_security_headers<E: Endpoint>(next: Arc<E>, request: Request) -
 }
 
 const ALLOWED_METHODS: HeaderValue = HeaderValue::from_static("GET, POST, PATCH, DELETE");
-const ALLOWED_HEADERS: HeaderValue = HeaderValue::from_static(
-    "Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Prefer, \
-     Accept-Language, traceparent",
-);
+const ALLOWED_HEADERS: &str = "Authorization, Content-Type, Idempotency-Key, If-Match, \
+     If-None-Match, Prefer, Accept-Language, traceparent";
 const EXPOSED_HEADERS: HeaderValue = HeaderValue::from_static(
     "Date, Idempotent-Replayed, Location, ETag, Retry-After, Preference-Applied, Link, Request-Id",
 );
@@ -212,6 +210,8 @@ pub async fn add_cors_headers<E: Endpoint>(
         .cloned();
     let preflight = request.method() == Method::OPTIONS
         && request.headers().contains_key(header::ACCESS_CONTROL_REQUEST_METHOD);
+    let allowed_headers =
+        (allowed.is_some() && preflight).then(|| allow_headers(request.headers()));
     let mut response = next.get_response(request).await;
     // A preflight succeeds even for an unknown path, so that the page can read the problem. It
     // fails if `check_is_local` refused the host.
@@ -221,12 +221,13 @@ pub async fn add_cors_headers<E: Endpoint>(
     let headers = response.headers_mut();
     // Every response needs `Vary`. Otherwise a cache could give one without CORS headers to an
     // allowed origin.
-    add_origin_to_vary(headers);
+    add_to_vary(headers, "Origin");
     if let Some(origin) = allowed {
         headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
-        if preflight {
+        if let Some(allowed_headers) = allowed_headers {
+            add_to_vary(headers, "Access-Control-Request-Headers");
             headers.insert(header::ACCESS_CONTROL_ALLOW_METHODS, ALLOWED_METHODS);
-            headers.insert(header::ACCESS_CONTROL_ALLOW_HEADERS, ALLOWED_HEADERS);
+            headers.insert(header::ACCESS_CONTROL_ALLOW_HEADERS, allowed_headers);
             headers.insert(header::ACCESS_CONTROL_MAX_AGE, PREFLIGHT_MAX_AGE_SECONDS);
         } else {
             headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, EXPOSED_HEADERS);
@@ -235,13 +236,30 @@ pub async fn add_cors_headers<E: Endpoint>(
     Ok(response)
 }
 
+/// Lists our own request headers, and the others that a preflight asks for. Libraries in a page add
+/// some to every request, such as `sentry-trace`. Only a listed origin gets this answer, and its
+/// browser still sends no cookies, because we never allow credentials.
+fn allow_headers(preflight: &HeaderMap) -> HeaderValue {
+    let ours = || ALLOWED_HEADERS.split(", ");
+    let others = preflight
+        .get_all(header::ACCESS_CONTROL_REQUEST_HEADERS)
+        .iter()
+        .filter_map(|line| line.to_str().ok())
+        .flat_map(|line| line.split(',').map(str::trim))
+        .filter(|name| HeaderName::try_from(*name).is_ok())
+        .filter(|name| !ours().any(|our| our.eq_ignore_ascii_case(name)));
+    let names = Vec::from_iter([ALLOWED_HEADERS].into_iter().chain(others));
+    HeaderValue::try_from(names.join(", "))
+        .unwrap_or_else(|_| HeaderValue::from_static(ALLOWED_HEADERS))
+}
+
 /// Writes one line, because some caches read only the first.
-fn add_origin_to_vary(headers: &mut HeaderMap) {
+fn add_to_vary(headers: &mut HeaderMap, name: &str) {
     let names: Vec<&[u8]> = headers
         .get_all(header::VARY)
         .iter()
         .map(HeaderValue::as_bytes)
-        .chain([&b"Origin"[..]])
+        .chain([name.as_bytes()])
         .collect();
     if let Ok(line) = HeaderValue::from_bytes(&names.join(&b", "[..])) {
         headers.insert(header::VARY, line);

@@ -146,7 +146,26 @@ async fn listed_origins_may_call_and_read() {
             .contains("Idempotency-Key, If-Match")
     );
     assert_eq!(preflight.header("access-control-max-age"), Some("600"));
-    assert_eq!(preflight.header("vary"), Some("Origin"));
+    assert_eq!(preflight.header("vary"), Some("Origin, Access-Control-Request-Headers"));
+}
+
+#[tokio::test]
+async fn only_listed_origins_may_add_headers_of_their_own() {
+    let ours_and_theirs = format!("{ALLOWED_HEADERS}, baggage, sentry-trace, x-requested-with");
+    for (origin, allowed) in
+        [("https://a.example", Some(&*ours_and_theirs)), ("https://b.example", None)]
+    {
+        let headers = [
+            ("origin", origin),
+            ("access-control-request-method", "POST"),
+            ("access-control-request-headers", "baggage,content-type,,no name, sentry-trace"),
+            ("access-control-request-headers", "x-requested-with"),
+        ];
+        let preflight = request(Method::OPTIONS, "/page", &headers);
+        let response = site(&["https://a.example"]).get_response(preflight).await;
+        assert_eq!(response.header("access-control-allow-headers"), allowed);
+        assert_eq!(response.header("access-control-allow-credentials"), None);
+    }
 }
 
 #[tokio::test]
