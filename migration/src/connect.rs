@@ -298,7 +298,8 @@ impl DatabaseLocation {
             Self::Sqlite(file) => ConnectError::Unreachable {
                 place: file.display().to_string(),
                 // A move may have ended while this process waited for its lock.
-                reason: notice_text(file).unwrap_or_else(|| reason(error)),
+                reason: notice_text(file)
+                    .unwrap_or_else(|| reason(error) + free_space_advice(error)),
             },
             Self::Postgres(options) => {
                 let place = server::address(options);
@@ -369,12 +370,28 @@ pub(crate) fn is_busy(error: &DbErr) -> bool {
     as_sqlx_error(error).is_some_and(is_locked_file)
 }
 
-/// SQLITE_BUSY and its extended codes. PostgreSQL's codes are longer.
+/// SQLITE_BUSY and its extended codes.
 pub(crate) fn is_locked_file(error: &sqlx::Error) -> bool {
     const BUSY: i32 = 5;
+    sqlite_code(error) == Some(BUSY)
+}
+
+/// Returns the end of a message. SQLite reports a full volume as "disk I/O error" if it cannot
+/// extend the index of its write-ahead log.
+pub(crate) fn free_space_advice(error: &DbErr) -> &'static str {
+    const IO_ERROR: i32 = 10;
+    const FULL: i32 = 13;
+    match as_sqlx_error(error).and_then(sqlite_code) {
+        Some(IO_ERROR | FULL) => "; check the free space on the database's volume",
+        _ => "",
+    }
+}
+
+/// Returns the primary result code of SQLite. PostgreSQL's codes are longer.
+fn sqlite_code(error: &sqlx::Error) -> Option<i32> {
     let code =
         error.as_database_error().and_then(|error| error.code()).filter(|code| code.len() < 5);
-    code.and_then(|code| code.parse::<i32>().ok()).is_some_and(|code| code & 0xff == BUSY)
+    code.and_then(|code| code.parse::<i32>().ok()).map(|code| code & 0xff)
 }
 
 fn reason(error: &DbErr) -> String {
@@ -490,6 +507,13 @@ mod tests {
             ("postgres://user:1/s3cret@localhost", "/ as %2F"),
             ("postgres://user:a@s3cret/b@localhost/x", "/ as %2F"),
             ("postgres://user@localhost/x?password=a&s3cret", "& as %26"),
+            ("postgres://localhost/x&password=s3cret", "begin with ?"),
+            ("postgres://localhost/x&pwd=s3cret?sslmode=require", "begin with ?"),
+            ("postgres://localhost/x;Password=s3cret", "begin with ?"),
+            ("postgres://localhost/x%3Fpassword%3Ds3cret", "begin with ?"),
+            ("postgres://localhost&password=s3cret", "begin with ?"),
+            ("postgres://localhost&password=a@s3cret", "begin with ?"),
+            ("postgres://localhost/x?user=a?password=s3cret", "begin with ?"),
             (
                 "postgres://user:s3cret@localhost/x?channel_binding=require",
                 "remove channel_binding and set sslmode=verify-full",
@@ -521,6 +545,8 @@ mod tests {
             assert!(!error.contains("s3cret"), "{url}: {error}");
         }
         assert!(DatabaseLocation::of("postgres://user:a,b@/x,y?host=/run/a,b").is_ok());
+        assert!(DatabaseLocation::of("postgres://user:a&password=b@localhost/r&d").is_ok());
+        assert!(DatabaseLocation::of("postgres://localhost/x?password=password=").is_ok());
         assert!(DatabaseLocation::of("sqlite://data/reservations.db?mode=rwc").is_ok());
         assert!(
             DatabaseLocation::of(

@@ -94,7 +94,7 @@ pub enum MigrateError {
          DELETE on all of them"
     )]
     MayNotUse(String),
-    #[error("the schema cannot be brought up to date: {0}")]
+    #[error("the schema cannot be brought up to date: {0}{advice}", advice = connect::free_space_advice(.0))]
     Database(#[from] DbErr),
 }
 

@@ -40,6 +40,7 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     let (scheme, rest) = base.split_once("://").unwrap_or_default();
     let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
     let (login, server) = authority.rsplit_once('@').unwrap_or(("", authority));
+    let (user, password) = login.split_once(':').unwrap_or((login, ""));
     let has_host = !server.is_empty() && !server.starts_with(':');
     let mut parameters = pairs(query);
     // An unescaped character in a password ends the authority early, so the `@` before the host
@@ -57,6 +58,11 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
         } else {
             format!("its parameter {} is unknown", parameters[at].0)
         });
+    }
+    // Our messages and the server's repeat the names of users, hosts, databases and files.
+    let names = parameters.iter().filter(|(name, _)| !is_free_text(name)).map(|(_, value)| *value);
+    if [user, server, path].into_iter().chain(names).any(has_misplaced_parameter) {
+        return Err("its parameters must begin with ? and be separated by &".into());
     }
     if last_value(&parameters, &["channel_binding"])
         .is_some_and(|wanted| !matches!(wanted, "prefer" | "disable"))
@@ -129,7 +135,6 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
         parameters.push(("sslrootcert", file));
     }
     // The parser of sqlx takes no user and no port without a host, so they become parameters.
-    let (user, password) = login.split_once(':').unwrap_or((login, ""));
     let moved = [("user", user), ("password", password), ("port", server.trim_start_matches(':'))]
         .into_iter()
         .filter(|(_, value)| !has_host && !value.is_empty())
@@ -141,6 +146,16 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     });
     let query = Vec::from_iter(moved.chain(kept)).join("&");
     Ok(if has_host { format!("{base}?{query}") } else { format!("{scheme}:///{path}?{query}") })
+}
+
+fn is_free_text(parameter: &str) -> bool {
+    matches!(parameter, "password" | "application_name") || parameter.starts_with("options")
+}
+
+/// Whether a wrong separator has made a parameter a part of this name, as in `db&password=x`.
+fn has_misplaced_parameter(name: &str) -> bool {
+    name.split_once('&').is_some_and(|(_, rest)| rest.contains('='))
+        || decode(&escape_parameter(name)).to_ascii_lowercase().contains("password=")
 }
 
 /// Makes `hostaddr` replace the host name, unless a `host` follows it. Deployments rely on this for

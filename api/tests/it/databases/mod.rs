@@ -4,6 +4,7 @@ mod aged;
 mod backup;
 mod failover;
 mod forgotten_connections;
+mod full_volume;
 mod move_account;
 mod move_to_postgres;
 mod pooler;
