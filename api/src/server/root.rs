@@ -53,7 +53,8 @@ impl<E: Endpoint> Endpoint for Root<E> {
         let id = format!("{:016x}", rand::random::<u64>());
         // The log shows spans of this level, and so the id with every line.
         let span = tracing::error_span!(
-            target: TRACE, "request", id, account = Empty, token = Empty, otel.name = Empty, otel.kind = Empty, status = Empty
+            target: TRACE, "request", id, account = Empty, token = Empty, otel.name = Empty,
+            otel.kind = Empty, otel.status_code = Empty, status = Empty
         );
         let traced = sends_spans();
         if traced {
@@ -74,6 +75,9 @@ impl<E: Endpoint> Endpoint for Root<E> {
         };
         if traced {
             span.record("status", response.status().as_u16());
+            if response.status().is_server_error() {
+                span.record("otel.status_code", "error");
+            }
         }
         if response.extensions().get() == Some(&Code::StorageUnavailable) {
             self.service.log_storage_fault();

@@ -5,6 +5,7 @@ use std::convert::Infallible;
 
 use entity::database::Database;
 use jobs::config::{AcceptedArgs, months_warning, retention_warning};
+use jobs::process::telemetry::protocol_warning;
 use migration::postgres_advice::unchecked_certificate_warning;
 
 use crate::config::Settings;
@@ -14,7 +15,7 @@ pub(crate) async fn log(
     settings: &Settings,
     accepted: AcceptedArgs,
 ) -> Result<(), Infallible> {
-    for warning in settings_warnings(settings, accepted) {
+    for warning in settings_warnings(settings, accepted).into_iter().chain(protocol_warning()) {
         tracing::warn!("{warning}");
     }
     match db.other_token_writers().await {

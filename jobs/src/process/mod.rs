@@ -11,6 +11,7 @@ pub mod monitor;
 mod recent_calls;
 mod resources;
 pub(crate) mod schedule;
+mod span_export;
 pub mod telemetry;
 pub(crate) mod text_file;
 pub(crate) mod values;

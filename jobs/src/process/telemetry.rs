@@ -26,6 +26,7 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer as _};
 
 use crate::process::resources;
+use crate::process::span_export::LoggingExporter;
 
 /// Target of the spans that go into traces. The log leaves them out, so without a collector they
 /// cost nothing. Only the span of a request, which has the level ERROR, is in both.
@@ -49,6 +50,21 @@ static SENDS_SPANS: OnceLock<()> = OnceLock::new();
 #[must_use]
 pub fn sends_spans() -> bool {
     SENDS_SPANS.get().is_some()
+}
+
+/// Returns a warning if the variables ask for a protocol that the exporter does not speak.
+#[doc(hidden)]
+#[must_use]
+pub fn protocol_warning() -> Option<String> {
+    let (name, protocol) = ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_EXPORTER_OTLP_PROTOCOL"]
+        .into_iter()
+        .find_map(|name| Some((name, std::env::var(name).ok().filter(|it| !it.is_empty())?)))?;
+    (sends_spans() && !protocol.trim().eq_ignore_ascii_case("http/protobuf")).then(|| {
+        format!(
+            "{name} is ignored: spans are always sent as http/protobuf, which collectors usually \
+             accept on port 4318"
+        )
+    })
 }
 
 /// How many lines of the log were dropped, because nobody read it.
@@ -236,7 +252,7 @@ fn build_tracer_provider(program: &'static str) -> Result<Option<SdkTracerProvid
     };
     Ok(Some(
         SdkTracerProvider::builder()
-            .with_batch_exporter(exporter)
+            .with_batch_exporter(LoggingExporter::new(exporter))
             .with_resource(resource.build())
             .build(),
     ))

@@ -2,7 +2,7 @@
 //! if the collector is away.
 
 use crate::common::mock;
-use crate::common::wire::UnframedBody;
+use crate::common::wire::{UnframedBody, response};
 use crate::support::prelude::*;
 use std::sync::{Arc, Mutex};
 
@@ -13,6 +13,8 @@ tests!(both [
     the_log_names_the_request_of_each_response,
     a_trace_goes_from_the_caller_to_the_booking_system,
     a_collector_that_hangs_delays_neither_requests_nor_the_stop,
+    a_collector_that_refuses_is_warned_about_once,
+    only_a_5xx_marks_its_span_as_an_error,
 ]);
 
 /// A collector of OpenTelemetry. It keeps what it gets; one that `hangs` never answers.
@@ -135,6 +137,51 @@ async fn a_collector_that_hangs_delays_neither_requests_nor_the_stop(case: &Case
     }
     service.terminate();
     assert_eq!(service.wait_for_exit().await, Some(0));
+}
+
+async fn a_collector_that_refuses_is_warned_about_once(case: &Case) {
+    let exports = Arc::new(Mutex::new(0));
+    let port = mock::serve(&exports, |exports, mut wire| async move {
+        while wire.read(UnframedBody::Empty).await.is_ok() {
+            *exports.lock().unwrap() += 1;
+            let _ = wire.write(&response(401, "text/plain", &[], b"Sesame is wrong")).await;
+        }
+    });
+    let setup = case
+        .api(&case.upstream().await)
+        .set("OTEL_EXPORTER_OTLP_ENDPOINT", format!("http://127.0.0.1:{}/Sesame", port.await))
+        .set("OTEL_EXPORTER_OTLP_HEADERS", "authorization=Sesame");
+    let service = setup.set("OTEL_BSP_SCHEDULE_DELAY", "50").start().await;
+    eventually("several exports fail", async || {
+        service.get("/health/live").await;
+        (*exports.lock().unwrap() > 3).then_some(())
+    })
+    .await;
+    service.terminate();
+    service.wait_for_exit().await;
+    let log = service.log();
+    let warnings = Vec::from_iter(log.lines().filter(|line| line.contains("the collector")));
+    assert!(matches!(warnings[..], [line] if line.contains("status code: 401")), "{log}");
+    assert!(!log.contains("Sesame"), "{log}");
+}
+
+async fn only_a_5xx_marks_its_span_as_an_error(case: &Case) {
+    /// `status { code: STATUS_CODE_ERROR }` of a span, in protobuf.
+    const ERROR_STATUS: &[u8] = &[0x7a, 2, 0x18, 2];
+    let (address, spans) = collector(false).await;
+    let upstream = case.upstream().await;
+    let setup = case.api(&upstream).set("OTEL_EXPORTER_OTLP_ENDPOINT", &address);
+    let service = setup.set("OTEL_BSP_SCHEDULE_DELAY", "50").start().await;
+    let is_marked = async |reply: Reply| {
+        let id = reply.header("request-id").unwrap().as_bytes();
+        let has = |bytes: &[u8]| contains(&spans.lock().unwrap(), bytes);
+        eventually("the span arrives", async || has(id).then_some(())).await;
+        (reply.status, has(ERROR_STATUS))
+    };
+    assert_eq!(is_marked(service.get("/nowhere").await).await, (404, false));
+    let body = case.body();
+    upstream.on_post(&body, [vec![Status(401)]]);
+    assert_eq!(is_marked(service.post(&case.key(), &body).await).await, (502, true));
 }
 
 /// Everything that a caller, an operator and the booking system say contains the word. Even the
