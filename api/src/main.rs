@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use api::config::{Arguments, Command};
 use api::{openapi, serve};
 use clap::{CommandFactory as _, Parser};
-use jobs::config::{AcceptedArgs, CertificateArgs};
+use jobs::config::{AcceptedArgs, CertificateArgs, SandboxArgs};
 use jobs::operator::cli;
 use mimalloc::MiMalloc;
 use program::arguments::{parse_as, show_used_settings};
@@ -25,6 +25,8 @@ struct AllArguments {
     accepted: AcceptedArgs,
     #[command(flatten)]
     certificate: CertificateArgs,
+    #[command(flatten)]
+    sandbox: SandboxArgs,
     #[command(flatten)]
     arguments: Arguments,
 }
@@ -77,8 +79,9 @@ fn uses_setting(command: &[&str], setting: &str) -> bool {
 }
 
 async fn run(all: AllArguments) -> Result<(), Box<dyn Error>> {
-    let AllArguments { accepted, certificate, arguments } = all;
+    let AllArguments { accepted, certificate, sandbox, arguments } = all;
     certificate.use_certificate();
+    sandbox.register();
     let Arguments { command, settings } = arguments;
     settings.booking.use_proxies();
     let command = match command {

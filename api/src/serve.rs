@@ -10,10 +10,11 @@ use entity::tables::api_token::{self, Role};
 use entity::tables::booking_system;
 use futures_util::FutureExt as _;
 use jobs::config::{self as shared, AcceptedArgs, Protocol};
+use jobs::operator::cli::tokens::stranded_local_warning;
 use jobs::process::drain;
 use jobs::process::listener::{self, Limits};
 use jobs::scheduled::JobDeadlines;
-use jobs::wiring::{self, WorkerRuntime};
+use jobs::wiring::{self, PreparedSystem, WorkerRuntime};
 use poem::EndpointExt as _;
 use program::terminal::say;
 use program::{StopSignal, tell_systemd_ready};
@@ -74,7 +75,11 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
     let keys = Keys::new(db.clone());
     let booking = &settings.booking;
     let system = match sandbox {
-        Some(_) => shared::adapter(booking, booking_url.clone(), Some(sandbox::octo::ITEMS))?,
+        Some(_) => PreparedSystem::of_sandbox(shared::adapter(
+            booking,
+            booking_url.clone(),
+            Some(sandbox::octo::ITEMS),
+        )?),
         None => {
             wiring::prepare_booking_system(&keys, booking, booking_url.clone(), &mut stop_signal)
                 .await?
@@ -215,7 +220,12 @@ async fn record_settings(
 
 /// Adds `API_TOKENS`, and checks whether there is a token at all.
 async fn seed_and_check_tokens(db: &Database, settings: &Settings) -> Result<bool, StartError> {
-    for (account, token) in settings.http.api_tokens.iter().flat_map(|list| &list.0) {
+    let tokens = Vec::from_iter(settings.http.api_tokens.iter().flat_map(|list| &list.0));
+    let accounts = Vec::from_iter(tokens.iter().map(|(account, _)| account.as_str()));
+    if let Some(warning) = stranded_local_warning(db, &accounts).await? {
+        tracing::warn!("API_TOKENS has the first token, so every request needs one. {warning}");
+    }
+    for (account, token) in tokens {
         if !api_token::add(db, token, account, Role::Client).await? {
             return Err(format!(
                 "API_TOKENS: the token given to {account} belongs to another account already"

@@ -1,5 +1,6 @@
 # POSTGRES_PASSWORD='...' TOKEN='...' docker compose -f docs/deployment/compose.yaml up --build
-# It books in the sandbox. For a real booking system, also set BOOKING_URL and the settings without a value below.
+# It books in the sandbox. For a real booking system, keep BOOKING_URL and the settings without a value below in a file
+# outside the checkout, and pass it with --env-file: docs/operate/install.md#compose.
 # The containers see the folder MAPPINGS as /mappings:
 #   MAPPINGS=/srv/mappings BOOKING_PROTOCOL=rest BOOKING_MAPPING=/mappings/pretix.toml
 # No other variable reaches them. Add a line for each further setting, and for each secret of your mapping.
@@ -17,6 +18,8 @@ services:
       # In the URL, a / or a # of the password would need escaping.
       PGPASSWORD: ${POSTGRES_PASSWORD:?}
       BOOKING_URL: ${BOOKING_URL:-http://sandbox:8001}
+      # A real database refuses this URL, so a start without your variables fails instead of faking bookings.
+      BOOKING_SANDBOX_URL: http://sandbox:8001
       BOOKING_TOKEN:
       BOOKING_PROTOCOL:
       BOOKING_MAPPING:

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::booking::adapter::Adapter;
-use crate::booking::identity::{IdentityCheck, IdentityError, Occasion};
+use crate::booking::identity::{IdentityCheck, IdentityError, Occasion, StartupPace};
 use crate::config::{self, AcceptedArgs, BookingArgs, KeyArgs, ScheduleArgs, ServerSettingsReader};
 use crate::engine::settle::Settler;
 use crate::engine::settle::journal::CallLog;
@@ -24,6 +24,19 @@ use crate::scheduled;
 use crate::scheduled::release_stale_leases::ReleaseStaleLeases;
 use crate::scheduled::scheduler::{ScheduledJob, Scheduler};
 
+/// An adapter, and the pace of the calls with which this process checks it.
+pub struct PreparedSystem {
+    pub(crate) adapter: Arc<dyn Adapter>,
+    pub(crate) pace: StartupPace,
+}
+
+impl PreparedSystem {
+    /// The built-in sandbox has no rate limit, and its identity needs no lookups.
+    pub fn of_sandbox(adapter: Arc<dyn Adapter>) -> Self {
+        Self { adapter, pace: StartupPace::default() }
+    }
+}
+
 /// Prepares the adapter of the booking system at `url`. Fails if the mapping differs from the
 /// latest server's so much that lookups would miss the bookings of this database.
 pub async fn prepare_booking_system(
@@ -31,12 +44,13 @@ pub async fn prepare_booking_system(
     settings: &BookingArgs,
     url: Url,
     stop_signal: &mut StopSignal,
-) -> Result<Arc<dyn Adapter>, Box<dyn Error>> {
+) -> Result<PreparedSystem, Box<dyn Error>> {
     let system = config::adapter(settings, url, None)?;
-    let identity = config::identity_check(settings);
+    let pace = config::startup_pace(settings);
+    let identity = config::identity_check(settings).with_pace(&pace);
     let check = identity.run(Occasion::Start, keys, Some(&*system));
     stop_signal.unless("the booking system", check).await?;
-    Ok(system)
+    Ok(PreparedSystem { adapter: system, pace })
 }
 
 /// The part of a process that works on keys, for its requests and for its scheduled jobs.
@@ -62,13 +76,19 @@ impl WorkerRuntime {
     /// that check, because it must work while the settings of another item are wrong.
     pub async fn start(
         keys: Keys,
-        system: Arc<dyn Adapter>,
+        PreparedSystem { adapter: system, pace }: PreparedSystem,
         booking: &BookingArgs,
         key_settings: &KeyArgs,
         accepted: AcceptedArgs,
         stop_signal: &mut StopSignal,
     ) -> Result<Self, Box<dyn Error>> {
-        stop_signal.unless("the booking system", config::check_adapter(&*system)).await?;
+        let identity = config::identity_check(booking).with_pace(&pace);
+        stop_signal
+            .unless("the database", identity.run(Occasion::WorkerStart, &keys, None))
+            .await?;
+        stop_signal
+            .unless("the booking system", pace.call(config::check_adapter(&*system)))
+            .await?;
         let worker = worker_id();
         let tasks = TaskTracker::new();
         let call_log = CallLog::start(keys.db().clone(), worker.clone());
@@ -88,7 +108,7 @@ impl WorkerRuntime {
             call_log,
             worker,
             settings_reader: None,
-            identity: booking.booking_url.is_some().then(|| config::identity_check(booking).into()),
+            identity: booking.booking_url.is_some().then(|| identity.into()),
             tasks,
             recovery_calls: usize::try_from(booking.recovery_calls)?,
             key_retention: key_settings.key_retention,

@@ -102,12 +102,20 @@ pub async fn store_move(
 /// sandbox at most.
 ///
 /// Releases before 0.4.0 recorded nothing, so without a record this searches the reservations for a
-/// booking id that no sandbox makes. The search has no index but stops at the first match, so it
-/// reads the whole table only in a database that has seen nothing but the sandbox.
+/// real booking.
 pub async fn used(db: &Database) -> Result<Option<String>, StoreError> {
     if let Some(Model { origin, .. }) = noted(db).await? {
         return Ok(Some(format!("the booking system at {origin}")));
     }
+    let real = find_real_booking(db).await?;
+    Ok(real.map(|id| format!("a booking system (see the reservation {id})")))
+}
+
+/// Returns the id of a reservation whose booking id no sandbox makes. The search has no index but
+/// stops at the first match, so it reads the whole table only in a database that has seen nothing
+/// but the sandbox.
+#[doc(hidden)]
+pub async fn find_real_booking(db: &Database) -> Result<Option<String>, StoreError> {
     let other_shape = SANDBOX_IDS
         .iter()
         .fold(Condition::all(), |all, id| all.add(reservation::Column::BookingId.not_like(*id)));
@@ -117,7 +125,7 @@ pub async fn used(db: &Database) -> Result<Option<String>, StoreError> {
     let found = db
         .select_as::<reservation::Model>("find real booking", &real.limit(1).into_query())
         .await?;
-    Ok(found.first().map(|real| format!("a booking system (see the reservation {})", real.id)))
+    Ok(found.into_iter().next().map(|real| real.id))
 }
 
 /// Reads the note of the latest server.

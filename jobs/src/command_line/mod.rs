@@ -13,7 +13,7 @@ use program::arguments::{parse_as, show_used_settings};
 use program::terminal::print_error;
 
 use crate::config::{
-    AcceptedArgs, BookingArgs, CertificateArgs, DatabaseArgs, KeyArgs, ScheduleArgs,
+    AcceptedArgs, BookingArgs, CertificateArgs, DatabaseArgs, KeyArgs, SandboxArgs, ScheduleArgs,
 };
 use crate::operator::cli::{self, AnyCommand};
 use crate::scheduled::scheduler::{CLEANUP, RELEASE, WEBHOOKS};
@@ -42,6 +42,8 @@ struct Arguments {
     accepted: AcceptedArgs,
     #[command(flatten)]
     certificate: CertificateArgs,
+    #[command(flatten)]
+    sandbox: SandboxArgs,
     #[command(flatten)]
     keys: KeyArgs,
     #[command(flatten)]
@@ -113,6 +115,7 @@ async fn run(arguments: &Arguments) -> Result<ExitCode, Box<dyn Error>> {
     let Arguments { command, once, database, booking, keys, .. } = arguments;
     booking.use_proxies();
     arguments.certificate.use_certificate();
+    arguments.sandbox.register();
     match command {
         None => run_jobs::run(arguments).await,
         Some(_) if *once => {

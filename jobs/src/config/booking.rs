@@ -1,7 +1,7 @@
 //! The settings of the booking system.
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
@@ -47,6 +47,28 @@ impl CertificateArgs {
     pub fn use_certificate(&self) {
         if let Some(path) = &self.booking_client_certificate {
             certificate::FILE.get_or_init(|| path.clone());
+        }
+    }
+}
+
+/// `BOOKING_SANDBOX_URL`. Programs construct the settings that commands get, so those cannot carry it.
+pub(super) static SANDBOX_URL: OnceLock<Url> = OnceLock::new();
+
+#[doc(hidden)]
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Booking system")]
+pub struct SandboxArgs {
+    /// URL of Compose's sandbox; a database with real bookings refuses it as BOOKING_URL
+    #[arg(long, env, value_name = "URL", hide_env_values = true)]
+    #[arg(value_parser = base_url, global = true)]
+    booking_sandbox_url: Option<Url>,
+}
+
+impl SandboxArgs {
+    /// Lets all later checks of the booking system in this process recognise that sandbox.
+    pub fn register(&self) {
+        if let Some(url) = &self.booking_sandbox_url {
+            SANDBOX_URL.get_or_init(|| url.clone());
         }
     }
 }

@@ -9,7 +9,7 @@ mod parts;
 
 pub(crate) use booking::RETRY_ACCEPTED_FOR;
 #[doc(hidden)]
-pub use booking::{AcceptedArgs, CertificateArgs};
+pub use booking::{AcceptedArgs, CertificateArgs, SandboxArgs};
 pub use booking::{BookingArgs, OctoEnvironment, OnAbsent, Protocol};
 pub(crate) use database::open_or_create;
 pub use database::{DatabaseArgs, open, open_existing};
@@ -19,7 +19,9 @@ pub use noted::record_settings;
 pub(crate) use noted::{EffectiveSettings, ServerSettingsReader};
 #[doc(hidden)]
 pub use parts::adapter;
-pub(crate) use parts::{BuiltInAdapter, built_in_adapter, check_adapter, identity_check};
+pub(crate) use parts::{
+    BuiltInAdapter, built_in_adapter, check_adapter, identity_check, startup_pace,
+};
 pub use parts::{gate, octo, settle_settings};
 
 pub use crate::compat::{booking_system, check_booking_system};

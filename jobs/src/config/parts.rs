@@ -6,17 +6,17 @@ use std::sync::Arc;
 use reqwest::Url;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 
-use super::booking::AdapterKind;
+use super::booking::{AdapterKind, SANDBOX_URL};
 use super::{BookingArgs, KeyArgs, OctoEnvironment, OnAbsent};
 use crate::booking::adapter::Adapter;
 use crate::booking::http::HttpBookingSystem;
-use crate::booking::identity::IdentityCheck;
+use crate::booking::identity::{IdentityCheck, StartupPace};
 use crate::booking::octo::{Items, OctoBookingSystem};
 use crate::booking::rest::RestBookingSystem;
 use crate::booking::{CheckError, HttpSettings};
 use crate::engine::settle::SettleSettings;
 use crate::engine::settle::policy::{Capabilities, Timing};
-use crate::gate::{ConcurrencyLimiter, LimiterSettings};
+use crate::gate::{ConcurrencyLimiter, LimiterSettings, Rate};
 use crate::process::boot_clock::millis;
 
 /// Prepares the adapter of the booking system at `url`. `default_items` stand in for `OCTO_ITEMS`.
@@ -121,6 +121,14 @@ pub(crate) async fn check_adapter(booking: &dyn Adapter) -> Result<(), String> {
 
 pub(crate) fn identity_check(booking: &BookingArgs) -> IdentityCheck {
     IdentityCheck::new(booking.booking_url.as_ref(), booking.rest.mapping().map(AsRef::as_ref))
+        .with_sandbox(SANDBOX_URL.get())
+}
+
+/// A process makes one pace for all checks of its start.
+pub(crate) fn startup_pace(booking: &BookingArgs) -> StartupPace {
+    let (interval, burst) =
+        booking.booking_rate.0.map(Rate::interval_and_burst).unwrap_or_default();
+    StartupPace::new(interval, burst)
 }
 
 fn http_settings(booking: &BookingArgs, url: Url) -> HttpSettings {

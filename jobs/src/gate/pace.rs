@@ -16,15 +16,20 @@ pub(super) struct RateLimiter {
     paid_at: Duration,
 }
 
+impl Rate {
+    /// Allows a burst of 5%, and spaces the other calls so that the total stays within the rate. A
+    /// margin of 2% covers calls that reach the system late.
+    pub(crate) fn interval_and_burst(self) -> (Duration, Duration) {
+        let Self { count, period } = self;
+        let ahead = count.get() / 20;
+        let interval = period.mul_f64(1.02) / (count.get() - ahead);
+        (interval, interval * ahead)
+    }
+}
+
 impl RateLimiter {
     pub(super) fn new(rate: Option<Rate>) -> Self {
-        let (interval, burst) = rate.map_or_else(Default::default, |Rate { count, period }| {
-            // Allow a burst of 5%, and space the other calls so that the total stays within the
-            // rate. A margin of 2% covers calls that reach the system late.
-            let ahead = count.get() / 20;
-            let interval = period.mul_f64(1.02) / (count.get() - ahead);
-            (interval, interval * ahead)
-        });
+        let (interval, burst) = rate.map(Rate::interval_and_burst).unwrap_or_default();
         Self { interval, burst, paid_at: Duration::ZERO }
     }
 

@@ -3,7 +3,11 @@
 use crate::support::prelude::*;
 use crate::support::service::Setup;
 
-tests!(sqlite [clear_text_to_another_machine_is_warned_about_once] postgres [
+tests!(sqlite [
+    clear_text_to_another_machine_is_warned_about_once,
+    a_first_token_from_the_settings_warns_about_local,
+    an_unsupported_protocol_for_spans_is_warned_about,
+] postgres [
     other_roles_that_may_write_tokens_are_named,
 ]);
 
@@ -33,6 +37,41 @@ async fn clear_text_to_another_machine_is_warned_about_once(case: &Case) {
     ] {
         let ended = at(url, case.jobs(&upstream)).arguments(command.split(' ')).run().await;
         assert_eq!(ended.stderr.matches("in clear").count(), count, "{ended:?}");
+    }
+}
+
+async fn a_first_token_from_the_settings_warns_about_local(case: &Case) {
+    const SHOP: &str = "shop:a-token-of-the-shop";
+    let upstream = case.upstream().await;
+    let count = async |tokens: &str| {
+        warnings(case.api(&upstream).set("API_TOKENS", tokens), "--account local").await.len()
+    };
+    let reopen = async || case.database.execute("DELETE FROM api_token").await;
+    assert_eq!(count(SHOP).await, 0, "`local` has no data");
+    reopen().await;
+    let (key, body) = (case.key(), case.body());
+    let first = case.api(&upstream).start().await.post(&key, &body).await;
+    assert!(warnings(case.api(&upstream), "--account local").await.is_empty());
+    assert_eq!(count(&format!("{SHOP},local:a-token-of-local-too")).await, 0);
+    reopen().await;
+    assert_eq!([count(SHOP).await, count(SHOP).await], [1, 0]);
+
+    let create = case.jobs(&upstream).arguments(["token", "create", "--account", "local"]);
+    let token = format!("local:{}", create.run().await.expect_success().stdout.trim());
+    let service = case.api(&upstream).set("API_TOKENS", token).start().await;
+    service.post(&key, &body).await.expect_replay_of(&first);
+    assert_eq!(upstream.bookings().len(), 1);
+}
+
+async fn an_unsupported_protocol_for_spans_is_warned_about(case: &Case) {
+    let upstream = case.upstream().await;
+    for (protocol, count) in [("grpc", 1), ("http/protobuf", 0)] {
+        let api = case
+            .api(&upstream)
+            .set("OTEL_EXPORTER_OTLP_ENDPOINT", upstream.url())
+            .set("OTEL_TRACES_SAMPLER", "always_off")
+            .set("OTEL_EXPORTER_OTLP_PROTOCOL", protocol);
+        assert_eq!(warnings(api, "http/protobuf").await.len(), count, "{protocol}");
     }
 }
 

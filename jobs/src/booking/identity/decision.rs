@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::messages::{Counted, EarlierUse, Mismatch, Origins, Warning};
+use super::messages::{Counted, EarlierUse, Mismatch, Origins, RealUse, Warning};
 use super::record::{SystemRecord, WithoutFind};
 use super::samples::SampleResult::{
     Denied, Empty, Failed, Found, FoundInOtherState, FoundOnlyOlder, NotAsked,
@@ -15,6 +15,8 @@ use Verdict::{Accept, Refuse, Warn};
 pub enum Occasion {
     /// Any process starts. This compares the mappings.
     Start,
+    /// `api` or `jobs` has passed `Start`, and will call the booking system.
+    WorkerStart,
     /// A server has passed `Start`, and will store its settings. This compares the origins.
     ServerStart,
     /// The release job or a command writes to the booking system, or stores what a lookup shows. A
@@ -33,8 +35,18 @@ pub(super) struct Facts {
     /// The settings of the latest server.
     pub(super) stored: SystemRecord,
     pub(super) own: SystemRecord,
+    /// The origin of `BOOKING_SANDBOX_URL`.
+    pub(super) sandbox_origin: Option<String>,
+    pub(super) booking_ids: Option<BookingIds>,
     pub(super) contents: Option<Contents>,
     pub(super) lookups: HashMap<Sample, SampleResult>,
+}
+
+/// Who has made the bookings of the database, to judge by the form of their ids.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum BookingIds {
+    OnlyOfSandbox,
+    Real { reservation: String },
 }
 
 /// What the database holds.
@@ -44,13 +56,14 @@ pub(super) struct Contents {
     pub(super) has_unsettled_keys: bool,
     /// `keys park` would take a key that is not parked yet.
     pub(super) has_unparked_keys: bool,
-    /// The database has seen the built-in sandbox at most.
+    /// The database has seen at most the built-in sandbox, or the one at `BOOKING_SANDBOX_URL`.
     pub(super) is_of_sandbox: bool,
 }
 
 /// A fact that costs statements or calls, so the caller gathers it only on demand.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum MissingFact {
+    BookingIds,
     Contents,
     Lookup(Sample),
 }
@@ -64,9 +77,23 @@ pub(super) enum Verdict {
 
 /// Returns the verdict, or the next fact that it depends on.
 pub(super) fn decide(occasion: Occasion, facts: &Facts) -> Result<Verdict, MissingFact> {
+    // Commands that only read the database pass `Start` too. It calls the booking system only if
+    // the mappings differ.
+    let makes_no_call = occasion == Occasion::Start && facts.stored.mapping == facts.own.mapping;
+    if facts.is_sandbox(&facts.own)
+        && !makes_no_call
+        && let Some(real_use) = facts.real_use()?
+    {
+        return Ok(Refuse(Mismatch::SandboxForRealDatabase(real_use)));
+    }
     match occasion {
         Occasion::Start => at_start(facts),
+        Occasion::WorkerStart => Ok(Accept),
         Occasion::ServerStart => match facts.different_origins() {
+            Some(origins) if facts.is_sandbox(&facts.stored) => match at_first_origin(facts)? {
+                Accept => at_new_origin(facts, origins),
+                verdict => Ok(verdict),
+            },
             Some(origins) => at_new_origin(facts, origins),
             None if facts.stored.origin.is_none() => at_first_origin(facts),
             None => Ok(Accept),
@@ -227,6 +254,24 @@ impl Facts {
 
     fn lookup(&self, sample: Sample) -> Result<SampleResult, MissingFact> {
         self.lookups.get(&sample).cloned().ok_or(MissingFact::Lookup(sample))
+    }
+
+    pub(super) fn is_sandbox(&self, record: &SystemRecord) -> bool {
+        self.sandbox_origin.is_some() && record.origin == self.sandbox_origin
+    }
+
+    /// The ids count too, because a server of an earlier release may have stored the sandbox's
+    /// origin over the real one.
+    fn real_use(&self) -> Result<Option<RealUse>, MissingFact> {
+        if let Some(origin) = &self.stored.origin
+            && !self.is_sandbox(&self.stored)
+        {
+            return Ok(Some(RealUse::Origin(origin.clone())));
+        }
+        Ok(match self.booking_ids.clone().ok_or(MissingFact::BookingIds)? {
+            BookingIds::OnlyOfSandbox => None,
+            BookingIds::Real { reservation } => Some(RealUse::Reservation(reservation)),
+        })
     }
 
     fn different_origins(&self) -> Option<Origins> {

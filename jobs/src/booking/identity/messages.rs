@@ -8,6 +8,9 @@ use crate::booking::adapter::Fault;
 pub(super) const NEW_DATABASE: &str = "use a new database, such as \
      DATABASE_URL='sqlite://data/new.db?mode=rwc'. It knows no earlier keys, so retries of real \
      orders would book again";
+pub(super) const NEW_PROJECT: &str = "stop this Compose project, and start one with a new project \
+     name (docs/operate/install.md#compose). Its database knows no earlier keys, so retries of \
+     real orders would book again";
 const FORCE: &str =
     "run `reservation-ctl booking moved --force --reason ...` with the new settings";
 const SETTLE: &str = "Start with the earlier BOOKING_URL, and let the release job settle the keys";
@@ -18,6 +21,12 @@ const PARK: &str = "stop all processes, and leave the keys to a person with `res
 /// Why the settings of a process do not fit its database.
 #[derive(Debug, PartialEq, Eq, Error)]
 pub enum Mismatch {
+    #[error(
+        "BOOKING_URL leads to the sandbox (BOOKING_SANDBOX_URL), but this database was used with \
+         {0}. The sandbox would confirm orders without booking them. Set the real BOOKING_URL and \
+         its credentials; with Compose, pass your --env-file (docs/operate/install.md#compose)"
+    )]
+    SandboxForRealDatabase(RealUse),
     #[error(
         "this database was used with `deduplicates = false` in BOOKING_MAPPING, and has unsettled \
          keys, which could book twice now. Settle them with the earlier file first"
@@ -124,6 +133,15 @@ impl Mismatch {
                 | Self::BookingsOfSandbox
         )
     }
+}
+
+/// What shows that a database is not a trial's.
+#[derive(Debug, PartialEq, Eq, Error)]
+pub enum RealUse {
+    #[error("the booking system at {0}")]
+    Origin(String),
+    #[error("a real booking system (see the reservation {0})")]
+    Reservation(String),
 }
 
 /// Which bookings were looked up, with the id of the newest reservation.

@@ -9,6 +9,7 @@
 
 mod decision;
 mod messages;
+mod pace;
 mod record;
 mod samples;
 #[cfg(test)]
@@ -19,11 +20,12 @@ use entity::lifecycle::Keys;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::{booking_system, reservation};
 use reqwest::Url;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OnceCell};
 
 pub use decision::Occasion;
-use decision::{Contents, Facts, MissingFact, Verdict, decide};
-use messages::{Mismatch, NEW_DATABASE, Warning};
+use decision::{BookingIds, Contents, Facts, MissingFact, Verdict, decide};
+use messages::{Mismatch, NEW_DATABASE, NEW_PROJECT, Warning};
+pub(crate) use pace::StartupPace;
 use record::SystemRecord;
 pub(super) use record::{MappingRecord, WithoutFind};
 use samples::SampleLookups;
@@ -37,8 +39,8 @@ pub enum IdentityError {
     #[error(transparent)]
     Mismatch(#[from] Mismatch),
     /// The bookings may be real, because the first releases stored no booking system.
-    #[error("{mismatch}. If all bookings in {database} are trials, {NEW_DATABASE}")]
-    AfterSandbox { mismatch: Mismatch, database: String },
+    #[error("{mismatch}. If all bookings in {database} are trials, {advice}")]
+    AfterSandbox { mismatch: Mismatch, database: String, advice: &'static str },
     #[error("another process has just recorded its settings; run this again")]
     RecordChanged,
     #[error(transparent)]
@@ -49,17 +51,36 @@ pub enum IdentityError {
 #[derive(Debug)]
 pub struct IdentityCheck {
     own: SystemRecord,
+    sandbox_origin: Option<String>,
+    /// The search may read all reservations, so a scheduler makes it only once. A server that books
+    /// for real later stores its origin first.
+    booking_ids: OnceCell<BookingIds>,
     lookups: SampleLookups,
+    pace: StartupPace,
     last_warning: Mutex<Option<Warning>>,
 }
 
 impl IdentityCheck {
     pub(crate) fn new(url: Option<&Url>, mapping: Option<&Mapping>) -> Self {
-        let own = SystemRecord {
-            origin: url.map(|url| url.origin().ascii_serialization()),
-            mapping: mapping.map(Mapping::record),
-        };
-        Self { own, lookups: SampleLookups::default(), last_warning: Mutex::default() }
+        let own =
+            SystemRecord { origin: url.map(origin_of), mapping: mapping.map(Mapping::record) };
+        Self {
+            own,
+            sandbox_origin: None,
+            booking_ids: OnceCell::new(),
+            lookups: SampleLookups::default(),
+            pace: StartupPace::default(),
+            last_warning: Mutex::default(),
+        }
+    }
+
+    /// Says which URL leads to a sandbox that runs as a separate process.
+    pub(crate) fn with_sandbox(self, url: Option<&Url>) -> Self {
+        Self { sandbox_origin: url.map(origin_of), ..self }
+    }
+
+    pub(crate) fn with_pace(self, pace: &StartupPace) -> Self {
+        Self { pace: pace.clone(), ..self }
     }
 
     /// Succeeds if the process may go on. `system` is `None` if it has no lookups.
@@ -109,7 +130,8 @@ impl IdentityCheck {
         keys: &Keys,
         system: Option<&dyn Adapter>,
     ) -> Result<(), IdentityError> {
-        let mut facts = Facts { stored, own: self.own.clone(), ..Facts::default() };
+        let sandbox_origin = self.sandbox_origin.clone();
+        let mut facts = Facts { stored, own: self.own.clone(), sandbox_origin, ..Facts::default() };
         // Each round adds the fact that was missing, so the loop ends.
         loop {
             match decide(occasion, &facts) {
@@ -120,16 +142,34 @@ impl IdentityCheck {
                 }
                 Ok(Verdict::Refuse(mismatch)) if mismatch.is_after_sandbox() => {
                     let database = keys.db().location();
-                    return Err(IdentityError::AfterSandbox { mismatch, database });
+                    // In Compose, a SQLite file would be lost with its container.
+                    let advice =
+                        if self.sandbox_origin.is_some() { NEW_PROJECT } else { NEW_DATABASE };
+                    return Err(IdentityError::AfterSandbox { mismatch, database, advice });
                 }
                 Ok(Verdict::Refuse(mismatch)) => return Err(mismatch.into()),
-                Err(MissingFact::Contents) => facts.contents = Some(read_contents(keys).await?),
+                Err(MissingFact::BookingIds) => {
+                    facts.booking_ids = Some(self.read_booking_ids(keys.db()).await?)
+                }
+                Err(MissingFact::Contents) => {
+                    facts.contents = Some(read_contents(keys, &facts).await?)
+                }
                 Err(MissingFact::Lookup(sample)) => {
-                    let result = self.lookups.run(sample, keys.db(), system).await?;
+                    let result = self.lookups.run(sample, keys.db(), system, &self.pace).await?;
                     facts.lookups.insert(sample, result);
                 }
             }
         }
+    }
+
+    async fn read_booking_ids(&self, db: &Database) -> Result<BookingIds, StoreError> {
+        let search = || async {
+            Ok(match booking_system::find_real_booking(db).await? {
+                Some(reservation) => BookingIds::Real { reservation },
+                None => BookingIds::OnlyOfSandbox,
+            })
+        };
+        self.booking_ids.get_or_try_init(search).await.cloned()
     }
 
     async fn warn_once(&self, warning: Warning) {
@@ -141,14 +181,23 @@ impl IdentityCheck {
     }
 }
 
-async fn read_contents(keys: &Keys) -> Result<Contents, StoreError> {
+fn origin_of(url: &Url) -> String {
+    url.origin().ascii_serialization()
+}
+
+async fn read_contents(keys: &Keys, facts: &Facts) -> Result<Contents, StoreError> {
     let backlog = keys.backlog().await?;
     let waiting = keys.count_waiting().await?;
     let unsettled = backlog.in_progress + backlog.outcome_unknown + backlog.released + waiting;
+    let real_use = if facts.is_sandbox(&facts.stored) {
+        booking_system::find_real_booking(keys.db()).await?
+    } else {
+        booking_system::used(keys.db()).await?
+    };
     Ok(Contents {
         has_unsettled_keys: unsettled > 0,
         has_unparked_keys: keys.has_keys_to_park().await?,
         has_bookings: !reservation::latest_confirmed(keys.db(), 1).await?.is_empty(),
-        is_of_sandbox: booking_system::used(keys.db()).await?.is_none(),
+        is_of_sandbox: real_use.is_none(),
     })
 }

@@ -5,6 +5,7 @@ use entity::tables::origin_change;
 use entity::tables::reservation::{self, Reservation};
 use tokio::sync::Mutex;
 
+use super::pace::StartupPace;
 use crate::booking::adapter::{Adapter, Fault};
 use crate::booking::{Context, Standing, Unknown};
 
@@ -74,6 +75,7 @@ impl SampleLookups {
         sample: Sample,
         db: &Database,
         system: Option<&dyn Adapter>,
+        pace: &StartupPace,
     ) -> Result<SampleResult, StoreError> {
         let Some(system) = system else { return Ok(SampleResult::NotAsked) };
         let reservations = sample.read(db).await?;
@@ -83,7 +85,7 @@ impl SampleLookups {
         {
             return Ok(result.clone());
         }
-        let result = look_up(sample, &reservations, system).await;
+        let result = look_up(sample, &reservations, system, pace).await;
         if matches!(
             result,
             SampleResult::Found | SampleResult::FoundOnlyOlder | SampleResult::FoundInOtherState
@@ -98,13 +100,14 @@ async fn look_up(
     sample: Sample,
     reservations: &[Reservation],
     system: &dyn Adapter,
+    pace: &StartupPace,
 ) -> SampleResult {
     let Some(newest) = reservations.first() else { return SampleResult::Empty };
     let mut result = SampleResult::Denied { id: newest.id.clone() };
     let mut if_found = SampleResult::Found;
     for reservation in reservations {
         let context = Context::of(reservation.reference(), None, Some(reservation));
-        let standing = system.standing(&context).await;
+        let standing = pace.call(system.standing(&context)).await;
         let why = match standing {
             Ok(Standing::Booked(_) | Standing::Ended { .. }) => return if_found,
             Ok(Standing::NotFound) => {

@@ -1,10 +1,10 @@
 //! The table of the decision. Each row has only the facts that its verdict may cost.
 
 use super::decision::Verdict::{Accept, Refuse, Warn};
-use super::decision::{Contents, Facts, Occasion, Verdict, decide};
+use super::decision::{BookingIds, Contents, Facts, Occasion, Verdict, decide};
 use super::messages::Mismatch::*;
 use super::messages::Warning::*;
-use super::messages::{Counted, EarlierUse, Origins};
+use super::messages::{Counted, EarlierUse, Origins, RealUse};
 use super::record::{MappingRecord, SystemRecord, WithoutFind};
 use super::samples::Sample::{self, *};
 use super::samples::SampleResult::{self, *};
@@ -205,4 +205,35 @@ fn force_overrides_no_refusal_for_unsettled_keys() {
         (change("a", "b").with(UNSETTLED), Refuse(ForcedOverUnparkedKeys)),
     ];
     expect(Occasion::ForcedMove, rows);
+}
+
+#[test]
+fn a_separate_sandbox_is_kept_apart_from_real_bookings() {
+    use Occasion::*;
+    let beside_a = |stored, own| Facts { sandbox_origin: Some("a".into()), ..change(stored, own) };
+    let with_ids = |stored, ids| Facts { booking_ids: Some(ids), ..beside_a(stored, "a") };
+    let real = || BookingIds::Real { reservation: "1".into() };
+    let by_origin = || Refuse(SandboxForRealDatabase(RealUse::Origin("b".into())));
+    let by_id = || Refuse(SandboxForRealDatabase(RealUse::Reservation("1".into())));
+    for occasion in [WorkerStart, ServerStart, Action, Reading, ForcedMove] {
+        let rows = [
+            (beside_a("b", "a"), by_origin()),
+            (with_ids("a", real()), by_id()),
+            (with_ids("", real()), by_id()),
+            (with_ids("a", BookingIds::OnlyOfSandbox), Accept),
+            (beside_a("b", "b"), Accept),
+        ];
+        expect(occasion, rows);
+    }
+    expect(Start, [(beside_a("b", "a"), Accept), (beside_a("b x", "a"), by_origin())]);
+
+    let trial = |result| beside_a("a", "b").with(SANDBOX).and(Latest, result);
+    let returning = |contents| beside_a("a", "b").with(contents).and(LatestUntilOutage, denied());
+    let rows = [
+        (trial(denied()), Refuse(BookingsOfSandbox)),
+        (trial(NotAsked), Warn(LooksLikeSandbox)),
+        (returning(BOOKED), Warn(MayMissBookings(origins()))),
+        (returning(UNSETTLED), Refuse(UnparkedKeys(origins(), Counted::Latest("1".into())))),
+    ];
+    expect(ServerStart, rows);
 }

@@ -306,9 +306,10 @@ impl Command {
             _ => None,
         };
         let settings = config::settle_settings(used.booking, used.keys);
+        let pace = booking.as_ref().map(|booking| booking.pace.clone()).unwrap_or_default();
         let booking = booking.map(|booking| {
             let limiter = config::gate(used.booking);
-            limiter.limited_adapter(booking, Priority::Settling, settings.answer_within)
+            limiter.limited_adapter(booking.adapter, Priority::Settling, settings.answer_within)
         });
         if let Some(system) = &booking
             && self.may_call_booking_system()
@@ -316,7 +317,7 @@ impl Command {
             let occasion =
                 if self.acts_on_booking_system() { Occasion::Action } else { Occasion::Reading };
             let system = settings.capabilities.lookup.then_some(system as &dyn Adapter);
-            let identity = config::identity_check(used.booking);
+            let identity = config::identity_check(used.booking).with_pace(&pace);
             stop.unless("the booking system", identity.run(occasion, &keys, system)).await?;
         }
         let operator = Operator::new(keys, booking, settings);

@@ -3,7 +3,7 @@
 use clap::Subcommand;
 use entity::database::{Database, StoreError};
 use entity::lifecycle::{KeyFilter, Keys};
-use entity::tables::api_token::{self, Role};
+use entity::tables::api_token::{self, LOCAL_ACCOUNT, Role};
 use entity::tables::api_token_use;
 use entity::tables::reservation;
 use entity::timestamp::Timestamp;
@@ -63,16 +63,13 @@ pub async fn run(
     match command {
         TokenCommand::Create { account, role } => {
             let first = !api_token::any(db).await?;
-            let strands_local = first && account != "local" && has_data(db, "local").await?;
+            let stranded = stranded_local_warning(db, &[account]).await?;
             let token = new_token();
             api_token::add(db, &token, account, *role).await?;
             let note = first.then(|| {
                 let closed = "This is the first token. After its next start, the server is no \
                      longer open: every request needs a token.";
-                let local = "Existing reservations and keys belong to the account `local`, and a \
-                     retry under another account books again. To keep using them, create a token \
-                     with --account local.";
-                if strands_local { format!("{closed} {local}") } else { closed.to_owned() }
+                stranded.map_or_else(|| closed.to_owned(), |local| format!("{closed} {local}"))
             });
             Ok((format!("{token}\n"), note))
         }
@@ -134,6 +131,23 @@ pub async fn run(
             ),
         },
     }
+}
+
+/// Returns a warning if tokens for these `accounts` would be the first ones, and would leave no way
+/// to the data of the open server. Call it before the tokens are added.
+#[doc(hidden)]
+pub async fn stranded_local_warning(
+    db: &Database,
+    accounts: &[&str],
+) -> Result<Option<&'static str>, StoreError> {
+    let strands_local = !accounts.is_empty()
+        && !accounts.contains(&LOCAL_ACCOUNT)
+        && !api_token::any(db).await?
+        && has_data(db, LOCAL_ACCOUNT).await?;
+    Ok(strands_local.then_some(
+        "Existing reservations and keys belong to the account `local`, and a retry under another \
+         account books again. To keep using them, create a token with --account local.",
+    ))
 }
 
 async fn has_data(db: &Database, account: &str) -> Result<bool, StoreError> {
