@@ -1,5 +1,5 @@
 """Plays the containers of docs/deployment. Run it through `.ci/manifests`."""
-import os, pathlib, re, signal, subprocess, time
+import os, pathlib, re, shlex, signal, subprocess, time
 
 import yaml
 
@@ -132,21 +132,32 @@ def create_role_with_password():
     psql("postgres", "SELECT pg_reload_conf()")
 
 
-def compose(settings):
-    """`settings` are further variables of the shell."""
-    psql("postgres", "CREATE DATABASE reservation OWNER reservation")
+def compose_services(settings: dict[str, str]) -> dict[str, dict]:
+    """Returns our containers with their final environment. `settings` are further variables of the shell."""
     given = {"POSTGRES_PASSWORD": PASSWORD, "TOKEN": TOKEN, **settings}
     text = re.sub(r"\$\{(\w+)(?::\?|:-([^}]*))\}", lambda found: given.get(found[1], found[2]), (DEPLOYMENT / "compose.yaml").read_text())
     text = text.replace("@database/", f"@{DATABASE.split('@')[1]}/").replace("http://sandbox:", f"http://{ADDRESS}:")
     services = {name: service for name, service in yaml.safe_load(text)["services"].items() if service["image"] == "reservation-api"}
     assert all(service["restart"] == "unless-stopped" for service in services.values())
-    for name, service in services.items():
+    for service in services.values():
         # A variable without a value is that of the shell, if the shell has it.
         environment = {key: given.get(key) if value is None else value for key, value in service["environment"].items()}
         for volume in service.get("volumes", []):
             outside, inside, _ = volume.split(":")
             environment = {key: value and re.sub(f"^{inside}/", f"{outside}/", value) for key, value in environment.items()}
-        run(name, service.get("command", ["api"]), {key: value for key, value in environment.items() if value is not None})
+        service["environment"] = {key: value for key, value in environment.items() if value is not None}
+    return services
+
+
+def run_service(name: str, services: dict[str, dict]) -> None:
+    run(name, services[name].get("command", ["api"]), services[name]["environment"])
+
+
+def compose(settings):
+    psql("postgres", "CREATE DATABASE reservation OWNER reservation")
+    services = compose_services(settings)
+    for name in services:
+        run_service(name, services)
     probe("api", 8000, "/health/ready")
     book()
     time.sleep(1)
@@ -163,6 +174,73 @@ def compose_with_a_mapping():
     psql("postgres", "DROP DATABASE reservation WITH (FORCE)")
 
 
+def block(page: str, text: str) -> str:
+    """Returns the first block of the page that has this text."""
+    blocks = re.findall(r"```\w+\n(.*?)```", (ROOT / "docs/operate" / page).read_text(), re.S)
+    return next(block for block in blocks if text in block)
+
+
+def in_container(settings: dict[str, str]) -> str:
+    """Returns the words that give a command the environment of a container."""
+    environment = {"PATH": f"{TARGET}:{os.environ['PATH']}", **IMAGE, **settings}
+    return shlex.join(["env", "-i", *(f"{key}={value}" for key, value in environment.items())])
+
+
+def shell(lines: str, replacements: dict[str, str]) -> str:
+    """Runs lines of the manual, with plain processes in the place of Docker."""
+    for pattern, words in {**replacements, "/backup|/srv/reservation": str(processes.folder)}.items():
+        lines = re.sub(pattern, words, lines)
+    assert "docker " not in lines, lines
+    return subprocess.check_output(["sh", "-ec", lines], text=True)
+
+
+def expect_refusal(name: str, services: dict[str, dict], words: str) -> None:
+    run_service(name, services)
+    assert running[name].wait(60) == 1 and words in (processes.folder / f"{name}.log").read_text().splitlines()[-1]
+    del running[name]
+
+
+def compose_goes_live() -> None:
+    """Follows the sections on Compose in install.md and backups.md, beginning with the database of a trial."""
+    settings = dict(line.split("=") for line in shlex.split(block("install.md", "COMPOSE_PROJECT_NAME")))
+    live = compose_services({**settings, "POSTGRES_PASSWORD": PASSWORD, "TOKEN": TOKEN, "BOOKING_URL": f"http://{ADDRESS}:8002"})
+    run("real", ["api", "sandbox"], {"SANDBOX_LISTEN": f"{ADDRESS}:8002", "DATABASE_URL": "sqlite://real.db"})
+    wait("the real system listens", lambda: processes.get(8002, "/bookings")[0])
+    expect_refusal("api", live, "new project name")
+    psql("postgres", "DROP DATABASE reservation WITH (FORCE)")
+    psql("postgres", "CREATE DATABASE reservation OWNER reservation")
+    psql("postgres", "ALTER ROLE reservation SUPERUSER")  # as in the image of PostgreSQL
+    run_service("api", live)
+    probe("api", 8000, "/health/ready")
+    book()
+    end("api", 40)
+    for name in "api", "jobs":
+        expect_refusal(name, compose_services({}), "BOOKING_URL leads to the sandbox")
+
+    host, port = DATABASE.split("@")[1].split(":")
+    prefix = r"(live|docker compose --env-file \S+) (exec|run --rm) -T"
+    containers = {
+        r"(?m)^(live\(\).*|live up.*|live stop api jobs &&|([\d*]+ +){5})|\\(?=%)": "",
+        f"{prefix} jobs": in_container(live["jobs"]["environment"]),
+        f"{prefix} database": in_container({"PGHOST": host, "PGPORT": port, "PGPASSWORD": PASSWORD}),
+    }
+    shell(block("backups.md", "live exec -T database pg_dump"), containers)
+    assert shell(block("install.md", "live()"), containers).startswith("rsv_")
+    shell(block("backups.md", "live stop"), containers)
+    assert [psql(name, "SELECT count(*) FROM api_token") for name in ("replaced", "reservation")] == ["2", "1"]
+    assert "1 same" in shell(block("install.md", "refresh.lock"), containers)
+    shell(block("backups.md", "docker compose").splitlines()[-1] + "; pg_restore --list $dump", containers)
+    end("real", 10)
+
+
+def on_a_platform() -> None:
+    (command,) = re.findall(r"the start command `(.+?)`", (ROOT / "docs/operate/install.md").read_text())
+    settings = {"PORT": "8080", "API_TOKENS": f"shop:{TOKEN}", "DATABASE_URL": database("platform")}
+    start("platform", *shlex.split(f"{in_container(settings)} {command}"))
+    probe("platform", 8080, "/health/ready")
+    end("platform", 10)
+
+
 def main():
     image()
     docker_run()
@@ -170,6 +248,9 @@ def main():
     create_role_with_password()
     compose_with_a_mapping()
     print(f"The container of install.md, {kubernetes()} containers of Kubernetes and {compose({})} of Compose start, book and stop")
+    compose_goes_live()
+    on_a_platform()
+    print("Compose keeps a trial and a real database apart, and the manual's commands for Compose and for a platform work")
     return 0
 
 

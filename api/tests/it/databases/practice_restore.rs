@@ -39,12 +39,14 @@ async fn the_copy_reaches_nothing_live(case: &Case) {
     let shell = |lines: &str| {
         case.api(&upstream).wrapped_by(&format!("set -e; PATH=${{1%/*}}:$PATH\n{lines}"))
     };
-    assert!(shell(blocks[1]).run().await.expect_success().stdout.contains(&id));
+    let block = |start: &str| *blocks.iter().find(|block| block.starts_with(start)).unwrap();
+    let (function, steps) = (block("copy()"), block("copy database restore"));
+    assert!(shell(&format!("{function}{steps}")).run().await.expect_success().stdout.contains(&id));
 
     // With `exec`, the end of the test stops the program and not only its shell.
-    let function = blocks[1].lines().next().unwrap().replace("{ env", "{ exec env");
+    let function = function.replace("{ env", "{ exec env");
     let terminal = |line: &str| shell(&format!("{function}\n{line}"));
-    let (first, second) = blocks[2].split_once('\n').unwrap();
+    let (first, second) = block("copy api").split_once('\n').unwrap();
     let sandbox = terminal(first).spawn();
     eventually("the sandbox listens", async || sandbox.output().contains("http").then_some(()))
         .await;
