@@ -148,7 +148,7 @@ package: ## build the Debian package (needs cargo-deb; it is installed)
 	.ci/links --copy-to target/manual/doc
 	cargo deb -p api --no-build --no-strip
 
-test-package: package ## install, upgrade and remove the package on a server in a container (needs root on Debian)
+test-package: package ## install the package on a server in a container, and follow the manual there (needs root on Debian)
 	.ci/package
 
 ha: build ## break a cluster of PostgreSQL, Patroni, HAProxy and PgBouncer on this machine, for five minutes (FAULTS="primary killed")
