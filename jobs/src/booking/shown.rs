@@ -316,7 +316,7 @@ impl Shown {
 }
 
 /// Whether two texts differ in white space at most. An empty text is the same as none.
-pub(crate) fn is_same_text(one: Option<&str>, other: Option<&str>) -> bool {
+pub(super) fn is_same_text(one: Option<&str>, other: Option<&str>) -> bool {
     one.unwrap_or_default().split_whitespace().eq(other.unwrap_or_default().split_whitespace())
 }
 

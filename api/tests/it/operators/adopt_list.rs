@@ -151,7 +151,7 @@ async fn a_wrong_row_is_refused_and_the_next_is_adopted(case: &Case) {
     let numbered = ensure(&service, &order(case, "4")).await.id();
     let plain = service.post(&case.key(), &case.body()).await.id();
     let rows = format!(
-        ",reserved_by\n{twice},1,\n{twice},9,\n{shifted},2,taro\n{numbered},5,\n{plain},6,\n{right},3,"
+        ",reserved_by\n{twice},1,\n{twice},9,\n{shifted},2,taro\n{numbered},5,\n{plain},6,\n{right},3,ｈanako"
     );
     let causes = [
         "line 3  refused: the list has the id",
@@ -162,6 +162,7 @@ async fn a_wrong_row_is_refused_and_the_next_is_adopted(case: &Case) {
     ];
     expect(&adopt(case, &upstream, &rows).await, 1, &causes);
     assert_eq!(stored(case).await, 3);
+    assert_eq!(service.reservation(right).await.json()["reserved_by"], "hanako");
 }
 
 async fn a_changed_booking_is_followed_and_its_order_still_gets_200(case: &Case) {
@@ -201,7 +202,7 @@ async fn other_uses_of_a_number_are_warnings(case: &Case) {
 async fn a_failed_lookup_is_no_answer_and_ten_end_the_run(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let row = format!("\n{},17", lose(case, &service, &[order(case, "17")]).await[0]);
-    upstream.on_lookup([vec![Answer], vec![Status(500)]]);
+    upstream.on_lookup([vec![Answer], vec![Status(401)]]);
     let more = String::from_iter((0..11).map(|_| format!("\n{},", uuid::Uuid::now_v7())));
     let failed = adopt(case, &upstream, &format!("{row}{more}")).await;
     expect(&failed, 1, &["0 no booking, 10 no answer, 0 refused", "the last 2 were not tried"]);

@@ -275,7 +275,9 @@ async fn a_pending_booking_is_not_adopted(case: &Case) {
         "keys adopt {reference} --booking-id 1 --account local --item-code ROOM-101 --quantity 3 \
          --reserved-by jiro --reason test"
     );
-    let command = booked.server.program(case, "jobs", &[STATES]).set("BOOKING_TIMEOUT", "10s");
-    let exit = command.arguments(adopt.split(' ')).run().await;
-    assert!(exit.expect_refusal().stderr.contains("no decision yet"), "{exit:?}");
+    let command = || booked.server.program(case, "jobs", &[STATES]).set("BOOKING_TIMEOUT", "10s");
+    let exit = command().arguments(adopt.split(' ')).run().await;
+    assert!(exit.expect_refusal().stderr.contains("waits for approval"), "{exit:?}");
+    let exit = command().arguments(["keys", "lookup", &reference]).run().await;
+    assert!(exit.expect_success().stdout.contains("no decision yet"), "{exit:?}");
 }

@@ -3,10 +3,10 @@
 
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
+use unicode_normalization::UnicodeNormalization as _;
 
 use super::lookup::FoundBooking;
 use super::{Adoption, AdoptionError, Source};
-use crate::booking::shown::is_same_text;
 use crate::operator::OperatorError;
 
 const ONLY_DAYS: &str = "the booking system shows only the day, so the time of day may not be the \
@@ -111,6 +111,11 @@ pub(super) fn reconcile(
     if !contradicted.is_empty() {
         return Err(AdoptionError::OtherValues(contradicted));
     }
+    // `ensure` compares exactly, and a list may have other spaces or decomposed accents.
+    if let (None, Some(described)) = (request, &found.described) {
+        known.item_code.clone_from(&described.item_code);
+        known.reserved_by.clone_from(&described.reserved_by);
+    }
     // Each `PATCH` of our protocol sends the note, so an older one would overwrite the booking's.
     if adoption.values.note.is_none() && found.shown.differences(&known).contains(&"note") {
         known.note = found.shown.note().map(str::to_owned);
@@ -139,7 +144,7 @@ fn contradicted_fields(
             ("item_code", &given.item_code, &described.item_code),
             ("reserved_by", &given.reserved_by, &described.reserved_by),
         ] {
-            if given.is_some() && !is_same_text(given.as_deref(), Some(shown)) {
+            if given.as_ref().is_some_and(|given| !looks_the_same(given, shown)) {
                 fields.push(name);
             }
         }
@@ -155,6 +160,11 @@ fn contradicted_fields(
         fields.extend(found.shown.differences(known).into_iter().filter(is_given));
     }
     fields
+}
+
+fn looks_the_same(one: &str, other: &str) -> bool {
+    let [one, other] = [one, other].map(|text| String::from_iter(text.nfkc()));
+    one.split_whitespace().eq(other.split_whitespace())
 }
 
 pub(crate) fn parse_item_code(text: &str) -> Result<String, String> {

@@ -160,6 +160,8 @@ fn ensure_number_is_unaltered(cell: &str) -> Result<(), String> {
         return Ok(());
     } else if is_float_formatted(cell) || is_formatted_number(cell) || cell.starts_with('\'') {
         "looks as if a spreadsheet has formatted it; export the column as text"
+    } else if !unicode_normalization::is_nfkc(cell) {
+        "has full-width or other variant characters; write it as the request had it"
     } else if is_placeholder(cell) {
         "looks like a missing value; leave the cell empty"
     } else {
@@ -198,6 +200,9 @@ fn parse_time(cell: &str) -> Result<Timestamp, String> {
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt as _, SeedableRng as _};
+
     use super::*;
 
     const ONE: &str = "01a23514-c40e-747c-bfd2-7f8482d98e0e";
@@ -238,6 +243,7 @@ mod tests {
             ("ONE;1,042;;;", "a spreadsheet has formatted"),
             ("ONE;1042.00;;;", "a spreadsheet has formatted"),
             ("ONE;'007;;;", "a spreadsheet has formatted"),
+            ("ONE;１７;;;", "full-width"),
             ("ONE;#N/A;;;", "a missing value"),
             ("ONE;NULL;;;", "a missing value"),
             ("ONE;7;2.000;;", "whole number"),
@@ -264,6 +270,30 @@ mod tests {
         ] {
             assert_eq!(rows(text).unwrap().remove(0).unwrap().order_number.unwrap(), number);
         }
+    }
+
+    #[test]
+    fn a_damaged_list_gives_no_order_the_id_of_another_row() {
+        let pieces = ["\"", ",", ";", "\n", "\r", "\t", " ", "=", "{", "}", "]", "予", "\0"];
+        let mut rng = StdRng::seed_from_u64(1);
+        let mut read = 0;
+        for clean in [
+            "id,client_reference,quantity\nONE,first,2\nTWO,second,3\n",
+            r#"[{"id":"ONE","client_reference":"first"},{"id":"TWO","client_reference":"second"}]"#,
+        ] {
+            for _ in 0..500 {
+                let at = rng.random_range(0..clean.len());
+                let piece = pieces[rng.random_range(0..pieces.len())];
+                let text =
+                    format!("{}{piece}{}", &clean[..at], &clean[at + rng.random_range(0..2)..]);
+                for row in rows(&text).into_iter().flatten().flatten() {
+                    let other = if row.id == ONE { "second" } else { "first" };
+                    assert!(!row.order_number.unwrap_or_default().contains(other), "{text}");
+                    read += 1;
+                }
+            }
+        }
+        assert!(read > 100, "only {read} rows were read");
     }
 
     #[test]

@@ -137,6 +137,8 @@ struct Report {
     no_answer: usize,
     refused: usize,
     not_tried: usize,
+    /// The last line repeats it, because it may be hundreds of rows further up.
+    first_failure: Option<String>,
 }
 
 impl Report {
@@ -166,7 +168,7 @@ impl Report {
             }
             Err(AdoptionError::NoAnswer(why)) => {
                 self.no_answer += 1;
-                print_row(id, &format!("no answer: {why}"));
+                self.print_failure(id, &format!("no answer: {why}"));
             }
             Err(error) => self.refuse(id, &with_advice_for_lists(&error)),
         }
@@ -196,7 +198,12 @@ impl Report {
 
     fn refuse(&mut self, row: &str, why: &str) {
         self.refused += 1;
-        print_row(row, &format!("refused: {why}"));
+        self.print_failure(row, &format!("refused: {why}"));
+    }
+
+    fn print_failure(&mut self, row: &str, failure: &str) {
+        print_row(row, failure);
+        self.first_failure.get_or_insert_with(|| format!("{row}, {failure}"));
     }
 
     fn finish(self) -> Result<String, Box<dyn Error>> {
@@ -209,9 +216,7 @@ impl Report {
             "{adopted} {would}adopted, {skipped} skipped, {no_booking} no booking, {no_answer} no \
              answer, {refused} refused{hint}"
         );
-        if no_answer + refused == 0 {
-            return Ok(summary);
-        }
+        let Some(first) = self.first_failure else { return Ok(summary) };
         show(&summary);
         let rest = match not_tried {
             0 => String::new(),
@@ -219,7 +224,7 @@ impl Report {
         };
         Err(format!(
             "{} of the rows failed{rest}; remove the causes and repeat the command, because an \
-             order that is not adopted can book again",
+             order that is not adopted can book again; the first was {first}",
             no_answer + refused
         )
         .into())

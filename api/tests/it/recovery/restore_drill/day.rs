@@ -77,6 +77,20 @@ pub fn plan(system: &System) -> Vec<Order> {
     orders
 }
 
+pub const ERASED_GUEST: &str = "Erased";
+
+/// Books the reservation that an operator cancels and erases after the backup, and returns its id.
+pub async fn book_for_operator(callers: &Callers, system: &System) -> String {
+    system.state().orders_per_guest.insert(ERASED_GUEST.into(), 1);
+    let request = json!({
+        "item_code": "ROOM", "reserved_by": ERASED_GUEST, "quantity": 1, "starts_at": STARTS[0]
+    });
+    let mut order =
+        Order::new(Story::Early(Answered), false, request, SeededRng::of(seed(), ERASED_GUEST));
+    callers.book(&mut order).await;
+    order.id.unwrap()
+}
+
 pub async fn before_backup(order: &mut Order, callers: &Callers, system: &System) {
     let guest = order.guest();
     let start_with_fault = async |request: crate::support::client::Request, fault| {

@@ -54,7 +54,9 @@ async fn drill(case: &Case, protocol: Protocol, skipped: Option<&'static str>) -
     let mut callers = Callers { service: terminal.start_server().await, tokens };
     let mut orders = day::plan(&system);
     together(orders.iter_mut().map(|order| day::before_backup(order, &callers, &system))).await;
+    let (erased, guest) = (day::book_for_operator(&callers, &system).await, day::ERASED_GUEST);
     terminal.back_up().await;
+    Operator { terminal: &terminal, staff: system.staff() }.cancel_and_erase(&erased, guest).await;
     together(orders.iter_mut().map(|order| day::after_backup(order, &callers, &system))).await;
     callers.service.kill_9();
     system.state().faults.clear();
@@ -77,6 +79,7 @@ async fn drill(case: &Case, protocol: Protocol, skipped: Option<&'static str>) -
         let notices = operator.adopt_and_settle(&callers::records(&orders)).await;
         callers.repair_and_resume(&mut orders, &notices).await;
     }
+    operator.cancel_and_erase(&erased, guest).await;
     let differences = operator.compare().await;
     let verdict = verdict::judge(&orders, &callers, &system, differences).await;
     println!("{} orders: {verdict:?}", orders.len());

@@ -182,6 +182,12 @@ impl Operator<'_> {
         moved.into_iter().map(|booking| (booking.reference, times(booking.values))).collect()
     }
 
+    /// Cancels a reservation and erases its guest, as in steps 9 and 11.
+    pub async fn cancel_and_erase(&self, id: &str, guest: &str) {
+        self.terminal.run("reservations cancel", &[("ID", id)]).await;
+        self.terminal.run("person erase", &[("GUEST", guest)]).await;
+    }
+
     /// Step 11. Returns the lines that need attention.
     pub async fn compare(&self) -> Vec<String> {
         self.save_export();
