@@ -109,6 +109,11 @@ def pass_through(x: Exchange) -> None:
     x.respond(*x.forward())
 
 
+def with_fields(**fields: str) -> Fault:
+    """Forwards the request with these values in its body."""
+    return lambda x: x.respond(*x.forward(json.dumps(json.loads(x.body) | fields).encode()))
+
+
 def show_policy(x: Exchange) -> None:
     status, headers, content = x.forward()
     body = {name: value for name, value in (json.loads(content) | x.server.policy).items() if value is not None}

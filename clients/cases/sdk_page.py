@@ -22,10 +22,15 @@ def shell(script: str, folder: Path) -> subprocess.CompletedProcess[str]:
     return subprocess.run(["bash", "-ec", script], cwd=folder, capture_output=True, text=True, timeout=900)
 
 
-def follow(language: str, service: Service, folder: Path) -> None:
-    section = (ROOT / "docs/api/sdks.md").read_text().split(f"\n## {language}\n")[1].split("\n## ")[0]
-    generate, program, run_twice = re.findall(r"```\w+\n(.*?)```", section, re.DOTALL)
+def read_section(title: str) -> tuple[str, list[str]]:
+    """Returns the name of the section's program, and its code blocks."""
+    section = (ROOT / "docs/api/sdks.md").read_text().split(f"\n## {title}\n")[1].split("\n## ")[0]
     (name,) = re.findall(r"Save this as `(.+)`", section)
+    return name, re.findall(r"```\w+\n(.*?)```", section, re.DOTALL)
+
+
+def follow(language: str, service: Service, folder: Path) -> None:
+    name, (generate, program, run_twice) = read_section(language)
     done = shell(generate.replace(PRINTED_URL, service.url), folder)
     assert done.returncode == 0, done
 
@@ -43,8 +48,10 @@ def follow(language: str, service: Service, folder: Path) -> None:
     assert len(booked) == 1 and done.stdout == f"confirmed {booked[0]}\n" * 2, (booked, done)
     assert seen[1].at - seen[0].at >= RETRY_AFTER, f"{language} ignores Retry-After"
 
-    done, seen = run(p.problem(422, "booking-rejected", "never"))
-    assert done.returncode != 0 and "booking-rejected" in done.stderr and len(seen) == 1, done
+    done, seen = run(p.with_fields(item_code="SOLD-OUT"))
+    assert done.returncode != 0 and "booking-rejected" in done.stderr and "is sold out" in done.stderr and len(seen) == 1, done
+    done, seen = run(p.with_fields(starts_at="2031-05-02T15:00:00"))
+    assert done.returncode != 0 and re.search("/starts_at .*offset", done.stderr) and len(seen) == 1, done
 
     # Without its argument, every run would share one key, and so one booking.
     done, seen = run(script="\n".join([*compile_, start.removesuffix(' "$key"')]))
@@ -58,6 +65,18 @@ def follow(language: str, service: Service, folder: Path) -> None:
     booked = [event["booking"]["reference"] for event in service.events("booked")]
     assert len(booked) == 2 and done.stdout == f"confirmed {booked[1]}\n", (booked, done)
     print(f"{language}: the page's program needs a key, waits, books once, and stops at a refusal or its deadline", flush=True)
+
+
+def change(service: Service, folder: Path) -> None:
+    """Needs the SDK that the section for Python has installed. It sends the change twice."""
+    book_name, (_, book, _) = read_section("Python")
+    name, (program, commands) = read_section("Change a reservation")
+    for file, text in [(book_name, book), (name, program)]:
+        (folder / file).write_text(text.replace(PRINTED_URL, service.url))
+    done = shell(commands + commands.splitlines()[-1], folder)
+    assert done.stdout == "quantity 2\n" * 2 and len(service.events("changed")) == 1, done
+    assert service.events("booked")[-1]["booking"]["metadata"] == {"channel": "web"}
+    print("Python: the page's programs send metadata, and change a reservation once", flush=True)
 
 
 def generate_with_pipx(folder: Path) -> None:
@@ -80,6 +99,8 @@ def main() -> None:
     for language in ["Python", "TypeScript"]:
         with Service() as service, tempfile.TemporaryDirectory() as folder:
             follow(language, service, Path(folder))
+            if language == "Python":
+                change(service, Path(folder))
 
 
 if __name__ == "__main__":

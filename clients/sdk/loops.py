@@ -114,12 +114,13 @@ class Loop:
         booked = [booking["reference"] for booking in self.service.bookings(self.number)]
         assert (done.returncode, booked, requests) == (0, [done.stdout.strip()], len(faults) + 1), (booked, requests, done)
 
-    def expect_stop(self, outcome: str, *faults: p.Fault, requests: int = 1, bookings: int, seconds: int = 100) -> None:
-        """The loop must fail, and report this outcome alone."""
+    def expect_stop(self, outcome: str, *faults: p.Fault, requests: int = 1, bookings: int, seconds: int = 100) -> str:
+        """The loop must fail, and report this outcome alone. Returns its message."""
         done, sent = self.book(*faults, seconds=seconds)
         said = {each for each in [CANCELLED, REFUSED, OPEN] if each in done.stderr}
         assert done.returncode != 0 and not done.stdout and said == {outcome}, (said, done)
         assert (sent, len(self.service.bookings(self.number))) == (requests, bookings), (sent, done)
+        return done.stderr
 
 
 def waits_and_books_once(loop: Loop) -> None:
@@ -159,6 +160,13 @@ def reports_a_refusal(loop: Loop) -> None:
     loop.expect_stop(REFUSED, bookings=0)
 
 
+def prints_the_cause_of_an_error(loop: Loop) -> None:
+    message = loop.expect_stop(OPEN, p.with_fields(starts_at="2031-05-02T15:00:00"), bookings=0)
+    assert "/starts_at" in message and "offset" in message, message
+    message = loop.expect_stop(REFUSED, p.with_fields(item_code="SOLD-OUT"), bookings=0)
+    assert "The item is sold out." in message, message
+
+
 def keeps_the_order_open_if_its_token_is_refused(loop: Loop) -> None:
     loop.expect_stop(OPEN, p.cut_after, p.problem(401, "unauthenticated", "corrected"), requests=2, bookings=1)
     loop.expect_booked()
@@ -181,6 +189,7 @@ HISTORIES = [
     retries_after_a_202,
     reports_a_cancelled_order,
     reports_a_refusal,
+    prints_the_cause_of_an_error,
     keeps_the_order_open_if_its_token_is_refused,
     keeps_the_order_open_if_it_has_other_values,
     keeps_the_order_open_at_the_deadline,

@@ -27,13 +27,20 @@ rescue StandardError # an unreadable response
   []
 end
 
+# Adds the words of the booking system, and each invalid field.
+def explain(problem)
+  errors = problem.fetch(:errors, []).map { |error| "#{error[:pointer]} #{error[:detail]}" }
+  [problem[:detail], problem[:reason_text], *errors].compact.join("\n")
+end
+
 # An error without our problem body comes from a gateway, and says nothing about the order.
 def stop_if_final(body)
-  case JSON.parse(body, symbolize_names: true)
-  in { code: "booking-rejected", detail: }
-    raise Refused, "the order was refused: #{detail}"
-  in { code:, detail:, retry: "never" | "corrected" | "new_key" }
-    raise "the order may be booked, so keep it open: #{code}: #{detail}"
+  problem = JSON.parse(body, symbolize_names: true)
+  case problem
+  in { code: "booking-rejected", detail: _ }
+    raise Refused, "the order was refused: #{explain(problem)}"
+  in { code:, detail: _, retry: "never" | "corrected" | "new_key" }
+    raise "the order may be booked, so keep it open: #{code}: #{explain(problem)}"
   else nil
   end
 rescue JSON::ParserError

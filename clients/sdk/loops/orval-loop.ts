@@ -1,5 +1,5 @@
 /** The loop for orval's client `fetch`. ../loops.py runs it. */
-import { ensureReservation, type EnsureReservation } from "./orval.js";
+import { ensureReservation, type EnsureReservation, type Problem } from "./orval.js";
 
 const [baseUrl = "", token = "", number = "", seconds = ""] = process.argv.slice(2);
 // The generated code has relative addresses, unless `output.baseUrl` is set.
@@ -11,12 +11,19 @@ class Cancelled extends Error {}
 /** The order was not booked. After any other error it stays open. */
 class Refused extends Error {}
 
+/** Adds the words of the booking system, and each invalid field. */
+function explain({ detail, reason_text, errors = [] }: Problem) {
+  const fields = errors.map((error) => `${error.pointer} ${error.detail}`);
+  return [detail, reason_text, ...fields].filter(Boolean).join("\n");
+}
+
 /** An error without our problem body comes from a gateway, and says nothing about the order. */
 function stopIfFinal(body: unknown) {
-  const { code, detail, retry } = Object(body);
-  if (code === "booking-rejected") throw new Refused(`the order was refused: ${detail}`);
+  const problem = Object(body);
+  const { code, retry } = problem;
+  if (code === "booking-rejected") throw new Refused(`the order was refused: ${explain(problem)}`);
   if (["never", "corrected", "new_key"].includes(retry)) {
-    throw new Error(`the order may be booked, so keep it open: ${code}: ${detail}`);
+    throw new Error(`the order may be booked, so keep it open: ${code}: ${explain(problem)}`);
   }
 }
 

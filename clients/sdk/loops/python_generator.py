@@ -5,6 +5,7 @@ import random
 import sys
 import time
 from contextlib import suppress
+from typing import Any
 
 import urllib3
 from openapi_client import (
@@ -29,13 +30,20 @@ class Refused(Exception):
     """The order was not booked. After any other error it stays open."""
 
 
+def explain(problem: dict[str, Any]) -> str:
+    """Adds the words of the booking system, and each invalid field."""
+    errors = [f"{error['pointer']} {error['detail']}" for error in problem.get("errors", [])]
+    return "\n".join(filter(None, [problem["detail"], problem.get("reason_text"), *errors]))
+
+
 def stop_if_final(body: str) -> None:
     """An error without our problem body comes from a gateway, and says nothing about the order."""
-    match json.loads(body):
-        case {"code": "booking-rejected", "detail": detail}:
-            raise Refused(f"the order was refused: {detail}")
-        case {"code": code, "detail": detail, "retry": "never" | "corrected" | "new_key"}:
-            raise RuntimeError(f"the order may be booked, so keep it open: {code}: {detail}")
+    match problem := json.loads(body):
+        case {"code": "booking-rejected", "detail": _}:
+            raise Refused(f"the order was refused: {explain(problem)}")
+        case {"code": code, "detail": _, "retry": "never" | "corrected" | "new_key"}:
+            cause = f"{code}: {explain(problem)}"
+            raise RuntimeError(f"the order may be booked, so keep it open: {cause}")
 
 
 def ensure(order: EnsureReservation, deadline: float) -> Reservation:

@@ -11,12 +11,19 @@ class Cancelled extends Error {}
 /** The order was not booked. After any other error it stays open. */
 class Refused extends Error {}
 
+/** Adds the words of the booking system, and each invalid field. */
+function explain({ detail, reason_text, errors = [] }: components["schemas"]["Problem"]) {
+  const fields = errors.map((error) => `${error.pointer} ${error.detail}`);
+  return [detail, reason_text, ...fields].filter(Boolean).join("\n");
+}
+
 /** An error without our problem body comes from a gateway, and says nothing about the order. */
 function stopIfFinal(body: unknown) {
-  const { code, detail, retry } = Object(body);
-  if (code === "booking-rejected") throw new Refused(`the order was refused: ${detail}`);
+  const problem = Object(body);
+  const { code, retry } = problem;
+  if (code === "booking-rejected") throw new Refused(`the order was refused: ${explain(problem)}`);
   if (["never", "corrected", "new_key"].includes(retry)) {
-    throw new Error(`the order may be booked, so keep it open: ${code}: ${detail}`);
+    throw new Error(`the order may be booked, so keep it open: ${code}: ${explain(problem)}`);
   }
 }
 

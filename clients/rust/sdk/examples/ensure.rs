@@ -47,12 +47,20 @@ async fn ensure(api: &Client, order: EnsureReservation) -> Outcome {
 /// An error without our problem body comes from a gateway, and says nothing about the order.
 async fn final_outcome(body: Option<ByteStream>) -> Option<Outcome> {
     let bytes = body?.into_inner().map_ok(|chunk| chunk.to_vec()).try_concat().await.ok()?;
-    let Problem { code, detail, retry, .. } = serde_json::from_slice(&bytes).ok()?;
-    match (code, retry) {
-        (ProblemCode::BookingRejected, _) => Some(Outcome::Refused(detail)),
+    let problem: Problem = serde_json::from_slice(&bytes).ok()?;
+    match (problem.code, problem.retry) {
+        (ProblemCode::BookingRejected, _) => Some(Outcome::Refused(explain(&problem))),
         (_, RetryAdvice::SameKey | RetryAdvice::Ask) => None,
-        _ => Some(Outcome::Open(format!("{code}: {detail}"))),
+        (code, _) => Some(Outcome::Open(format!("{code}: {}", explain(&problem)))),
     }
+}
+
+/// Adds the words of the booking system, and each invalid field.
+fn explain(problem: &Problem) -> String {
+    let mut parts = vec![problem.detail.clone()];
+    parts.extend(problem.reason_text.clone().map(String::from));
+    parts.extend(problem.errors.iter().map(|error| format!("{} {}", error.pointer, error.detail)));
+    parts.join(" | ")
 }
 
 fn retry_after(headers: &HeaderMap) -> Duration {

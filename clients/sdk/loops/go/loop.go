@@ -24,19 +24,37 @@ var (
 	errRefused = errors.New("the order was refused")
 )
 
+type problemBody struct {
+	Code, Detail, Retry string
+	ReasonText          string `json:"reason_text"`
+	Errors              []struct{ Pointer, Detail string }
+}
+
+// Adds the words of the booking system, and each invalid field.
+func (problem problemBody) explain() string {
+	text := problem.Detail
+	if problem.ReasonText != "" {
+		text += "\n" + problem.ReasonText
+	}
+	for _, field := range problem.Errors {
+		text += "\n" + field.Pointer + " " + field.Detail
+	}
+	return text
+}
+
 // Returns nil if a retry may help. An error without our problem body comes from a gateway, and
 // says nothing about the order.
 func finalError(err error) error {
 	var failed *sdk.GenericOpenAPIError
-	var problem struct{ Code, Detail, Retry string }
+	var problem problemBody
 	if !errors.As(err, &failed) || json.Unmarshal(failed.Body(), &problem) != nil {
 		return nil
 	}
 	if problem.Code == "booking-rejected" {
-		return fmt.Errorf("%w: %s", errRefused, problem.Detail)
+		return fmt.Errorf("%w: %s", errRefused, problem.explain())
 	}
 	if problem.Retry == "never" || problem.Retry == "corrected" || problem.Retry == "new_key" {
-		return fmt.Errorf("the order may be booked, so keep it open: %s: %s", problem.Code, problem.Detail)
+		return fmt.Errorf("the order may be booked, so keep it open: %s: %s", problem.Code, problem.explain())
 	}
 	return nil
 }
