@@ -12,6 +12,8 @@ tests!(sqlite [
     a_booking_that_is_declined_immediately_is_refused,
     a_failed_lookup_makes_no_second_booking,
     a_search_that_keeps_failing_is_logged_and_skipped,
+    quick_failures_of_the_search_confirm_no_later_pending_booking,
+    a_response_with_a_status_needs_no_lookup,
     fewer_places_than_requested_get_no_201,
     only_a_system_with_approvals_costs_a_lookup,
     a_state_that_gives_pending_must_name_it,
@@ -93,12 +95,37 @@ async fn a_search_that_keeps_failing_is_logged_and_skipped(case: &Case) {
     let office = office_with(case, &[ONLY_ID]).await;
     let mut lookups = Vec::new();
     for _ in 0..4 {
-        office.rooms.on("GET", ScriptedAction::Fail(500));
+        office.rooms.on("GET", ScriptedAction::Fail(504));
         lookups.push(lookups_of_an_approved_booking(&office).await);
     }
     assert_eq!(lookups, [1, 1, 1, 0]);
-    let warning = "the lookup of a new booking failed (status 500)";
+    let warning = "the lookup of a new booking failed (status 504)";
     eventually(warning, async || office.service.log().contains(warning).then_some(())).await;
+}
+
+async fn quick_failures_of_the_search_confirm_no_later_pending_booking(case: &Case) {
+    let unknown_state = ScriptedAction::Set(json!({"state": "checked-in"}));
+    for (method, trouble) in [("GET", ScriptedAction::Fail(502)), ("POST", unknown_state)] {
+        let case = &Case::new(case.engine).await;
+        let office = office_with(case, &[ONLY_ID]).await;
+        for _ in 0..3 {
+            office.rooms.on(method, trouble.clone());
+            office.service.settle(&case.key(), &room()).await.expect_reserved();
+        }
+        office.waiting().await;
+        assert_eq!(office.rooms.calls("POST"), 4);
+    }
+}
+
+/// The rule is that of the manual, with the field names of this system.
+async fn a_response_with_a_status_needs_no_lookup(case: &Case) {
+    let rule = "is = 'booked', row = \"= {'id': body.id, 'state': body.state, \
+         'reference': reference, 'people': quantity, 'from': starts_at, 'until': ends_at, \
+         'note': note}\"";
+    let office = office_with(case, &[(ONLY_ID.0, rule)]).await;
+    assert_eq!(lookups_of_an_approved_booking(&office).await, 0);
+    office.waiting().await;
+    assert_eq!(office.rooms.states(), ["booked", "pending"]);
 }
 
 async fn fewer_places_than_requested_get_no_201(case: &Case) {

@@ -16,8 +16,8 @@ use crate::process::boot_clock::BootInstant;
 const FAILURES_BEFORE_PAUSE: u32 = 3;
 const PAUSE_MS: i64 = 30_000;
 
-/// The latest failures of the lookup. A search that hangs would otherwise cost every booking a
-/// timeout, although the system books.
+/// The latest [costly](is_costly) failures of the lookup. A search that hangs would otherwise cost
+/// every booking a timeout, although the system books.
 #[derive(Default)]
 pub(super) struct LookupFailures(Mutex<Option<(u32, BootInstant)>>);
 
@@ -89,8 +89,7 @@ impl RestBookingSystem {
         let find = traffic::without_retry_after(self.find_all(&context, &[]));
         let (rows, stamp) = with_lookup_stamp(context.now_ms, find).await;
         let rows = rows.map_err(lookup_fault);
-        // A further page concerns only this booking, and says that the search works.
-        let has_failed = rows.as_ref().is_err_and(|why| *why != Fault::ListIncomplete);
+        let has_failed = rows.as_ref().is_err_and(is_costly);
         self.lookup_failures.record(has_failed, BootInstant::now());
         let warn = |why: &Fault| {
             let what =
@@ -101,6 +100,14 @@ impl RestBookingSystem {
         // An old row in any other state only makes the key wait for a further lookup.
         row.filter(|row| row.state != State::Booked || stamp.may_confirm_new_id())
     }
+}
+
+/// Whether further lookups would hold bookings up, use up a quota, or risk a locked account. Any
+/// other failure is cheap to repeat, and the next lookup may show a pending booking.
+const fn is_costly(why: &Fault) -> bool {
+    let is_timeout = matches!(why, Fault::TimedOut | Fault::Status { status: 408 | 504, .. });
+    let is_denied_without_rule = matches!(why, Fault::Status { status: 401 | 403 | 407, .. });
+    is_timeout || why.is_429() || why.is_access_denied() || is_denied_without_rule
 }
 
 fn has_other_quantity(booking: &Booking, context: &Context<'_>) -> bool {
@@ -136,6 +143,20 @@ impl Mapping {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_timeouts_limits_and_denied_access_are_costly() {
+        let status = |status| Fault::Status { status, retry_after: None };
+        let costly =
+            [Fault::TimedOut, Fault::Busy { retry_after_s: 1 }, Fault::NotAccepted { status: 401 }];
+        for why in costly.into_iter().chain([401, 403, 407, 408, 429, 504].map(status)) {
+            assert!(is_costly(&why), "{why}");
+        }
+        let cheap = [Fault::Disconnected, Fault::ListIncomplete, Fault::Unreadable(None)];
+        for why in cheap.into_iter().chain([400, 404, 500, 502, 503].map(status)) {
+            assert!(!is_costly(&why), "{why}");
+        }
+    }
 
     #[test]
     fn only_three_failures_in_a_row_pause_the_lookups_and_not_forever() {
