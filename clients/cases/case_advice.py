@@ -24,6 +24,15 @@ def advice_after_an_edit_leads_to_the_first_booking(c: Case) -> None:
     c.check(c.call(), "done", requests=4)
 
 
+@faults(p.kill_after)
+def advice_for_another_item_leaves_one_active_booking(c: Case) -> None:
+    assert c.call()["result"] == "killed"
+    assert "cancel that reservation by its id, and use a new intent only after" in c.call("ROOM-102")["message"]
+    assert c.call(operation="cancel", id=c.call()["id"])["result"] == "done"
+    assert c.call("ROOM-102", intent="order/1/again")["result"] == "done"
+    assert (c.bookings(), len(c.service.standing(c.caller))) == (2, 1)
+
+
 @faults(p.cut_after, ERASED)
 def advice_does_not_call_an_erased_refusal_booked(c: Case) -> None:
     c.check(c.call("SOLD-OUT"), "rejected", requests=4, bookings=0)

@@ -10,10 +10,10 @@ const TYPES: [(&str, &str); 7] = [
     ("reservation.rejected", "the booking system refused what `operation` names."),
     (
         "reservation.not_booked",
-        "this request booked nothing, but a retry may have booked since, under another id. If the \
-         order used `ensure`, repeat that. Repeat a key only within `KEY_RETENTION` of its first \
-         attempt, because an expired key can book twice. Later, search by `client_reference` or \
-         ask the operator.",
+        "this request booked nothing, but a retry may have booked since, under another id. Repeat \
+         it only if you still want it. If the order used `ensure`, repeat that. Repeat a key only \
+         within `KEY_RETENTION` of its first attempt, because an expired key can book twice. \
+         Later, search by `client_reference` or ask the operator.",
     ),
     ("reservation.outcome_unknown", "the outcome is not known yet. Wait for the next event."),
     ("webhook.test", "somebody tests the webhook."),

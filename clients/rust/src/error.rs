@@ -67,7 +67,9 @@ pub enum Error {
     /// because a new intent could book twice.
     #[error(
         "intent {intent:?}: this intent was started with another request, which may have taken \
-         effect; repeat that request, because a new intent could book twice"
+         effect; repeat that request, because a new intent could book twice. If it booked this \
+         same order with another item or name, cancel that reservation by its id, and use a new \
+         intent only after that has succeeded"
     )]
     IntentMismatch {
         /// The name that you passed.

@@ -25,6 +25,9 @@ interface Task {
 }
 
 const REPEAT_IT = "which may have taken effect; repeat that request, because a new intent could book twice";
+const REPLACE_IT =
+  "If it booked this same order with another item or name, cancel that reservation by its id, " +
+  "and use a new intent only after that has succeeded";
 const CHECK_IT = "check whether the request took effect, because a new intent could book twice";
 
 export class Intents {
@@ -318,7 +321,7 @@ function isUnsent({ state, created_at_ms }: IntentRecord): boolean {
 
 function checkIsSame({ intent, request }: IntentRecord, wanted: SavedRequest): void {
   if (isSame(intent, request, wanted)) return;
-  throw new IntentMismatch(`this intent was started with another request, ${REPEAT_IT}`);
+  throw new IntentMismatch(`this intent was started with another request, ${REPEAT_IT}. ${REPLACE_IT}`);
 }
 
 function finish({ body, etag }: SavedAnswer, replayed: boolean, attempts: number): Answer {

@@ -148,7 +148,9 @@ pub(super) fn text(code: Code) -> ProblemPageText {
             to_do: "Read the key at `GET /idempotency-keys/{key}`, and then its reservation. For \
                  the key of a `PATCH`, add `?operation=changeReservation`. If \
                  the reservation is confirmed, change it with `PATCH`. If it is not settled, send exactly the \
-                 first request again. A `POST` needs a new key only after a rejection, or for a \
+                 first request again. A `PATCH` cannot set another item or name: if that \
+                 reservation is this same order, cancel it by its id, and after the 204 book under \
+                 a new key. Otherwise a `POST` needs a new key only after a rejection, or for a \
                  further booking.",
         },
         Code::ReferenceReused => ProblemPageText {

@@ -3,10 +3,14 @@
 use super::{active_bookings, between, detail, expire_keys, offers_without_warning};
 use crate::support::prelude::*;
 use crate::support::receiver::{Receiver, ReceiverAction};
+use crate::support::rooms::{Rooms, ScriptedAction};
 
 tests!(sqlite [
     a_guest_who_edits_the_form_after_a_lost_response_gets_one_booking,
     a_late_not_booked_event_books_nothing_again,
+    a_guest_who_picks_another_item_after_a_lost_response_keeps_one_booking,
+    a_not_booked_event_does_not_revive_an_abandoned_order,
+    a_change_of_a_booking_that_the_search_misses_leads_to_no_new_one,
     a_corrected_request_keeps_its_key,
     a_queued_request_is_not_called_unused,
     a_partly_cancelled_order_says_so,
@@ -67,9 +71,7 @@ async fn a_late_not_booked_event_books_nothing_again(case: &Case) {
     expire_keys(case, &upstream).await;
     case.ledger.new_life(&key);
 
-    let document = service.get("/openapi.json").await.json();
-    let types = document["components"]["schemas"]["WebhookEventType"]["description"].as_str();
-    let advice = between(types.unwrap(), "`reservation.not_booked`: ", "\n");
+    let advice = advice_for_not_booked(&service).await;
     for (_, event) in events {
         let number = event["data"]["client_reference"].as_str().unwrap();
         if number == "ensured" {
@@ -82,6 +84,56 @@ async fn a_late_not_booked_event_books_nothing_again(case: &Case) {
         }
     }
     assert_eq!(active_bookings(&upstream), 2);
+}
+
+async fn advice_for_not_booked(service: &Service) -> String {
+    let document = service.get("/openapi.json").await.json();
+    let types = document["components"]["schemas"]["WebhookEventType"]["description"].as_str();
+    between(types.unwrap(), "`reservation.not_booked`: ", "\n").to_owned()
+}
+
+async fn a_not_booked_event_does_not_revive_an_abandoned_order(case: &Case) {
+    let (upstream, service) = start(case).await;
+    let (key, body) = (case.key(), order(case, "17"));
+    upstream.on_post(&body, [vec![Status(401)], vec![Answer]]);
+    service.post(&key, &body).await.expect_problem(502, "booking-system-misconfigured");
+    let cancel = service.request("POST", "/reservations/cancel");
+    cancel.json(&json!({"client_reference": "17"})).until_final().await.expect_no_content();
+    if !advice_for_not_booked(&service).await.contains("only if you still want it") {
+        service.settle(&key, &body).await;
+    }
+    assert_eq!(active_bookings(&upstream), 0);
+}
+
+async fn a_guest_who_picks_another_item_after_a_lost_response_keeps_one_booking(case: &Case) {
+    let (upstream, service) = start(case).await;
+    let (key, edited) = (case.key(), order(case, "17"));
+    service.post(&key, &order(case, "17")).await.expect_created();
+    let advice = detail(service.post(&key, &edited).await.expect_problem(422, "key-reused"));
+    let record = service.get(&between(&advice, "GET ", ",").replace("{key}", &key)).await.json();
+    if advice.contains("cancel it by its id, and after the 204 book under a new key") {
+        service.delete(record["reservation_id"].as_str().unwrap()).await.expect_no_content();
+    }
+    service.post(&case.key(), &edited).await.expect_created();
+    assert_eq!((active_bookings(&upstream), upstream.bookings_of(&edited).len()), (1, 1));
+}
+
+async fn a_change_of_a_booking_that_the_search_misses_leads_to_no_new_one(case: &Case) {
+    let rooms = Rooms::start().await;
+    let service = rooms.program(case, "api").start().await;
+    let book = async || {
+        rooms.on("POST", ScriptedAction::Set(json!({"state": "booked"})));
+        let body = changed(&case.body(), json!({"item_code": "ROOM"}));
+        service.settle(&case.key(), &body).await.expect_reserved().id()
+    };
+    let id = book().await;
+    case.age_reservations().await;
+    rooms.state().search = Some(Vec::new());
+    let refused = service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).until_final().await;
+    if !detail(refused.expect_problem(422, "booking-rejected")).contains("Ask them first") {
+        book().await;
+    }
+    assert_eq!(rooms.states(), ["booked"]);
 }
 
 async fn a_corrected_request_keeps_its_key(case: &Case) {

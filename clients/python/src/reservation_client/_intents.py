@@ -24,6 +24,10 @@ from ._store import AnyStore
 
 _REMEMBER_SERVER = 600.0
 _REPEAT_IT = "which may have taken effect; repeat that request, because a new intent could book twice"
+_REPLACE_IT = (
+    "If it booked this same order with another item or name, cancel that reservation by its id, "
+    "and use a new intent only after that has succeeded"
+)
 
 
 @dataclass(frozen=True)
@@ -94,7 +98,7 @@ class Intents:
             if (record["method"], record["path"]) != (method, path):
                 raise IntentMismatch(f"this intent was started with another operation, {_REPEAT_IT}")
             if record["state"] != "correctable" and not is_same(intent, record["request"], given):
-                raise IntentMismatch(f"this intent was started with another request, {_REPEAT_IT}")
+                raise IntentMismatch(f"this intent was started with another request, {_REPEAT_IT}. {_REPLACE_IT}")
             return await self._settle(call, record, given, server if record["key"] == wanted["key"] else None, respond_async)
 
     async def look_up(self, intent: str) -> Answer | None:
@@ -252,7 +256,8 @@ class Intents:
 
     def _finish(self, call: Call, record: Record, given: SavedRequest, replayed: bool = False) -> Answer:
         if not is_same(record["intent"], record["request"], given):
-            raise IntentMismatch(f"another call has corrected this intent with another request, {_REPEAT_IT}", attempts=call.attempts)
+            message = f"another call has corrected this intent with another request, {_REPEAT_IT}. {_REPLACE_IT}"
+            raise IntentMismatch(message, attempts=call.attempts)
         answer = cast(SavedAnswer, record["answer"])
         if answer["status"] >= 400:
             raise refused(cast(Problem, answer["body"]), call.attempts)

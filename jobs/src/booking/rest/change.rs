@@ -28,7 +28,12 @@ impl RestBookingSystem {
         self.check_item_accepts(after, None)?;
         let (rows, context) = &self.find_before_write(context, &COMPARED_FIELDS).await?;
         let Some(row) = our_active_booking(rows, context)? else {
-            return Err(refused("The booking system no longer has this booking.".into()));
+            return Err(refused(
+                "The booking system's search shows no active booking for this reservation. Staff \
+                 may have cancelled or moved it. Ask them first, because a new reservation could \
+                 book twice."
+                    .into(),
+            ));
         };
         let values = match change.plan(row, context)? {
             ChangePlan::Send(values) => values,

@@ -158,6 +158,6 @@ impl<'a> RequestedChange<'a> {
             (false, true) => "another `ends_at`, and no start",
             (false, false) => return Ok(()),
         };
-        Err(refused(format!("The booking system shows {shows}. Nothing was sent.")))
+        Err(refused(format!("The booking system shows {shows}.")))
     }
 }
