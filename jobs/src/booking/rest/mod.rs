@@ -32,6 +32,7 @@ mod service_account;
 mod settings;
 mod stable_ids;
 mod template;
+mod unfiltered_rows;
 mod uses;
 mod warnings;
 mod without_find;
@@ -47,7 +48,7 @@ use serde_json::{Map, Value, json};
 
 pub use document::MappingError;
 pub use mapping::Mapping;
-pub(crate) use page_probe::ProbedList;
+pub(crate) use page_probe::{PagingAdvice, ProbedList};
 pub use settings::RestArgs;
 
 use crate::booking::adapter::{

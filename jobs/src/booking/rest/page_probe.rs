@@ -15,11 +15,27 @@ use crate::booking::{Context, transcript};
 
 /// A list that the search for an unused reference has returned.
 pub(crate) struct ProbedList {
+    /// Includes the rows that `rows` leaves out, unless there is no `advice`.
     pub(crate) row_count: usize,
     /// The result of `complete` alone, without the guard of `paging.rs`.
     pub(crate) is_complete: bool,
-    /// The line for the file, if `row_count` is the size of a page.
-    pub(crate) advised_line: String,
+    /// `complete` counts the rows after their filter, so it may accept another list of this length.
+    pub(crate) counts_filtered_rows: bool,
+    /// `None` if `rows` does not tell which list the system has sent.
+    pub(crate) advice: Option<PagingAdvice>,
+}
+
+impl ProbedList {
+    pub(crate) const fn may_pass_for_complete(&self) -> bool {
+        self.is_complete || self.counts_filtered_rows
+    }
+}
+
+pub(crate) struct PagingAdvice {
+    /// The line for the file, if the list is a full page.
+    pub(crate) line: String,
+    /// `rows` has a filter, which the line's count ignores.
+    pub(crate) has_filter: bool,
     /// That line also tests a sign of a further page that the file ignores.
     pub(crate) adds_sign: bool,
     /// The file's own count, if that is its whole condition. The line replaces it.
@@ -65,46 +81,64 @@ impl RestBookingSystem {
         let scope = self.scope(&context, context.details);
         let (meaning, response) =
             self.send_with_login(CallPurpose::LookUp, call, &scope, &context).await?;
-        let RuleMeaning::List { rows, rows_source, complete } = meaning else { return Ok(None) };
+        let RuleMeaning::List { rows, rows_source, unfiltered, complete } = meaning else {
+            return Ok(None);
+        };
         if complete.denies_pages() {
             return Ok(None);
         }
-        let row_count = find::read_rows(rows, &response)?.len();
+        let counted = unfiltered.as_ref().map_or(rows, |list| &list.template);
+        let row_count = find::read_rows(counted, &response)?.len();
         let page = Page {
             headers: &response.scope.json_of("headers"),
             body: response.body.as_ref().unwrap_or(&Value::Null),
             row_count,
             own_row_count: 0,
         };
-        let (own, convention) = (complete.expression(), page.convention());
-        let own_limit = row_limit(own, rows_source);
-        // The file's own condition may notice a partial list that neither sign nor count shows.
-        let signs = match convention.map(|it| it.complete) {
-            Some(sign) if own == sign || own == "true" || own_limit.is_some() => {
-                format!("({sign})")
-            }
-            Some(sign) => format!("({sign}) and ({own})"),
-            None => format!("({own})"),
-        };
+        let own = complete.expression();
+        let list_source = unfiltered.as_ref().map(|list| list.source.as_str());
+        let has_filter = list_source != Some(rows_source.as_str());
+        let limits_page = list_source.is_some_and(|list| {
+            own.split(" and ").filter_map(|part| row_limit(part, list)).any(|it| it <= row_count)
+        });
+        let counts_rows = bare(own).contains(&(bare(rows_source) + "|length"));
         Ok(Some(ProbedList {
             row_count,
             is_complete: complete.is_true(&response)?,
-            advised_line: complete_line(&format!(
-                "{signs} and ({rows_source}) | length < {row_count}"
-            )),
-            adds_sign: convention.is_some_and(|it| !it.is_named_in(own)),
-            own_limit,
+            counts_filtered_rows: has_filter && counts_rows && !limits_page,
+            advice: list_source.map(|list| advise(own, list, has_filter, &page)),
         }))
     }
 }
 
-/// If `expression` only counts the rows, returns the smallest count that it rejects.
-fn row_limit(expression: &str, rows_source: &str) -> Option<usize> {
-    let bare = |text: &str| text.replace([' ', '(', ')'], "");
-    let (expression, count) = (bare(expression), bare(rows_source) + "|length<");
+/// `own` is the file's `complete`, and `list_source` the expression of the list before any filter.
+fn advise(own: &str, list_source: &str, has_filter: bool, page: &Page<'_>) -> PagingAdvice {
+    let (row_count, convention) = (page.row_count, page.convention());
+    let own_limit = row_limit(own, list_source);
+    // The file's own condition may notice a partial list that neither sign nor count shows.
+    let signs = match convention.map(|it| it.complete) {
+        Some(sign) if own == sign || own == "true" || own_limit.is_some() => format!("({sign})"),
+        Some(sign) => format!("({sign}) and ({own})"),
+        None => format!("({own})"),
+    };
+    PagingAdvice {
+        line: complete_line(&format!("{signs} and ({list_source}) | length < {row_count}")),
+        has_filter,
+        adds_sign: convention.is_some_and(|it| !it.is_named_in(own)),
+        own_limit,
+    }
+}
+
+/// If `expression` only counts the list, returns the smallest count that it rejects.
+fn row_limit(expression: &str, list_source: &str) -> Option<usize> {
+    let (expression, count) = (bare(expression), bare(list_source) + "|length<");
     let limit = expression.strip_prefix(&count)?;
     match limit.strip_prefix('=') {
         Some(largest) => largest.parse::<usize>().ok()?.checked_add(1),
         None => limit.parse().ok(),
     }
+}
+
+fn bare(expression: &str) -> String {
+    expression.replace([' ', '(', ')'], "")
 }

@@ -8,6 +8,7 @@ use super::CallFailure;
 use super::document::{MappingError, SourceLocation, TomlNode};
 use super::paging::Complete;
 use super::template::{self, Template, VariableScope};
+use super::unfiltered_rows::UnfilteredRows;
 use super::uses::UsedVariables;
 use crate::booking::adapter::Fault;
 use crate::booking::client::HttpReply;
@@ -46,6 +47,7 @@ pub(super) enum RuleMeaning {
         rows: Template,
         /// The expression of `rows`, for the advice of `booking check`.
         rows_source: String,
+        unfiltered: Option<Box<UnfilteredRows>>,
         complete: Complete,
     },
     Absent,
@@ -137,9 +139,12 @@ impl Rule {
             "list" => {
                 let rows =
                     table.required("rows", "the list of bookings, such as \"= body.results\"")?;
+                let rows_source = template::source_of(&rows);
+                let rows = computed(rows)?;
                 RuleMeaning::List {
-                    rows_source: template::source_of(&rows),
-                    rows: computed(rows)?,
+                    unfiltered: UnfilteredRows::of(&rows, &rows_source, &names).map(Box::new),
+                    rows_source,
+                    rows,
                     complete: Complete::read(
                         table.required(
                             "complete",

@@ -15,7 +15,7 @@ mod trial;
 
 use entity::extras::Extras;
 use entity::tables::reservation::Details;
-use program::StopSignal;
+use program::{StopSignal, Stopped};
 
 use crate::booking::adapter::Adapter;
 use crate::booking::rest::{Mapping, RestBookingSystem};
@@ -45,27 +45,24 @@ pub(crate) struct CheckFindings {
     pub(crate) unverified_cancellations: Option<String>,
     /// How long the system took to refuse a second booking of the slot.
     pub(crate) clash_refused_in_ms: Option<i64>,
-    /// `None` if the search has no pages to look for.
-    paging: Option<PagingFinding>,
+    paging: PagingFinding,
     /// Parts of the mapping that may be wrong, although no step has failed.
     unproven: Vec<String>,
 }
 
 impl CheckFindings {
+    pub(crate) fn describe_kept_booking(&self) -> Option<String> {
+        let id = self.kept_id.as_ref()?;
+        Some(format!("the booking with the id {id} stays: cancel it in the booking system"))
+    }
+
     /// The last lines of the output, which say what may be wrong with the mapping.
     pub(crate) fn doubts(&self) -> Vec<String> {
+        let PagingFinding { unverified, unproven } = &self.paging;
         let mut lines =
-            Vec::from_iter(self.unproven.iter().map(|doubt| format!("NOT PROVEN: {doubt}.")));
-        match &self.paging {
-            Some(PagingFinding::Unverified) => lines.insert(
-                0,
-                "Not verified: paging. No list was long enough to show the end of a page, so run \
-                 the check again when your system has many bookings."
-                    .into(),
-            ),
-            Some(PagingFinding::Unproven(doubt)) => lines.push(format!("NOT PROVEN: {doubt}")),
-            Some(PagingFinding::Noticed) | None => {}
-        }
+            Vec::from_iter(unverified.iter().map(|why| format!("Not verified: paging. {why}")));
+        lines.extend(self.unproven.iter().map(|doubt| format!("NOT PROVEN: {doubt}.")));
+        lines.extend(unproven.iter().map(|doubt| format!("NOT PROVEN: {doubt}")));
         lines
     }
 }
@@ -89,23 +86,27 @@ pub(crate) async fn run(
         book.map(|(details, extras)| [(); 5].map(|()| TrialBooking::new(details, extras)));
     let mut findings = CheckFindings::default();
     let (mut wrong, mut noticed) = transcript::record(async {
+        let mut may_have_pages = false;
         let steps = async {
             let read = check.run_read_only_checks(items).await;
+            // Read this before booking, because every search lists our own booking.
+            let has_listed_rows = transcript::has_listed_rows();
             // A list with a further page may be the cause of the failure, and its size the remedy.
-            if read.is_ok() || transcript::has_listed_rows() {
-                let item = book.map(|(details, _)| details).or(items.first());
-                findings.paging = check.look_for_end_of_page(item).await;
-            }
+            may_have_pages = (read.is_ok() || has_listed_rows)
+                && mapping.is_some_and(|mapping| mapping.may_have_pages(has_listed_rows));
             read?;
             let Some(trials) = &mut trials else { return Ok(()) };
             check.run_writing_checks(trials, clash, &mut findings).await
         };
-        let mut wrong = Vec::from_iter(
-            stop.unless("the booking system", steps).await.err().map(|error| error.to_string()),
-        );
+        let (mut wrong, mut is_stopped) = match stop.unless("the booking system", steps).await {
+            Ok(()) => (Vec::new(), false),
+            Err(error) => (vec![error.to_string()], error.is::<Stopped>()),
+        };
         for trial in trials.iter().flatten().filter(|trial| trial.may_exist) {
             let clean_up = async { Ok::<_, String>(check.clean_up(trial).await) };
-            if !matches!(stop.unless("the cancellation", clean_up).await, Ok(true)) {
+            let is_gone = stop.unless("the cancellation", clean_up).await.ok();
+            is_stopped |= is_gone.is_none();
+            if is_gone != Some(true) {
                 let reference = system.form_of(&trial.reference);
                 let ids: String = trial.ids.iter().map(|id| format!(" (id {id})")).collect();
                 wrong.push(format!(
@@ -115,10 +116,21 @@ pub(crate) async fn run(
                 ));
             }
         }
+        // The probes come last. They may use up a rate limit or keep the system busy, and a
+        // cancellation would then fail.
+        if may_have_pages && !is_stopped {
+            let booked = book.map(|(details, _)| details);
+            let probes =
+                async { Ok::<_, String>(check.look_for_end_of_page(booked, items.first()).await) };
+            match stop.unless("the booking system", probes).await {
+                Ok(paging) => findings.paging = paging,
+                Err(stopped) => wrong.push(stopped.to_string()),
+            }
+        }
         wrong
     })
     .await;
-    if !matches!(findings.paging, Some(PagingFinding::Unproven(_))) {
+    if findings.paging.unproven.is_none() {
         noticed.add_expressions();
     }
     wrong.splice(0..0, noticed.problems);
@@ -132,6 +144,7 @@ pub(crate) async fn run(
         return Ok(findings);
     }
     findings.doubts().iter().for_each(print_step);
+    wrong.extend(findings.describe_kept_booking());
     wrong.extend(findings.unverified_cancellations);
     Err(wrong)
 }
@@ -179,12 +192,16 @@ impl BookingCheck<'_> {
         Ok(())
     }
 
-    async fn look_for_end_of_page(&self, item: Option<&Details>) -> Option<PagingFinding> {
-        let system = self.mapped_system?;
-        if !system.mapping().may_have_pages(transcript::has_listed_rows()) {
-            return None;
-        }
-        Some(page_size::measure(system, item?, self.pace).await)
+    async fn look_for_end_of_page(
+        &self,
+        booked: Option<&Details>,
+        first_item: Option<&Details>,
+    ) -> PagingFinding {
+        let Some((system, item)) = self.mapped_system.zip(booked.or(first_item)) else {
+            return PagingFinding::default();
+        };
+        let how_to_repeat = page_size::how_to_repeat(booked, first_item);
+        page_size::measure(system, item, self.pace, &how_to_repeat).await
     }
 
     async fn run_writing_checks(

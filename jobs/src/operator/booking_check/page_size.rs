@@ -7,7 +7,7 @@ use entity::timestamp::Timestamp;
 use super::Pace;
 use super::output::print_step;
 use crate::booking::probe_details;
-use crate::booking::rest::{ProbedList, RestBookingSystem, WINDOW_MARGIN_US};
+use crate::booking::rest::{PagingAdvice, ProbedList, RestBookingSystem, WINDOW_MARGIN_US};
 use crate::process::schedule::utc_now;
 
 /// The searches reach so many days to each side of today. They grow in steps, because a system may
@@ -17,24 +17,27 @@ const DAYS_AROUND_TODAY: [i64; 5] = [4, 12, 36, 108, 324];
 const SMALLEST_PAGE: usize = 5;
 const DAY_US: i64 = 86_400_000_000;
 
-/// What the longest list says about `complete`.
-pub(crate) enum PagingFinding {
-    /// No list was long enough to be a full page.
-    Unverified,
-    /// `complete` has noticed that the longest list may be cut.
-    Noticed,
-    /// `complete` has accepted the longest list. The text ends with the line for the file.
-    Unproven(String),
+/// What the probes say about `complete`. Both texts are absent if it has noticed that the longest
+/// list may be cut.
+#[derive(Default)]
+pub(super) struct PagingFinding {
+    /// A probe has failed, or no list was long enough to be a full page.
+    pub(super) unverified: Option<String>,
+    /// `complete` may accept a full page. The text ends with the line for the file, if there is one.
+    pub(super) unproven: Option<String>,
 }
 
-/// Asks for ever longer lists of the `item`. A failed probe only ends the search.
+/// Asks for ever longer lists of the `item`. A failed probe only ends the search, and the finding
+/// then says `how_to_repeat` it.
 pub(super) async fn measure(
     system: &RestBookingSystem,
     item: &Details,
     pace: &Pace,
+    how_to_repeat: &str,
 ) -> PagingFinding {
     print_step("Looking for the end of a page");
     let mut lists = Vec::new();
+    let mut failure = None;
     for request in requests(system, item) {
         let scope = describe_scope(system, &request);
         pace.wait().await;
@@ -42,19 +45,52 @@ pub(super) async fn measure(
             Ok(Some(list)) => {
                 let ProbedList { row_count, is_complete, .. } = list;
                 print_step(format_args!("    rows{scope}: {row_count}, `complete`: {is_complete}"));
+                let is_noticed = !list.may_pass_for_complete();
                 lists.push((list, scope));
-                if !is_complete {
+                if is_noticed {
                     break;
                 }
             }
             Ok(None) => print_step(format_args!("    rows{scope}: not counted under this rule")),
             Err(why) => {
                 print_step(format_args!("    rows{scope}: not counted ({why})"));
+                failure = Some(why);
                 break;
             }
         }
     }
-    conclude(&lists)
+    let longest = lists.iter().map(|(list, _)| list.row_count).max().unwrap_or(0);
+    let unverified = match (failure, lists.last()) {
+        (Some(why), Some((list, scope))) => Some(format!(
+            "It was measured up to the {} rows{scope}, and the next search failed ({why}). \
+             {how_to_repeat}",
+            list.row_count
+        )),
+        (Some(why), None) => {
+            Some(format!("A search failed before any list was measured ({why}). {how_to_repeat}"))
+        }
+        (None, _) => (longest < SMALLEST_PAGE).then(|| {
+            "No list was long enough to show the end of a page, so run the check again when your \
+             system has many bookings."
+                .into()
+        }),
+    };
+    PagingFinding { unverified, unproven: describe_doubt(&lists, longest) }
+}
+
+/// The advice after a failed probe. Without `--book`, the check measures the `first_item`.
+pub(super) fn how_to_repeat(booked: Option<&Details>, first_item: Option<&Details>) -> String {
+    let how = match booked.map(|item| &item.item_code) {
+        None => "later".into(),
+        Some(code) if first_item.is_some_and(|first| first.item_code == *code) => {
+            "without --book".into()
+        }
+        Some(code) => format!("without --book, on a copy of the file that lists only {code}"),
+    };
+    format!(
+        "Repeat the check {how}. If the system is slow or limits requests, adjust \
+         BOOKING_TIMEOUT or BOOKING_RATE."
+    )
 }
 
 /// The first request is an ordinary one. The others widen `window`, if the search has it.
@@ -96,36 +132,57 @@ fn describe_scope(system: &RestBookingSystem, request: &Details) -> String {
     scope
 }
 
-fn conclude(lists: &[(ProbedList, String)]) -> PagingFinding {
-    let longest = lists.iter().map(|(list, _)| list.row_count).max().unwrap_or(0);
+fn describe_doubt(lists: &[(ProbedList, String)], longest: usize) -> Option<String> {
     if longest < SMALLEST_PAGE {
-        return PagingFinding::Unverified;
+        return None;
     }
     // An incomplete list of the same length excuses nothing: a test of the total notices the cut
     // only above its own limit. The widest period is the likeliest to have more bookings.
-    let accepted = lists.iter().rfind(|(list, _)| list.is_complete && list.row_count == longest);
-    let Some((ProbedList { advised_line, adds_sign, own_limit, .. }, scope)) = accepted else {
-        return PagingFinding::Noticed;
+    let (list, scope) = lists
+        .iter()
+        .rfind(|(list, _)| list.may_pass_for_complete() && list.row_count == longest)?;
+    let evidence = if list.is_complete {
+        "It accepted the longest list"
+    } else {
+        "It counts only the rows that `rows` keeps, so it may accept a list like the longest"
     };
+    let advice = match &list.advice {
+        Some(advice) => describe_advice(advice, longest, scope),
+        None => {
+            "The check advises no line, because `rows` filters, slices or joins lists in a way \
+                 that hides the size of a page. Let `complete` count the list as the system sends \
+                 it, or write `rows` as that list with only `| without(...)` after it and repeat \
+                 the check (docs/reference/mapping.md#lists)."
+                .into()
+        }
+    };
+    Some(format!(
+        "that `complete` notices the end of a page. {evidence}, which has {longest} rows. If that \
+         is a full page, a booking on the next one would be made again.\n{advice}"
+    ))
+}
+
+fn describe_advice(advice: &PagingAdvice, longest: usize, scope: &str) -> String {
+    let PagingAdvice { line, has_filter, adds_sign, own_limit } = advice;
+    let filtered = if *has_filter { ", including those that `rows` leaves out" } else { "" };
     let otherwise = if *adds_sign {
         // The file's count must stay, because the system may cut a longer list without a sign.
         let edit = own_limit.map_or("without its last `and` and the count".into(), |limit| {
             format!("with your own limit of {limit} in place of {longest}")
         });
         format!(
-            " If there are not, copy it {edit}: `complete` must read the sign of a further page in \
-             any case."
+            " If you count exactly {longest}, copy it {edit}: `complete` must read the sign of a \
+             further page in any case."
         )
     } else {
         String::new()
     };
-    PagingFinding::Unproven(format!(
-        "that `complete` notices the end of a page. It accepted the longest list, which has \
-         {longest} rows. If that is a full page, a booking on the next one would be made again.\n\
-         Count the bookings{scope} in your system. Copy the line below into the `list` rule only if \
-         there are more than {longest}.{otherwise}\n\
+    format!(
+        "Count the bookings{scope} in your system{filtered}. Unless you count exactly {longest}, \
+         copy the line below into the `list` rule. If you count fewer, also correct the search, \
+         because the system ignores one of its filters.{otherwise}\n\
          A list of {longest} rows then proves no absence, so the search must be narrow enough to \
          stay below that (docs/reference/mapping.md#lists).\n\
-         {advised_line}"
-    ))
+         {line}"
+    )
 }

@@ -250,10 +250,9 @@ fn format_findings(
         None if clash => "NOT PROVEN: that a taken slot is refused. Nobody decided.\n".into(),
         None => String::new(),
     };
-    let left = match &findings.kept_id {
-        Some(id) => format!("the booking with the id {id} stays: cancel it in the booking system"),
-        None => findings.unverified_cancellations.as_deref().unwrap_or("no booking is left").into(),
-    };
+    let left = findings.describe_kept_booking().unwrap_or_else(|| {
+        findings.unverified_cancellations.as_deref().unwrap_or("no booking is left").into()
+    });
     let copies = if deduplicates && findings.kept_id.is_some() {
         "NOT PROVEN: that two concurrent copies of a request book once. Without [cancel], that \
          test would leave another booking.\n"

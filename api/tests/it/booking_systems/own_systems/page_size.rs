@@ -28,6 +28,13 @@ tests!(sqlite [
     a_list_without_pages_and_a_search_by_reference_are_not_probed,
     a_sorted_list_is_complete_once_it_has_passed_the_period: "slow",
     the_item_of_book_is_probed,
+    a_filter_in_rows_does_not_shrink_the_page: "slow",
+    a_count_of_filtered_rows_is_doubted_although_it_rejects_the_list,
+    rows_that_hide_their_list_get_no_line,
+    a_misspelt_filter_books_once: "slow",
+    the_probes_leave_the_rate_limit_to_the_booking,
+    our_own_booking_causes_no_probe,
+    no_probe_follows_a_signal,
 ]);
 
 const PAGE_SIZE: usize = 10;
@@ -35,6 +42,8 @@ const PAGE_SIZE: usize = 10;
 const BUSY_DAY: i64 = 20;
 const QUIET_DAY: i64 = 60;
 const COUNTS_ROWS: &str = "complete = \"= body | length < 100\"";
+const FILTERED: (&str, &str) = ("rows = \"= body\"", "rows = \"= body | without('cancelled')\"");
+const PROBES: &str = "Looking for the end of a page";
 
 #[derive(Clone, Copy)]
 enum Shape {
@@ -83,6 +92,10 @@ struct State {
     /// A search that reaches beyond this day gets 400.
     last_searchable_day: i64,
     searches: usize,
+    /// The system answers so many more requests, and then sends 429.
+    quota: usize,
+    /// Searches lag, and show no booking.
+    hides_rows: bool,
 }
 
 fn day(from_today: i64) -> String {
@@ -97,9 +110,11 @@ impl State {
         if !words[1].starts_with("/bookings/") {
             return (404, json!({}), 0);
         }
+        let Some(quota) = self.quota.checked_sub(1) else { return (429, json!({}), 0) };
+        self.quota = quota;
         if words[0] == "POST" {
             let sent = serde_json::from_slice(&request.body).unwrap();
-            let row = changed(&sent, json!({"id": self.rows.len()}));
+            let row = changed(&sent, json!({"id": self.rows.len(), "cancelled": false}));
             self.rows.push(row.clone());
             return (if std::mem::take(&mut self.loses_next_response) { 502 } else { 201 }, row, 1);
         }
@@ -117,7 +132,8 @@ impl State {
         }
         let is_equal = |row: &Value, name: &str| parameter(name).is_none_or(|it| row[name] == it);
         let found = Vec::from_iter(self.rows.iter().filter(|row| {
-            is_equal(row, "room")
+            !self.hides_rows
+                && is_equal(row, "room")
                 && is_equal(row, "reference")
                 && period.contains(&&row["from"].as_str().unwrap()[..10])
         }));
@@ -148,6 +164,8 @@ impl PagedSystem {
             loses_next_response: false,
             last_searchable_day: 1000,
             searches: 0,
+            quota: usize::MAX,
+            hides_rows: false,
         }));
         Self { port: mock::serve(&state, serve).await, state }
     }
@@ -159,8 +177,29 @@ impl PagedSystem {
     }
 
     fn add_bookings(&self, room: &str, on_day: i64, count: usize) {
-        let row = json!({"id": "x", "room": room, "from": day(on_day), "guest": "Stranger"});
+        let row = json!({
+            "id": "x", "room": room, "from": day(on_day), "guest": "Stranger", "cancelled": false
+        });
         self.state.lock().unwrap().rows.extend(vec![row; count]);
+    }
+
+    fn cancel_first(&self, count: usize) {
+        for row in &mut self.state.lock().unwrap().rows[..count] {
+            row["cancelled"] = true.into();
+        }
+    }
+
+    /// Loses the response to a booking that is not on the first page.
+    async fn expect_one_booking(&self, case: &Case, complete: &str, edits: &[(&str, &str)]) {
+        let service = self.program(case, "api", complete, edits).start().await;
+        self.lose_next_response();
+        expect_unsettled_request(case, &service, &case.key(), &request_on(BUSY_DAY)).await;
+        assert_eq!(self.our_bookings(), 1);
+    }
+
+    fn check_with_booking(&self, case: &Case, edits: &[(&str, &str)]) -> Setup {
+        let program = self.program(case, "reservation-ctl", COUNTS_ROWS, edits);
+        program.arguments(["booking", "check", "--book", "A"])
     }
 
     fn our_bookings(&self) -> usize {
@@ -293,15 +332,12 @@ async fn a_whole_list_keeps_the_count_of_the_file(case: &Case) {
     let mut edited = String::new();
     for own in ["(body.results) | length <= 9", "body.results | length < 10"] {
         let checked = system.check(case, &format!("complete = \"= {own}\""), &[]).await;
-        let advice = "If there are not, copy it with your own limit of 10 in place of 7:";
+        let advice = "If you count exactly 7, copy it with your own limit of 10 in place of 7:";
         assert!(checked.stdout.contains(advice), "{checked:?}");
         edited = advised_line(&checked).unwrap().replace('7', "10");
     }
     system.add_bookings("A", BUSY_DAY, 5);
-    let service = system.program(case, "api", &edited, &[]).start().await;
-    system.lose_next_response();
-    expect_unsettled_request(case, &service, &case.key(), &request_on(BUSY_DAY)).await;
-    assert_eq!(system.our_bookings(), 1);
+    system.expect_one_booking(case, &edited, &[]).await;
 }
 
 async fn fewer_than_five_rows_give_no_count(case: &Case) {
@@ -314,7 +350,7 @@ async fn fewer_than_five_rows_give_no_count(case: &Case) {
     system.add_bookings("A", 300, 1);
     let checked = system.check(case, "complete = true", &[]).await;
     assert_eq!(advised_line(&checked), Some("complete = \"= (true) and (body) | length < 5\""));
-    assert!(checked.stdout.contains("only if there are more than 5"), "{checked:?}");
+    assert!(checked.stdout.contains("Unless you count exactly 5, copy"), "{checked:?}");
     assert!(!checked.stdout.contains("Not verified: paging"), "{checked:?}");
 }
 
@@ -361,10 +397,7 @@ async fn a_sorted_list_is_complete_once_it_has_passed_the_period(case: &Case) {
     let complete = "complete = \"= body | length < 10\"";
     let checked = system.check(case, complete, &edits).await;
     assert!(!checked.stdout.contains("NOT PROVEN"), "{checked:?}");
-    let service = system.program(case, "api", complete, &edits).start().await;
-    system.lose_next_response();
-    expect_unsettled_request(case, &service, &case.key(), &request_on(BUSY_DAY)).await;
-    assert_eq!(system.our_bookings(), 1);
+    system.expect_one_booking(case, complete, &edits).await;
 }
 
 async fn the_item_of_book_is_probed(case: &Case) {
@@ -375,4 +408,83 @@ async fn the_item_of_book_is_probed(case: &Case) {
     let program = system.program(case, "reservation-ctl", COUNTS_ROWS, &edits);
     let checked = program.arguments(["booking", "check", "--book", "B"]).run().await;
     assert!(checked.expect_success().stdout.contains("Count the bookings of B "), "{checked:?}");
+}
+
+async fn a_filter_in_rows_does_not_shrink_the_page(case: &Case) {
+    let system = PagedSystem::with_a_busy_day(Shape::Array).await;
+    system.cancel_first(2);
+    let checked = system.check(case, COUNTS_ROWS, &[FILTERED]).await;
+    let line = advised_line(&checked).unwrap();
+    system.cancel_first(3);
+    system.expect_one_booking(case, line, &[FILTERED]).await;
+    assert!(line.ends_with(" and (body) | length < 10\""), "{line}");
+    assert!(checked.stdout.contains("including those that `rows` leaves out"), "{checked:?}");
+}
+
+/// 0.11.0 has advised this line.
+async fn a_count_of_filtered_rows_is_doubted_although_it_rejects_the_list(case: &Case) {
+    let system = PagedSystem::with_a_busy_day(Shape::Array).await;
+    system.cancel_first(2);
+    let old =
+        "complete = \"= (body | length < 100) and (body | without('cancelled')) | length < 8\"";
+    let checked = system.check(case, old, &[FILTERED]).await;
+    let line = advised_line(&checked).expect(&checked.stdout);
+    assert!(line.ends_with(" and (body) | length < 10\""), "{line}");
+    let rechecked = system.check(case, line, &[FILTERED]).await;
+    assert!(!rechecked.stdout.contains("NOT PROVEN"), "{rechecked:?}");
+}
+
+async fn rows_that_hide_their_list_get_no_line(case: &Case) {
+    let system = PagedSystem::with_a_busy_day(Shape::Array).await;
+    let edits = [(FILTERED.0, "rows = \"= body | without('cancelled') if body else []\"")];
+    let checked = system.check(case, COUNTS_ROWS, &edits).await;
+    assert_eq!(advised_line(&checked), None);
+    assert!(checked.stdout.contains("advises no line, because `rows` filters"), "{checked:?}");
+    let rechecked = system.check(case, "complete = \"= body | length < 10\"", &edits).await;
+    assert!(!rechecked.stdout.contains("NOT PROVEN"), "{rechecked:?}");
+}
+
+/// The user counts six bookings of the room, and the check ten rows.
+async fn a_misspelt_filter_books_once(case: &Case) {
+    let system = PagedSystem::start(Shape::Array).await;
+    system.add_bookings("A", BUSY_DAY, 6);
+    system.add_bookings("B", BUSY_DAY, 20);
+    let misspelt = [("query.room", "query.rom")];
+    let checked = system.check(case, COUNTS_ROWS, &misspelt).await;
+    let copies = checked.stdout.contains("Unless you count exactly 10, copy the line");
+    let complete = advised_line(&checked).filter(|_| copies).unwrap_or(COUNTS_ROWS);
+    system.expect_one_booking(case, complete, &misspelt).await;
+    assert!(checked.stdout.contains("If you count fewer, also correct the search"), "{checked:?}");
+}
+
+async fn the_probes_leave_the_rate_limit_to_the_booking(case: &Case) {
+    let system = PagedSystem::with_a_busy_day(Shape::Array).await;
+    system.state.lock().unwrap().quota = 12;
+    let checked = system.check_with_booking(case, &[]).run().await;
+    for part in ["It was measured up to the", "(status 429). Repeat the check without --book."] {
+        assert!(checked.expect_success().stdout.contains(part), "{checked:?}");
+    }
+    assert_eq!(system.state.lock().unwrap().rows.len(), 30);
+
+    system.state.lock().unwrap().quota = 12;
+    let repeated = system.check(case, COUNTS_ROWS, &[]).await;
+    assert!(advised_line(&repeated).unwrap().ends_with("length < 10\""));
+    assert!(!repeated.stdout.contains("Not verified: paging"), "{repeated:?}");
+}
+
+async fn our_own_booking_causes_no_probe(case: &Case) {
+    let system = PagedSystem::with_a_busy_day(Shape::Array).await;
+    let checked = system.check_with_booking(case, &[(BY_ROOM.1, BY_ROOM.0)]).run().await;
+    assert!(!checked.expect_success().stdout.contains(PROBES), "{checked:?}");
+}
+
+async fn no_probe_follows_a_signal(case: &Case) {
+    let system = PagedSystem::start(Shape::Array).await;
+    system.state.lock().unwrap().hides_rows = true;
+    let check = system.check_with_booking(case, &[]).spawn();
+    eventually("the check waits", async || check.output().contains("may lag").then_some(())).await;
+    check.terminate();
+    assert_eq!(check.wait_for_exit().await, Some(1));
+    let output = check.output();
+    assert!(output.contains("Cleaning up") && !output.contains(PROBES), "{output}");
 }
