@@ -25,6 +25,7 @@ mod outcomes;
 mod park;
 mod read;
 mod refresh;
+mod reported_gone;
 mod resolve;
 mod shared_write;
 mod unsent;

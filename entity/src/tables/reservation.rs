@@ -489,6 +489,8 @@ pub async fn page(db: &Database, after: &str, limit: u64) -> Result<Vec<Reservat
     db.select("read reservations", &query).await?.iter().map(Reservation::read).collect()
 }
 
+pub(crate) const DURATION_WITHOUT_END_US: i64 = 86_400_000_000;
+
 /// Like [`page`], but only confirmed reservations that have not ended. One without an end lasts for
 /// a day from its start, and one without times forever.
 pub async fn current(
@@ -496,10 +498,11 @@ pub async fn current(
     after: &str,
     limit: u64,
 ) -> Result<Vec<Reservation>, StoreError> {
-    const DAY_US: i64 = 86_400_000_000;
     let id = || db.bytewise(row::Column::Id);
-    let end_us =
-        || Expr::col(row::Column::EndsAtUs).if_null(Expr::col(row::Column::StartsAtUs).add(DAY_US));
+    let end_us = || {
+        Expr::col(row::Column::EndsAtUs)
+            .if_null(Expr::col(row::Column::StartsAtUs).add(DURATION_WITHOUT_END_US))
+    };
     let lasts = end_us().is_null().or(end_us().gt(db.now().mul(1000_i64)));
     let found = base_select()
         .filter(id().gt(after))

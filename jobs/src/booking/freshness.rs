@@ -224,6 +224,12 @@ impl LookupStamp {
         self.shows_write(history.changed_at_ms, lag_ms)
     }
 
+    /// Whether the result tells if a released key or a cancelled reservation has an active booking.
+    /// A copy from the in-flight window of the last call may show one that is gone.
+    pub(crate) fn may_judge_orphan(self, called_at_ms: Option<i64>, window_ms: i64) -> bool {
+        self.may_refresh(window_ms) && self.is_from_after_window(called_at_ms, window_ms)
+    }
+
     /// Whether an operator may cancel only the reservation, because its booking seems to be gone.
     pub(crate) fn may_cancel_locally(self, history: &ChangeHistory, lag_ms: i64) -> bool {
         self.may_store_staff_changes(history, lag_ms) && self.may_report_difference(history)
@@ -381,6 +387,7 @@ mod tests {
             ("a difference", &|it| it.may_report_difference(&history), [0, 1, 2, 4, 9, 91]),
             ("refresh", &|it| it.may_refresh(70_000), [0, 0, 0, 0, 0, NEVER]),
             ("follow staff", &|it| it.may_store_staff_changes(&history, 60_000), [60, 61, 62, 64, 69, 151]),
+            ("an orphan", &|it| it.may_judge_orphan(Some(0), 70_000), [0, 0, 72, 74, 79, NEVER]),
             ("cancel here", &|it| it.may_cancel_locally(&history, 60_000), [60, 61, 62, 64, 69, 151]),
             ("tell an operator", &|it| it.may_show_to_operator(), UNCACHED),
             ("adopt", &|it| it.may_adopt(None, 70_000), UNCACHED),

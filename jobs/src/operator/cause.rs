@@ -23,7 +23,8 @@ impl Cause {
     pub(super) fn parked() -> Self {
         Self::new(
             "parked",
-            "the key was parked after a restore or a move, so only a person settles it",
+            "the key was parked after a restore or a move, so only a person settles it; after a \
+             move, ask the old booking system, because the new one may deny a booking that exists",
         )
     }
 

@@ -17,6 +17,7 @@ pub(crate) mod comparison;
 mod find;
 mod interrupted;
 pub mod many;
+mod orphans;
 pub mod person;
 #[doc(hidden)]
 pub mod question;

@@ -6,6 +6,7 @@ mod causes;
 mod databases;
 mod given_up;
 mod operators;
+mod orphans;
 
 use crate::support::prelude::*;
 use crate::support::service::{Exit, Setup};

@@ -5,6 +5,7 @@ mod crash_points;
 mod failed_move;
 pub(crate) mod jobs;
 mod leases;
+mod old_system;
 mod other_origin;
 mod paced_start;
 mod restore_chaos;

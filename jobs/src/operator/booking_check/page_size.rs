@@ -23,7 +23,7 @@ const DAY_US: i64 = 86_400_000_000;
 pub(super) struct PagingFinding {
     /// A probe has failed, or no list was long enough to be a full page.
     pub(super) unverified: Option<String>,
-    /// `complete` may accept a full page. The text ends with the line for the file, if there is one.
+    /// `complete` may accept a full page. The text ends with the line for the file, if any.
     pub(super) unproven: Option<String>,
 }
 

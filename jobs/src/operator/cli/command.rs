@@ -87,7 +87,7 @@ pub enum Bookings {
     #[command(flatten)]
     Compare(BookingsCommand),
     /// Ask about every reservation that has not ended, and cancel those that the booking system has
-    /// cancelled
+    /// cancelled; then list the active bookings of released keys and cancelled reservations
     Refresh(Refresh),
     /// Recreate the reservations in a caller's list that are missing from a restored database
     Adopt(AdoptList),
@@ -281,6 +281,7 @@ impl Command {
             Self::Keys(KeysCommand::Release { force, .. } | KeysCommand::Resolve { force, .. }) => {
                 !*force
             }
+            Self::Bookings(Bookings::Refresh(refresh)) => !refresh.dry_run,
             _ => self.may_call_booking_system(),
         }
     }

@@ -13,8 +13,7 @@ use program::terminal::{print_error, printable};
 
 use super::adopt::{self, AdoptArgs};
 use super::many::{self, OneOrAll, Settle};
-use super::{Action, booking_id};
-use crate::booking::adapter::Lookup;
+use super::{Action, booking_id, key_lookup};
 use crate::config::{account, duration};
 use crate::operator::adoption::{parse_guest, parse_item_code, parse_note};
 use crate::operator::question::{format_meaning, format_question};
@@ -280,25 +279,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
             }
             Ok(text + &format_history(&history))
         }
-        KeysCommand::Lookup(name) => {
-            let id = match operator.find(&name.into()).await {
-                Ok(KeyTrace::Key(key)) => key.reservation_id,
-                Ok(found) => found.reference().to_owned(),
-                // Perhaps only the booking system knows it.
-                Err(OperatorError::NotFound) if uuid::Uuid::parse_str(&name.key).is_ok() => {
-                    name.key.clone()
-                }
-                Err(error) => return Err(error.into()),
-            };
-            match operator.look_up_rejecting_stale(&id).await? {
-                Lookup::Unknown(_) if !operator.settings.capabilities.lookup => Ok(
-                    "the booking system gave no clear answer: it has no lookups (BOOKING_LOOKUP, \
-                        or no [find] in BOOKING_MAPPING)\n"
-                        .into(),
-                ),
-                found => Ok(format!("{}\n", describe_lookup(&found))),
-            }
-        }
+        KeysCommand::Lookup(name) => Ok(key_lookup::run(operator, &name.into(), &name.key).await?),
         KeysCommand::LookAgain { which, action } => {
             let Some(name) = which.single_key_name() else {
                 return many::schedule_rechecks(operator, which, action).await;
@@ -341,21 +322,6 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                 .as_ref()
                 .map_or(Finding::NotBooked, |id| Finding::Booked(id.clone()));
             resolve(operator, name, &finding, action, *force).await
-        }
-    }
-}
-
-fn describe_lookup(result: &Lookup) -> String {
-    match result {
-        Lookup::Found(booking) => format!("booked as {}", printable(&booking.booking_id)),
-        Lookup::Held => "on hold, not confirmed".into(),
-        Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled => "not booked".into(),
-        Lookup::Pending(_) => "waits for approval".into(),
-        Lookup::Refused(_) | Lookup::Declined | Lookup::Lost => {
-            "rejected or cancelled by the booking system".into()
-        }
-        Lookup::Unknown(why) => {
-            format!("the booking system gave no clear answer: {why}")
         }
     }
 }

@@ -3,25 +3,22 @@
 use std::error::Error;
 
 use entity::tables::reservation::{self, Reservation};
-use program::terminal::{show, show_progress};
+use program::terminal::{print_warning, show, show_progress};
 
-use super::operator_name;
+use super::outage::{MAX_TRIES, OutageDetector};
+use super::{operator_name, orphan_advice};
 use crate::booking::Unknown;
-use crate::operator::Operator;
+use crate::operator::orphans::{GoneAs, OrphanLookup};
 use crate::operator::refresh::{RefreshOptions, RefreshOutcome, RefreshReport, Refresher};
+use crate::operator::{Operator, OperatorError};
 
 const PAGE_SIZE: u64 = 100;
-/// How often a lookup is sent that gets 429. A circuit breaker delays it in between.
-const MAX_TRIES: u32 = 3;
-/// After so many lookups in a row without a clear answer, the booking system is down. Each further
-/// one could take `BOOKING_TIMEOUT`.
-const MAX_CONSECUTIVE_FAILURES: u64 = 10;
 
 #[derive(Debug, clap::Args)]
 pub struct Refresh {
     /// Only say what would happen
     #[arg(long)]
-    dry_run: bool,
+    pub(super) dry_run: bool,
     /// Also copy the quantity, the times and the id that the booking system shows
     #[arg(long)]
     follow_changes: bool,
@@ -37,7 +34,7 @@ struct RefreshCounts {
     not_found: u64,
     busy: u64,
     unanswered: u64,
-    unanswered_in_a_row: u64,
+    outage: OutageDetector,
 }
 
 /// Asks about one reservation at a time: the concurrency limiter of this process does not see the
@@ -46,7 +43,8 @@ struct RefreshCounts {
 /// Prints each finding immediately, because a signal may end a long run. Returns the summary.
 ///
 /// # Errors
-/// One line for the user, if some reservation could not be asked about. What was printed is stored.
+/// One line for the user, if a confirmed reservation could not be asked about. The printed
+/// cancellations and changes are stored.
 pub(super) async fn run(
     operator: &Operator,
     &Refresh { dry_run, follow_changes }: &Refresh,
@@ -66,7 +64,7 @@ pub(super) async fn run(
     let mut counts =
         RefreshCounts { changed: follow_changes.then_some(0), ..RefreshCounts::default() };
     let mut after = String::new();
-    while !counts.should_give_up() {
+    while !counts.outage.should_give_up() {
         let page = reservation::current(operator.keys.db(), &after, PAGE_SIZE).await?;
         let Some(last) = page.last() else { break };
         after.clone_from(&last.id);
@@ -81,18 +79,21 @@ pub(super) async fn run(
                 show_progress("");
                 show(&format!("{}  {}  {finding}", one.id, one.booking_id));
             }
-            if counts.should_give_up() {
+            if counts.outage.should_give_up() {
                 break;
             }
             show_progress(&counts.summary(would));
         }
+    }
+    if !counts.outage.should_give_up() {
+        counts.differ += report_orphans(operator).await?;
     }
     show_progress("");
     if counts.unanswered == 0 {
         return Ok(counts.summary(would));
     }
     show(&counts.summary(would));
-    let rest = if counts.should_give_up() { ", and the rest was not asked about" } else { "" };
+    let rest = remark_on_rest(&counts.outage);
     Err(format!(
         "the booking system gave no clear answer for {} reservations{rest}",
         counts.unanswered
@@ -100,20 +101,61 @@ pub(super) async fn run(
     .into())
 }
 
+/// Prints each orphan, and returns their number. Failed lookups only give a warning, because a
+/// system may fail forever for a booking that is really gone.
+async fn report_orphans(operator: &Operator) -> Result<u64, OperatorError> {
+    let (mut orphans, mut failures, mut last_failure) = (0, 0_u64, None);
+    let mut outage = OutageDetector::default();
+    // Released keys come first, because they expire sooner.
+    'lookups: for gone_as in [GoneAs::Released, GoneAs::Cancelled] {
+        let ids = operator.orphan_candidates(gone_as).await?;
+        for (done, id) in ids.iter().enumerate() {
+            show_progress(&format!("looking for orphaned bookings: {done} of {}", ids.len()));
+            let mut found = operator.look_for_orphan(gone_as, id).await?;
+            for _ in 1..MAX_TRIES {
+                if matches!(&found, OrphanLookup::Failed(why) if why.is_429()) {
+                    found = operator.look_for_orphan(gone_as, id).await?;
+                }
+            }
+            show_progress("");
+            match found {
+                OrphanLookup::Skipped => {}
+                OrphanLookup::NoOrphan => outage.record(None),
+                OrphanLookup::Found(orphan) => {
+                    outage.record(None);
+                    orphans += 1;
+                    show(&orphan_advice::format_finding(gone_as, id, &orphan));
+                }
+                OrphanLookup::Failed(why) => {
+                    last_failure = Some(format!("{id}: {why}"));
+                    failures += 1;
+                    outage.record(Some(&why));
+                }
+            }
+            if outage.should_give_up() {
+                break 'lookups;
+            }
+        }
+    }
+    if let Some(last) = last_failure {
+        print_warning(format_args!(
+            "the booking system gave no clear answer for {failures} released keys or cancelled \
+             reservations{}; the last was {last}",
+            remark_on_rest(&outage)
+        ));
+    }
+    Ok(orphans)
+}
+
+/// Continues the sentence that counts the failed lookups.
+const fn remark_on_rest(outage: &OutageDetector) -> &'static str {
+    if outage.should_give_up() { ", and the rest was not asked about" } else { "" }
+}
+
 impl RefreshCounts {
     /// Returns the words for a finding that a person should see.
     fn count_and_describe(&mut self, found: RefreshReport, would: &str) -> Option<String> {
-        // An unreadable answer or a 404 may concern these reservations alone, and must not keep
-        // every run from reaching the others.
-        let is_outage = matches!(
-            found.result,
-            RefreshOutcome::Unanswered(
-                Unknown::TimedOut
-                    | Unknown::Disconnected
-                    | Unknown::Status(401 | 407 | 408 | 429 | 500..)
-            )
-        );
-        self.unanswered_in_a_row = if is_outage { self.unanswered_in_a_row + 1 } else { 0 };
+        self.outage.record(found.fault.as_ref());
         let (count, words) = match found.result {
             RefreshOutcome::Same => (&mut self.same, None),
             RefreshOutcome::Cancelled => (&mut self.cancelled, Some(format!("{would}cancelled"))),
@@ -135,10 +177,6 @@ impl RefreshCounts {
         };
         *count += 1;
         words
-    }
-
-    const fn should_give_up(&self) -> bool {
-        self.unanswered_in_a_row >= MAX_CONSECUTIVE_FAILURES
     }
 
     fn summary(&self, would: &str) -> String {
@@ -164,10 +202,10 @@ mod tests {
             (Unknown::Unreadable, false),
         ] {
             let mut counts = RefreshCounts::default();
-            for _ in 0..MAX_CONSECUTIVE_FAILURES {
+            for _ in 0..10 {
                 counts.count_and_describe(RefreshReport::inconclusive(why.clone().into()), "");
             }
-            assert_eq!(counts.should_give_up(), gives_up, "{why}");
+            assert_eq!(counts.outage.should_give_up(), gives_up, "{why}");
         }
     }
 }

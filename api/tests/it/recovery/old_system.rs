@@ -1,0 +1,63 @@
+//! Around a move, only the old booking system knows what has become of our earlier requests.
+
+use super::other_origin::{crash_after_one_booking, run, start};
+use crate::support::prelude::*;
+
+tests!(sqlite [
+    a_key_that_was_parked_before_a_move_is_looked_up_in_the_old_system,
+    a_key_that_was_parked_without_a_move_is_still_called_not_booked,
+    only_the_attention_list_has_a_cancellation_that_got_401,
+]);
+
+async fn a_key_that_was_parked_before_a_move_is_looked_up_in_the_old_system(case: &Case) {
+    let (old, new) = (case.upstream().await, case.upstream().await);
+    crash_after_one_booking(case, &old).await;
+    let id = old.bookings().remove(2).reference;
+    run(case.jobs(&old), "keys park --reason move").await.expect_success();
+    let lookup = format!("keys lookup {id}");
+    let before_start = run(case.jobs(&new), &lookup).await;
+    assert!(before_start.stderr.contains("ask the old booking system"), "{before_start:?}");
+
+    let service = start(case.api(&new)).await;
+    let listed = run(case.jobs(&new), "attention list").await;
+    assert!(listed.stdout.contains("ask the old booking system"), "{listed:?}");
+    let said = run(case.jobs(&new), &lookup).await.stdout;
+    assert!(!said.contains("not booked") && said.contains("with the old settings"), "{said}");
+
+    let said = run(case.jobs(&old), &lookup).await.stdout;
+    let booking_id = said.trim().strip_prefix("booked as ").expect(&said);
+    let resolve = format!("keys resolve {id} --booking-id {booking_id} --force --reason old");
+    run(case.jobs(&new), &resolve).await.expect_success();
+    assert_eq!(service.reservation(&id).await.json()["status"], "confirmed");
+    assert_eq!((old.bookings().len(), new.bookings().len()), (3, 0));
+}
+
+async fn a_key_that_was_parked_without_a_move_is_still_called_not_booked(case: &Case) {
+    let upstream = case.upstream().await;
+    crash_after_one_booking(case, &upstream).await;
+    run(case.jobs(&upstream), "keys park").await.expect_success();
+    upstream.on_lookup([vec![Status(404)]]);
+    let lookup = format!("keys lookup {}", upstream.bookings()[2].reference);
+    assert_eq!(run(case.jobs(&upstream), &lookup).await.stdout, "not booked\n");
+}
+
+async fn only_the_attention_list_has_a_cancellation_that_got_401(case: &Case) {
+    let old = case.upstream().await;
+    let service = start(case.api(&old)).await;
+    let order = json!({"client_reference": "17"});
+    let id = service.post(&case.key(), &changed(&case.body(), order.clone())).await.id();
+    old.on_change([vec![Status(401)]]);
+    assert_eq!(service.request("POST", "/reservations/cancel").json(&order).await.status, 502);
+    service.kill_9();
+    run(case.jobs(&old), "--once").await;
+    let keys = run(case.jobs(&old), "keys list").await;
+    assert!(!keys.expect_success().stdout.contains("cancelReservation"), "{keys:?}");
+    let a_minute_passes = "UPDATE standing_booking SET listed_at_ms = listed_at_ms - 60000";
+    case.database.execute(a_minute_passes).await;
+    let listed = run(case.jobs(&old), "attention list").await;
+    assert!(listed.stdout.contains(&id), "{listed:?}");
+
+    old.on_change([vec![Answer]]);
+    run(case.jobs(&old), &format!("reservations cancel {id} --reason move")).await.expect_success();
+    assert!(old.bookings()[0].cancelled);
+}
