@@ -2861,7 +2861,7 @@ components:
     key-reused:
       value:
         code: "key-reused"
-        detail: "This key belongs to an earlier request, which may have taken effect. Read the key at GET /idempotency-keys/{key}?operation=createReservation, and change its reservation if that is confirmed. A new key on a POST can book twice."
+        detail: "This key belongs to an earlier request, which may have taken effect. Read the key at GET /idempotency-keys/{key}?operation=createReservation, and change its reservation if that is confirmed. A change cannot set another item or name: if that reservation is this same order, cancel it by its id, and after the 204 book under a new key. Before that, a new key on a POST can book twice."
         mismatch:
           - "/quantity"
         retry: "new_key"
@@ -3755,7 +3755,7 @@ components:
         - "key_id"
       type: "object"
     WebhookEventType:
-      description: "What happened. A later version may add values.\n\n- `reservation.confirmed`: it is booked.\n- `reservation.changed`: the change took effect.\n- `reservation.cancelled`: the cancellation took effect.\n- `reservation.rejected`: the booking system refused what `operation` names.\n- `reservation.not_booked`: this request booked nothing, but a retry may have booked since, under another id. If the order used `ensure`, repeat that. Repeat a key only within `KEY_RETENTION` of its first attempt, because an expired key can book twice. Later, search by `client_reference` or ask the operator.\n- `reservation.outcome_unknown`: the outcome is not known yet. Wait for the next event.\n- `webhook.test`: somebody tests the webhook."
+      description: "What happened. A later version may add values.\n\n- `reservation.confirmed`: it is booked.\n- `reservation.changed`: the change took effect.\n- `reservation.cancelled`: the cancellation took effect.\n- `reservation.rejected`: the booking system refused what `operation` names.\n- `reservation.not_booked`: this request booked nothing, but a retry may have booked since, under another id. Repeat it only if you still want it. If the order used `ensure`, repeat that. Repeat a key only within `KEY_RETENTION` of its first attempt, because an expired key can book twice. Later, search by `client_reference` or ask the operator.\n- `reservation.outcome_unknown`: the outcome is not known yet. Wait for the next event.\n- `webhook.test`: somebody tests the webhook."
       enum:
         - "reservation.confirmed"
         - "reservation.changed"

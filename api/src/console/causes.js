@@ -64,7 +64,7 @@ export const CAUSES = {
     "the booking waits for approval, and its cancellation does not get through; the service keeps trying",
     "承認待ちの予約をキャンセルできていません。再試行は続けています",
   ],
-  parked: ["the key was parked after a restore or a move, so only a person settles it", "リストアや移行の際に保留にしたキーです。担当者が結果を登録してください"],
+  parked: ["the key was parked after a restore or a move, so only a person settles it; after a move, ask the old booking system, because the new one may deny a booking that exists", "リストアや移行の際に保留にしたキーです。担当者が結果を登録してください。移行した場合は、移行前の予約システムで確認してください。移行先では、実在する予約も「予約なし」と表示されることがあります"],
   send_again: [
     "its caller must send it again, unless it has done so under another key",
     "別のキーで再送済みでなければ、呼び出し元に再送を依頼してください",
