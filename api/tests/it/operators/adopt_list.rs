@@ -80,6 +80,10 @@ async fn a_list_is_previewed_adopted_and_skipped(case: &Case) {
     let preview =
         command(case, case.jobs(&upstream), &rows, "--account lokal --reason r").run().await;
     expect(&preview, 0, &["would be adopted  007  hanako", "does not show the account lokal"]);
+    let booking = upstream.bookings().remove(1).booking_id;
+    let one =
+        format!("keys adopt {id} --booking-id {booking} --account lokal --reason r --dry-run");
+    expect(&case.jobs(&upstream).arguments(one.split(' ')).run().await, 0, &["the account lokal"]);
     assert_eq!(stored(case).await, 0);
     let applied = adopt(case, &upstream, &rows).await;
     expect(&applied, 0, &["1 adopted, 0 skipped, 1 no booking, 0 no answer, 0 refused"]);

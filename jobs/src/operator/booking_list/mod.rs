@@ -22,6 +22,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use csv::Trim;
 use encoding_rs::{Encoding, UTF_8};
 use entity::timestamp::Timestamp;
 
@@ -153,7 +154,7 @@ pub fn examine_with(
     let text = decode(bytes, format.list.encoding.unwrap_or(UTF_8))?;
     let mut anywhere: BTreeSet<String> =
         text.lines().flat_map(|line| forms.extract_references(line)).collect();
-    let table = read_table(&text, format, complete)?;
+    let table = read_table(&text, format, complete, Trim::All)?;
     let columns = ColumnLayout::find(&table, format)?;
     let mut export = columns.empty_export();
     let mut not_cancelled = BTreeSet::new();
@@ -255,11 +256,16 @@ pub fn read(bytes: &[u8], format: &ListFormat) -> Result<BookingList, ListError>
     Ok(list)
 }
 
-fn read_table(text: &str, format: &ExportFormat, complete: bool) -> Result<Table, ExportError> {
+fn read_table(
+    text: &str,
+    format: &ExportFormat,
+    complete: bool,
+    trim: Trim,
+) -> Result<Table, ExportError> {
     if text.trim_start().starts_with(['[', '{']) {
         json::read(text, format, complete)
     } else {
-        Ok(rows::read(text, format)?)
+        Ok(rows::read(text, format, trim)?)
     }
 }
 

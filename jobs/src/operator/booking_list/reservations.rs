@@ -61,7 +61,7 @@ fn read_table(bytes: &[u8], encoding: Option<&'static Encoding>) -> Result<Table
         ..ListFormat::default()
     };
     let text = super::decode(bytes, encoding.unwrap_or(UTF_8))?;
-    super::read_table(&text, &ExportFormat { list, status_column: None }, true)
+    super::read_table(&text, &ExportFormat { list, status_column: None }, true, csv::Trim::None)
 }
 
 fn missing_header() -> String {
@@ -106,7 +106,11 @@ impl<'a> Columns<'a> {
             ));
         }
         if matches!(row, Row::Line(_)) {
-            ensure_number_is_unaltered(self.cell(row, ORDER_NUMBER))?;
+            // Spaces around the column's name show that the list pads its cells.
+            let name = &self.header[self.indexes[ORDER_NUMBER]];
+            let cell = self.cell(row, ORDER_NUMBER);
+            let number = if name == name.trim() { cell } else { cell.trim() };
+            ensure_number_is_unaltered(number)?;
         }
         let values = KnownValues {
             item_code: self.parse(row, "item_code", parse_item_code)?,
@@ -136,7 +140,7 @@ impl<'a> Columns<'a> {
         parse: fn(&str) -> Result<T, String>,
     ) -> Result<Option<T>, String> {
         let cell = self.cell(row, name);
-        let text = if matches!(row, Row::Line(_)) { without_text_marks(cell) } else { cell };
+        let text = if matches!(row, Row::Line(_)) { without_text_marks(cell.trim()) } else { cell };
         (!text.is_empty()).then(|| parse(text).map_err(|why| invalid(name, text, &why))).transpose()
     }
 
@@ -156,12 +160,14 @@ fn without_text_marks(cell: &str) -> &str {
 }
 
 fn ensure_number_is_unaltered(cell: &str) -> Result<(), String> {
-    let why = if cell.is_empty() || cell.starts_with("=\"") || cell == "\"\"" {
+    let why = if cell.trim().is_empty() || cell.trim().starts_with("=\"") || cell == "\"\"" {
         return Ok(());
     } else if is_float_formatted(cell) || is_formatted_number(cell) || cell.starts_with('\'') {
         "looks as if a spreadsheet has formatted it; export the column as text"
     } else if !unicode_normalization::is_nfkc(cell) {
         "has full-width or other variant characters; write it as the request had it"
+    } else if cell != cell.trim() {
+        "begins or ends with a space; remove it"
     } else if is_placeholder(cell) {
         "looks like a missing value; leave the cell empty"
     } else {
@@ -244,6 +250,7 @@ mod tests {
             ("ONE;1042.00;;;", "a spreadsheet has formatted"),
             ("ONE;'007;;;", "a spreadsheet has formatted"),
             ("ONE;１７;;;", "full-width"),
+            ("ONE;\"A-1 \";;;", "with a space"),
             ("ONE;#N/A;;;", "a missing value"),
             ("ONE;NULL;;;", "a missing value"),
             ("ONE;7;2.000;;", "whole number"),
@@ -264,6 +271,8 @@ mod tests {
     fn an_unusual_order_number_can_be_kept() {
         for (text, number) in [
             ("id;client_reference\nONE;=\"1,042\"", "1,042"),
+            ("id, client_reference\nONE, A-1", "A-1"),
+            ("id;client_reference\nONE;=\"A-1 \"", "A-1 "),
             ("id;client_reference\nONE;2026.117", "2026.117"),
             ("id;client_reference\nONE;[web] #17", "[web] #17"),
             (r#"[{"id": "ONE", "client_reference": " NULL"}]"#, " NULL"),

@@ -16,9 +16,9 @@ const TITLE_ROWS: usize = 20;
 /// The number of its first line, and its cells.
 type Line = (u64, Vec<String>);
 
-pub(super) fn read(text: &str, format: &ExportFormat) -> Result<Table, ListError> {
-    let (names, mut lines) = parse_with_header(text, format)
-        .or_else(|| parse_without_header(text, format))
+pub(super) fn read(text: &str, format: &ExportFormat, trim: Trim) -> Result<Table, ListError> {
+    let (names, mut lines) = parse_with_header(text, format, trim)
+        .or_else(|| parse_without_header(text, format, trim))
         .or_else(|| guess_header(text))
         .ok_or(ListError::Columns)?;
     // A report repeats its header on each page.
@@ -47,24 +47,26 @@ pub(super) fn read(text: &str, format: &ExportFormat) -> Result<Table, ListError
 
 type HeaderAndRows = (Option<Vec<String>>, Vec<Line>);
 
-fn parse_with_header(text: &str, format: &ExportFormat) -> Option<HeaderAndRows> {
+fn parse_with_header(text: &str, format: &ExportFormat, trim: Trim) -> Option<HeaderAndRows> {
     DELIMITERS.into_iter().find_map(|delimiter| {
         let is_header = |(_, cells): &Line| {
             has_reference_column(cells, format) && has_booking_id_column(cells, format)
         };
-        let (header, names) = split(text, delimiter).take(TITLE_ROWS).find(is_header)?;
+        let (header, names) = split(text, delimiter, trim).take(TITLE_ROWS).find(is_header)?;
         Some((
             Some(names),
-            split(text, delimiter).filter(|line| line.0 > header || has_reference(line)).collect(),
+            split(text, delimiter, trim)
+                .filter(|line| line.0 > header || has_reference(line))
+                .collect(),
         ))
     })
 }
 
 /// Lines that begin with a reference. Those above the first one must be titles, or bookings of
 /// other sales channels, whose ids have digits.
-fn parse_without_header(text: &str, format: &ExportFormat) -> Option<HeaderAndRows> {
+fn parse_without_header(text: &str, format: &ExportFormat, trim: Trim) -> Option<HeaderAndRows> {
     DELIMITERS.into_iter().find_map(|delimiter| {
-        let lines: Vec<_> = split(text, delimiter)
+        let lines: Vec<_> = split(text, delimiter, trim)
             .skip_while(|line| count_filled_cells(line) < 2 && !has_reference(line))
             .collect();
         let first = lines
@@ -80,8 +82,9 @@ fn parse_without_header(text: &str, format: &ExportFormat) -> Option<HeaderAndRo
 
 /// The widest line above the first reference, so that the error can show the names that there are.
 fn guess_header(text: &str) -> Option<HeaderAndRows> {
-    let above =
-        |delimiter| split(text, delimiter).take(TITLE_ROWS).take_while(|line| !has_reference(line));
+    let above = |delimiter| {
+        split(text, delimiter, Trim::All).take(TITLE_ROWS).take_while(|line| !has_reference(line))
+    };
     let lines = DELIMITERS.into_iter().filter(|delimiter| *delimiter != b' ').flat_map(above);
     let (_, names) = lines
         .filter(|line| count_filled_cells(line) > 1)
@@ -95,11 +98,11 @@ fn has_reference((_, cells): &Line) -> bool {
 
 /// The number of cells that are not empty.
 fn count_filled_cells((_, cells): &Line) -> usize {
-    cells.iter().filter(|cell| !cell.is_empty()).count()
+    cells.iter().filter(|cell| !cell.trim().is_empty()).count()
 }
 
 /// The lines that are not empty.
-fn split(text: &str, delimiter: u8) -> impl Iterator<Item = Line> {
+fn split(text: &str, delimiter: u8, trim: Trim) -> impl Iterator<Item = Line> {
     let lines: Box<dyn Iterator<Item = Line>> = if delimiter == b' ' {
         Box::new(
             (1..).zip(text.lines().map(|line| line.split_whitespace().map(Into::into).collect())),
@@ -109,7 +112,7 @@ fn split(text: &str, delimiter: u8) -> impl Iterator<Item = Line> {
             .has_headers(false)
             .flexible(true)
             .delimiter(delimiter)
-            .trim(Trim::All)
+            .trim(trim)
             .from_reader(text.as_bytes());
         // A text in memory that is UTF-8 has no errors.
         Box::new(reader.into_records().filter_map(Result::ok).map(move |record| {

@@ -2,13 +2,14 @@
 
 use std::error::Error;
 
+use entity::tables::api_token;
 use program::terminal::{print_warning, printable};
 
 use super::Action;
 use crate::operator::adoption::{
     AUDIT_ADOPTED, Adopted, Adopter, Adoption, AdoptionError, KnownValues, Source,
 };
-use crate::operator::{Operator, bookings};
+use crate::operator::{Operator, OperatorError, bookings};
 
 const INVALID_REFERENCE_MESSAGE: &str =
     "a reference is a UUID of version 7, or has the form that BOOKING_MAPPING gives it";
@@ -51,6 +52,7 @@ pub(super) async fn run(
             error => error.to_string(),
         })?;
 
+    warn_of_unknown_account(operator, account).await?;
     if has_new_id {
         print_warning(NEW_ID_WARNING);
     }
@@ -68,6 +70,22 @@ pub(super) async fn run(
         }
     };
     Ok(format!("{} {} {}\n", reservation.id, action.done_or_dry_run("is a"), printable(&what)))
+}
+
+/// Nothing moves a reservation out of a mistyped account.
+pub(super) async fn warn_of_unknown_account(
+    operator: &Operator,
+    account: &str,
+) -> Result<(), OperatorError> {
+    let tokens = api_token::all(operator.keys.db()).await?;
+    let is_open_server = tokens.is_empty() && account == "local";
+    if !is_open_server && !tokens.iter().any(|token| token.account == account) {
+        print_warning(format_args!(
+            "warning: `token list` does not show the account {account}; check the name, because a \
+             caller cannot see the reservations of another account, and books them again"
+        ));
+    }
+    Ok(())
 }
 
 pub(super) fn reference(text: &str) -> Result<String, String> {

@@ -6,11 +6,11 @@ use std::path::PathBuf;
 
 use clap::builder::NonEmptyStringValueParser;
 use encoding_rs::Encoding;
-use entity::tables::api_token;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Reservation;
 use program::terminal::{print_warning, printable, show, show_progress};
 
+use super::adopt::warn_of_unknown_account;
 use super::outage::{MAX_TRIES, OutageDetector};
 use super::{list_file, operator_name};
 use crate::config::account;
@@ -99,19 +99,6 @@ async fn adopt_with_retries(
         }
     }
     adopter.adopt(adoption, action).await
-}
-
-/// Nothing moves a reservation out of a mistyped account.
-async fn warn_of_unknown_account(operator: &Operator, account: &str) -> Result<(), OperatorError> {
-    let tokens = api_token::all(operator.keys.db()).await?;
-    let is_open_server = tokens.is_empty() && account == "local";
-    if !is_open_server && !tokens.iter().any(|token| token.account == account) {
-        print_warning(format_args!(
-            "warning: `token list` does not show the account {account}; check the name, because a \
-             caller cannot see the reservations of another account, and books them again"
-        ));
-    }
-    Ok(())
 }
 
 fn warn_of_repeated_numbers(adoptions: &[&Adoption]) {

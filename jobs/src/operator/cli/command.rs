@@ -296,8 +296,8 @@ impl Command {
     ) -> Result<(String, Option<String>), Box<dyn Error>> {
         config::check(own.booking, own.keys)?;
         let keys = Keys::new(config::open_existing(own.database, stop).await?);
-        let follower = ServerSettingsReader::new(own.booking, own.keys);
-        let followed = stop.unless("the database", follower.read(keys.db())).await?;
+        let reader = ServerSettingsReader::new(own.booking, own.keys);
+        let followed = stop.unless("the database", reader.read(keys.db())).await?;
         let used = Settings { booking: &followed.booking, keys: &followed.keys, ..own };
         let booking = match (used.booking.booking_url.clone(), followed.check_protocol()) {
             (Some(url), Ok(())) => {

@@ -70,7 +70,7 @@ pub fn records(orders: &[Order]) -> Vec<Record> {
         id: order.id.clone(),
         request: order.request.clone(),
         is_ensure: order.is_ensure,
-        takes_id: order.takes_id,
+        takes_id: order.takes_id || order.is_cancelled,
     };
     orders.iter().map(record).collect()
 }
@@ -138,13 +138,13 @@ impl Callers {
             order.id = order.id.take().or_else(|| notices.ids_by_key.get(&order.key).cloned());
         }
         together(orders.iter().map(|order| self.repair(order, notices))).await;
-        let unanswered = orders.into_iter().filter(|order| order.id.is_none());
+        let unanswered =
+            orders.into_iter().filter(|order| order.id.is_none() && !order.is_cancelled);
         together(unanswered.map(|order| self.book(order))).await;
     }
 
     async fn repair(&self, order: &Order, notices: &Notices) {
-        let Some(id) = &order.id else { return };
-        if let Some(times) = notices.moved.get(id) {
+        if let Some(times) = order.id.as_ref().and_then(|id| notices.moved.get(id)) {
             send(self.change(order, times)).await;
         }
         self.cancel_replaced(order).await;

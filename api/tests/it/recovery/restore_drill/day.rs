@@ -35,6 +35,8 @@ pub enum Reception {
 
 use Reception::{Answered, Only202, RequestLost, ResponseLost};
 
+const TWIN: &str = "Twin";
+
 /// Tells each story once with a key, and once with `ensure`. The seed chooses the rest.
 pub fn plan(system: &System) -> Vec<Order> {
     let mut stories = [vec![Story::Early(Answered); 6], vec![Story::Late(Answered); 8]].concat();
@@ -72,8 +74,8 @@ pub fn plan(system: &System) -> Vec<Order> {
     }
     add(Story::Replaced, false, "Replaced".into());
     // The operator cannot tell which of these two has booked.
-    add(Story::Late(ResponseLost), false, "Twin".into());
-    add(Story::Late(RequestLost), true, "Twin".into());
+    add(Story::Late(ResponseLost), false, TWIN.into());
+    add(Story::Late(RequestLost), true, TWIN.into());
     orders
 }
 
@@ -159,6 +161,9 @@ pub async fn after_backup(order: &mut Order, callers: &Callers, system: &System)
         }
     }
     change_and_cancel(order, 60, &[Answered, Answered, RequestLost], callers).await;
+    // Some callers give up an unanswered request. The verdict could not tell one twin's booking from
+    // the other's.
+    order.is_cancelled |= order.id.is_none() && guest != TWIN && order.rng.percent(25);
 }
 
 async fn book(order: &mut Order, reception: Reception, callers: &Callers, system: &System) {

@@ -69,6 +69,9 @@ impl Operator<'_> {
         for line in unknown.lines().skip(1).filter(|line| word(line, 4) != "cancelReservation") {
             self.settle(word(line, 0), &export).await;
         }
+        for record in records.iter().filter(|it| it.id.is_none() && !it.is_ensure) {
+            self.check_unanswered_key(record, &mut notices).await;
+        }
         self.terminal.run("attention list", &[]).await;
         notices
     }
@@ -168,6 +171,21 @@ impl Operator<'_> {
             }
             None => self.terminal.run("keys release", &[("KEY", key)]).await,
         };
+    }
+
+    async fn check_unanswered_key(&self, record: &Record, notices: &mut Notices) {
+        let values = [("CALLERS_KEY", &*record.key), ("ACCOUNT", record.account)];
+        let shown = self.terminal.try_run("keys show 'CALLERS_KEY'", &values).await.stdout;
+        let field =
+            |name| shown.lines().find(|line| word(line, 0) == name).map(|line| word(line, 1));
+        let (Some("confirmed"), Some(id)) = (field("status"), field("reservation")) else { return };
+        if record.takes_id {
+            notices.ids_by_key.insert(record.key.clone(), id.to_owned());
+        } else if field("expires").unwrap().parse::<jiff::Timestamp>().unwrap()
+            < jiff::Timestamp::now()
+        {
+            self.terminal.run("reservations cancel", &[("ID", id)]).await;
+        }
     }
 
     /// Step 8. Returns [`Notices::moved`].

@@ -54,6 +54,13 @@ impl<'a> Terminal<'a> {
         self.database().number(count).await > 0
     }
 
+    /// Lets the outage last longer than `KEY_RETENTION`.
+    pub async fn expire_keys(&self) {
+        self.database()
+            .execute("UPDATE idempotency_key SET expires_at_ms = 1 WHERE state = 'completed'")
+            .await;
+    }
+
     pub fn save(&self, name: &str, lines: &[String]) {
         std::fs::write(self.case.folder().join(name), lines.join("\n")).unwrap();
     }
