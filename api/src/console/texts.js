@@ -42,7 +42,7 @@ export const TEXTS = {
   selectAll: ["Select all on this page", "このページをすべて選択"], selected: ["{n} selected", "{n} 件を選択中"],
   byList: ["Settle by the booking system's list", "予約システムの一覧でまとめて登録"],
   byListHelp: ["Choose the booking system's export (CSV or JSON). You see first what it says about each unknown key that matches the filter above.", "予約システムから書き出した一覧（CSV か JSON）を選んでください。上の条件に合う結果不明のキーについて、一覧から分かることを先に表示します。"],
-  list: ["List of bookings", "予約の一覧"], completeAt: ["The list has every booking; it was made at", "一覧にはすべての予約が含まれる。作成日時"], preview: ["Preview", "確認する"],
+  list: ["List of bookings", "予約の一覧"], completeAt: ["The list has every booking, exported by creation date and not by arrival date; it was made at", "一覧は利用日ではなく予約の受付日で出力し、すべての予約を含む。出力日時"], preview: ["Preview", "確認する"],
   stays: ["{n} stay as they are: {why}", "{n} 件: 変更しません（{why}）"], nothingToDo: ["Nothing would change.", "変更するキーはありません。"],
   manyDone: ["Done: {n} changed, {left} left as they are.", "完了しました。{n} 件を変更し、{left} 件はそのままです。"],
   askMany: ["Let the release job look up {n} keys again now?", "解放ジョブに、{n} 件のキーを今すぐ再照会させますか？"],
