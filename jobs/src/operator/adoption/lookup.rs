@@ -19,7 +19,7 @@ pub(super) struct FoundBooking {
 }
 
 impl Adopter<'_> {
-    pub(super) async fn look_up(
+    pub(super) async fn find_booking(
         &self,
         adoption: &Adoption,
         reference: &str,

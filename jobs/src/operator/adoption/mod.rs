@@ -141,7 +141,7 @@ impl<'a> Adopter<'a> {
         let key = self.find_adoptable_key(adoption).await?;
         let request = key.as_ref().map(|key| &key.request);
         let reference = self.booking_reference(adoption).await?;
-        let found = self.look_up(adoption, &reference, key.as_ref()).await?;
+        let found = self.find_booking(adoption, &reference, key.as_ref()).await?;
         self.ensure_booking_is_free(&reference, &found.booking_id)?;
         let values = values::reconcile(adoption, request, &found)?;
 
