@@ -509,6 +509,7 @@ mod tests {
             ("postgres://user@localhost/x?password=a&s3cret", "& as %26"),
             ("postgres://localhost/x&password=s3cret", "begin with ?"),
             ("postgres://localhost/x&pwd=s3cret?sslmode=require", "begin with ?"),
+            ("postgres://localhost/x&password=a?s3cret", "begin with ?"),
             ("postgres://localhost/x;Password=s3cret", "begin with ?"),
             ("postgres://localhost/x%3Fpassword%3Ds3cret", "begin with ?"),
             ("postgres://localhost&password=s3cret", "begin with ?"),

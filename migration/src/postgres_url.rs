@@ -50,6 +50,11 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     {
         return Err(ESCAPE_ADVICE.into());
     }
+    // Our messages and the server's repeat the names of users, hosts, databases and files.
+    let names = parameters.iter().filter(|(name, _)| !is_free_text(name)).map(|(_, value)| *value);
+    if [user, server, path].into_iter().chain(names).any(has_misplaced_parameter) {
+        return Err("its parameters must begin with ? and be separated by &".into());
+    }
     if let Some(at) = parameters.iter().position(|(name, _)| !is_known(name)) {
         let may_be_secret =
             query.contains('@') || parameters[..at].iter().any(|(name, _)| *name == "password");
@@ -58,11 +63,6 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
         } else {
             format!("its parameter {} is unknown", parameters[at].0)
         });
-    }
-    // Our messages and the server's repeat the names of users, hosts, databases and files.
-    let names = parameters.iter().filter(|(name, _)| !is_free_text(name)).map(|(_, value)| *value);
-    if [user, server, path].into_iter().chain(names).any(has_misplaced_parameter) {
-        return Err("its parameters must begin with ? and be separated by &".into());
     }
     if last_value(&parameters, &["channel_binding"])
         .is_some_and(|wanted| !matches!(wanted, "prefer" | "disable"))
