@@ -226,6 +226,8 @@ def compose_goes_live() -> None:
     }
     shell(block("backups.md", "live exec -T database pg_dump"), containers)
     assert shell(block("install.md", "live()"), containers).startswith("rsv_")
+    shell(block("backups.md", "live stop").replace("monday", "mistyped").strip() + " || true", containers)
+    assert psql("reservation", "SELECT count(*) FROM api_token") == "2", "a failed restore changes nothing"
     shell(block("backups.md", "live stop"), containers)
     assert [psql(name, "SELECT count(*) FROM api_token") for name in ("replaced", "reservation")] == ["2", "1"]
     assert "1 same" in shell(block("install.md", "refresh.lock"), containers)
