@@ -51,7 +51,8 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
     let mut stop_signal = StopSignal::receive()?;
     let is_new_file = migration::connect::missing_file(&settings.database.database_url).is_some();
     let db = shared::open(&settings.database, &mut stop_signal).await?;
-    let has_token = stop_signal.unless("the tokens", seed_and_check_tokens(&db, &settings)).await?;
+    let has_token = settings.http.api_tokens.as_ref().is_some_and(|list| !list.0.is_empty())
+        || stop_signal.unless("the tokens", api_token::any(&db)).await?;
     let open = !has_token && may_run_without_tokens(&settings)?;
     stop_signal.unless("the database", warnings::log(&db, &settings, accepted)).await?;
     let api_listener = bind(settings.http.listen, "LISTEN")?;
@@ -89,6 +90,8 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
         WorkerRuntime::start(keys, system, booking, &settings.keys, accepted, &mut stop_signal)
             .await?;
     stop_signal.unless("the booking system", work.check_and_record_booking_system()).await?;
+    // Only now, or the refused start of a trial would leave its token valid in a real database.
+    stop_signal.unless("the tokens", store_tokens(&db, &settings)).await?;
     stop_signal.unless("the database", record_settings(&db, &settings, accepted)).await?;
     match settings.http.scheduler {
         SchedulerMode::Embedded => work.start_scheduler(&settings.schedule).await?,
@@ -218,8 +221,8 @@ async fn record_settings(
     Ok(())
 }
 
-/// Adds `API_TOKENS`, and checks whether there is a token at all.
-async fn seed_and_check_tokens(db: &Database, settings: &Settings) -> Result<bool, StartError> {
+/// Stores the tokens of `API_TOKENS`.
+async fn store_tokens(db: &Database, settings: &Settings) -> Result<(), StartError> {
     let tokens = Vec::from_iter(settings.http.api_tokens.iter().flat_map(|list| &list.0));
     let accounts = Vec::from_iter(tokens.iter().map(|(account, _)| account.as_str()));
     if let Some(warning) = stranded_local_warning(db, &accounts).await? {
@@ -233,7 +236,7 @@ async fn seed_and_check_tokens(db: &Database, settings: &Settings) -> Result<boo
             .into());
         }
     }
-    Ok(api_token::any(db).await?)
+    Ok(())
 }
 
 /// Without a token, only this machine may call. A `PUBLIC_URL` elsewhere says that others call,

@@ -38,6 +38,8 @@ services:
     healthcheck:
       test: [CMD, bash, -c, 'exec 3<>/dev/tcp/127.0.0.1/8000 && printf "GET /health/live HTTP/1.0\r\nHost: localhost\r\n\r\n" >&3 && head -1 <&3 | grep -q " 200 "']
       interval: 5s
+      # A start may migrate, and its lookups keep to BOOKING_RATE.
+      start_period: 5m
     depends_on: { database: { condition: service_healthy } }
   jobs:
     <<: *always

@@ -37,9 +37,12 @@ impl Compose {
 
     async fn expect_no_process_on_sandbox(&self, case: &Case, evidence: &str) {
         for program in ["api", "jobs"] {
-            let said = refusal(self.on_sandbox(case, program)).await;
+            let said =
+                refusal(self.on_sandbox(case, program).set("API_TOKENS", "demo:only-for-a-trial"))
+                    .await;
             assert!(said.contains(REFUSED) && said.contains(evidence), "{program}: {said}");
         }
+        assert_eq!(case.database.number("SELECT count(*) AS n FROM api_token").await, 0);
     }
 }
 

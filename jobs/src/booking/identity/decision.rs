@@ -86,6 +86,35 @@ pub(super) fn decide(occasion: Occasion, facts: &Facts) -> Result<Verdict, Missi
     {
         return Ok(Refuse(Mismatch::SandboxForRealDatabase(real_use)));
     }
+    if facts.is_sandbox(&facts.stored) && facts.different_origins().is_some() {
+        return when_leaving_sandbox(occasion, facts);
+    }
+    by_occasion(occasion, facts)
+}
+
+/// The latest server used the sandbox, either for a trial or because Compose fell back to it.
+fn when_leaving_sandbox(occasion: Occasion, facts: &Facts) -> Result<Verdict, MissingFact> {
+    let may_book = matches!(occasion, Occasion::ServerStart | Occasion::Action);
+    Ok(match by_occasion(occasion, facts)? {
+        // These refusals advise the earlier settings, which a real database refuses too.
+        Refuse(
+            Mismatch::UnsettledKeys(_)
+            | Mismatch::UnparkedKeys(..)
+            | Mismatch::MoveUnverified(..)
+            | Mismatch::ForcedOverUnparkedKeys,
+        ) if facts.has_fallen_back()? => Refuse(Mismatch::KeysAfterFallback),
+        Refuse(Mismatch::LatestNotFound { .. }) if facts.has_fallen_back()? => {
+            Refuse(Mismatch::MappingAfterFallback)
+        }
+        // A trial may have no booking to look up, but its unsettled orders would book for real.
+        Warn(_) if may_book && !facts.has_fallen_back()? && facts.contents()?.has_unparked_keys => {
+            Refuse(Mismatch::UnsettledKeys(EarlierUse::Sandbox))
+        }
+        verdict => verdict,
+    })
+}
+
+fn by_occasion(occasion: Occasion, facts: &Facts) -> Result<Verdict, MissingFact> {
     match occasion {
         Occasion::Start => at_start(facts),
         Occasion::WorkerStart => Ok(Accept),
@@ -131,7 +160,9 @@ fn at_start(facts: &Facts) -> Result<Verdict, MissingFact> {
         return Ok(Refuse(Mismatch::UrlChanged));
     }
     let earlier = facts.earlier_use(contents);
-    if contents.has_unsettled_keys {
+    // After a fallback, the earlier settings cannot settle the keys, so parking must suffice.
+    let may_stay_parked = facts.has_fallen_back()? && !contents.has_unparked_keys;
+    if contents.has_unsettled_keys && !may_stay_parked {
         return Ok(Refuse(Mismatch::UnsettledKeys(earlier)));
     }
     Ok(match facts.lookup(Sample::Latest)? {
@@ -258,6 +289,10 @@ impl Facts {
 
     pub(super) fn is_sandbox(&self, record: &SystemRecord) -> bool {
         self.sandbox_origin.is_some() && record.origin == self.sandbox_origin
+    }
+
+    fn has_fallen_back(&self) -> Result<bool, MissingFact> {
+        Ok(self.is_sandbox(&self.stored) && !self.contents()?.is_of_sandbox)
     }
 
     /// The ids count too, because a server of an earlier release may have stored the sandbox's

@@ -11,6 +11,8 @@ pub(super) const NEW_DATABASE: &str = "use a new database, such as \
 pub(super) const NEW_PROJECT: &str = "stop this Compose project, and start one with a new project \
      name (docs/operate/install.md#compose). Its database knows no earlier keys, so retries of \
      real orders would book again";
+const FALLEN_BACK: &str = "this real database has fallen back to the sandbox \
+     (docs/operate/install.md#if-compose-has-fallen-back-to-the-sandbox)";
 const FORCE: &str =
     "run `reservation-ctl booking moved --force --reason ...` with the new settings";
 const SETTLE: &str = "Start with the earlier BOOKING_URL, and let the release job settle the keys";
@@ -24,9 +26,17 @@ pub enum Mismatch {
     #[error(
         "BOOKING_URL leads to the sandbox (BOOKING_SANDBOX_URL), but this database was used with \
          {0}. The sandbox would confirm orders without booking them. Set the real BOOKING_URL and \
-         its credentials; with Compose, pass your --env-file (docs/operate/install.md#compose)"
+         its credentials; with Compose, pass your --env-file (docs/operate/install.md#compose). If this \
+         is only a trial, start it under a new project name"
     )]
     SandboxForRealDatabase(RealUse),
+    #[error("{FALLEN_BACK}, and its unsettled keys could book a second time. To return, {PARK}")]
+    KeysAfterFallback,
+    #[error(
+        "{FALLEN_BACK}, so no lookup finds its latest bookings. Only if BOOKING_URL and \
+         BOOKING_MAPPING are those from before, {FORCE}; otherwise DELETE may miss its booking"
+    )]
+    MappingAfterFallback,
     #[error(
         "this database was used with `deduplicates = false` in BOOKING_MAPPING, and has unsettled \
          keys, which could book twice now. Settle them with the earlier file first"

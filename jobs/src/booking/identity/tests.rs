@@ -233,7 +233,27 @@ fn a_separate_sandbox_is_kept_apart_from_real_bookings() {
         (trial(denied()), Refuse(BookingsOfSandbox)),
         (trial(NotAsked), Warn(LooksLikeSandbox)),
         (returning(BOOKED), Warn(MayMissBookings(origins()))),
-        (returning(UNSETTLED), Refuse(UnparkedKeys(origins(), Counted::Latest("1".into())))),
+        (returning(UNSETTLED), Refuse(KeysAfterFallback)),
     ];
     expect(ServerStart, rows);
+
+    let to_mapping = |contents| beside_a("a", "b x").with(contents);
+    let rows = [
+        (to_mapping(UNSETTLED), Refuse(KeysAfterFallback)),
+        (to_mapping(PARKED).and(Latest, denied()), Refuse(MappingAfterFallback)),
+    ];
+    expect(Start, rows);
+    let rows = [
+        (to_mapping(UNSETTLED), Refuse(KeysAfterFallback)),
+        (to_mapping(PARKED).and(Latest, NotAsked), Accept),
+    ];
+    expect(ForcedMove, rows);
+
+    for occasion in [ServerStart, Action] {
+        let interrupted = Contents { has_bookings: false, is_of_sandbox: true, ..UNSETTLED };
+        let samples = [Latest, LatestUntilOutage, LatestSinceMove].into_iter();
+        let trial =
+            samples.fold(beside_a("a", "b").with(interrupted), |it, one| it.and(one, Empty));
+        expect(occasion, [(trial, Refuse(UnsettledKeys(EarlierUse::Sandbox)))]);
+    }
 }
