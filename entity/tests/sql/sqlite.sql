@@ -39,6 +39,12 @@ SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(unsent_failed_at
   AND operation = 'createReservation'
   AND next_look_at_ms IS NOT NULL) AS unsettled;
 
+-- entity::lifecycle::adopt::ADD_ORDER_NUMBER
+UPDATE reservation
+  SET client_reference = $3, version = version + 1, noted_changes = coalesce(noted_changes, 0) + 1, earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END
+  WHERE id = $1
+  AND version = $2;
+
 -- entity::lifecycle::claim::INSERT_CANCELLATION
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
   SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $10, $11, 'in_progress', 1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), $13 FROM (SELECT id FROM reservation
@@ -1117,6 +1123,13 @@ INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, CAST(round(unixep
 
 -- entity::tables::operator_action::WRITE
 INSERT INTO operator_action (id, at_ms, reference, account, attempt, said, reason, operator)  VALUES (CAST(round(unixepoch('subsec') * 1000) AS INTEGER) * 1000000 + $1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), $2, $3, $4, $5, $6, $7);
+
+-- entity::tables::reservation::BOOKING_REFERENCES
+SELECT coalesce((SELECT booking_reference.reference FROM booking_reference
+  WHERE booking_reference.reservation_id = reservation.id ORDER BY booking_reference.id DESC LIMIT 1), id), id, booking_id FROM reservation
+  WHERE id >= $1
+  AND id < $2
+  AND status = 'confirmed';
 
 -- entity::tables::reservation::CONFIRMED_BOOKINGS
 SELECT id, booking_id FROM reservation

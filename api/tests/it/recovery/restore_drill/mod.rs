@@ -83,7 +83,7 @@ async fn drill(case: &Case, protocol: Protocol, skipped: Option<&'static str>) -
     operator.cancel_and_erase(&erased, guest).await;
     let differences = operator.compare().await;
     let verdict = verdict::judge(&orders, &callers, &system, differences).await;
-    println!("{} orders: {verdict:?}", orders.len());
+    eprintln!("{} orders: {verdict:?}", orders.len());
     callers.service.kill_9();
     terminal.remove_restored_database().await;
     verdict

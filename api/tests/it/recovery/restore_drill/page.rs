@@ -69,7 +69,7 @@ impl<'a> Terminal<'a> {
         let shell =
             self.program("reservation-ctl").wrapped_by(&format!("PATH=${{1%/*}}:$PATH; {line}"));
         let exit = shell.run().await;
-        println!("$ {line}\n{}{}", exit.stdout, exit.stderr);
+        eprintln!("$ {line}\n{}{}", exit.stdout, exit.stderr);
         exit
     }
 
