@@ -28,10 +28,16 @@ impl LookupFailures {
         })
     }
 
-    fn record(&self, has_failed: bool, now: BootInstant) {
+    /// A cheap `failure` neither counts nor resets the count, because a search that mostly hangs may
+    /// sometimes fail quickly.
+    fn record(&self, failure: Option<&Fault>, now: BootInstant) {
         let mut failures = self.count_and_last();
         let count = failures.map_or(0, |(count, _)| count);
-        *failures = has_failed.then_some((count.saturating_add(1), now));
+        match failure {
+            None => *failures = None,
+            Some(why) if is_costly(why) => *failures = Some((count.saturating_add(1), now)),
+            Some(_) => {}
+        }
     }
 
     fn count_and_last(&self) -> MutexGuard<'_, Option<(u32, BootInstant)>> {
@@ -89,8 +95,7 @@ impl RestBookingSystem {
         let find = traffic::without_retry_after(self.find_all(&context, &[]));
         let (rows, stamp) = with_lookup_stamp(context.now_ms, find).await;
         let rows = rows.map_err(lookup_fault);
-        let has_failed = rows.as_ref().is_err_and(is_costly);
-        self.lookup_failures.record(has_failed, BootInstant::now());
+        self.lookup_failures.record(rows.as_ref().err(), BootInstant::now());
         let warn = |why: &Fault| {
             let what =
                 format!("the lookup of a new booking failed ({why}), so its state is unread");
@@ -161,11 +166,12 @@ mod tests {
     #[test]
     fn only_three_failures_in_a_row_pause_the_lookups_and_not_forever() {
         let (failures, now) = (LookupFailures::default(), BootInstant::now());
-        for has_failed in [true, true, false, true, true] {
-            failures.record(has_failed, now);
+        let (costly, cheap) = (Some(&Fault::TimedOut), Some(&Fault::Disconnected));
+        for failure in [costly, costly, None, costly, costly, cheap] {
+            failures.record(failure, now);
             assert!(!failures.is_paused(now));
         }
-        failures.record(true, now);
+        failures.record(costly, now);
         assert!(failures.is_paused(now) && !failures.is_paused(now.plus_ms(PAUSE_MS)));
     }
 }
