@@ -47,6 +47,9 @@ fn advice_after_release(id: &str, orphan: &Orphan) -> Vec<String> {
     vec![
         introduction.into(),
         format!("  reservation-ctl keys adopt {id} {} --reason orphaned", options.join(" ")),
+        "Once the key has expired, that command may ask for the booking's item, quantity, guest \
+         and start."
+            .into(),
         "Only if that succeeds, and the caller has cancelled or holds ANOTHER reservation id for \
          this request, run:"
             .into(),
