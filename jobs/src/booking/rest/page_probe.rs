@@ -101,7 +101,8 @@ impl RestBookingSystem {
         let limits_page = list_source.is_some_and(|list| {
             own.split(" and ").filter_map(|part| row_limit(part, list)).any(|it| it <= row_count)
         });
-        let counts_rows = bare(own).contains(&(bare(rows_source) + "|length"));
+        let counts_rows = bare(own).contains(&(bare(rows_source) + "|length"))
+            || bare(own).split_once("|without").is_some_and(|(_, rest)| rest.contains("|length"));
         Ok(Some(ProbedList {
             row_count,
             is_complete: complete.is_true(&response)?,

@@ -156,9 +156,11 @@ fn describe_doubt(lists: &[(ProbedList, String)], longest: usize) -> Option<Stri
                 .into()
         }
     };
+    let counted = if list.advice.is_some() { "" } else { " after `rows`" };
     Some(format!(
-        "that `complete` notices the end of a page. {evidence}, which has {longest} rows. If that \
-         is a full page, a booking on the next one would be made again.\n{advice}"
+        "that `complete` notices the end of a page. {evidence}, which has {longest} \
+         rows{counted}. If that is a full page, a booking on the next one would be made \
+         again.\n{advice}"
     ))
 }
 
@@ -178,9 +180,10 @@ fn describe_advice(advice: &PagingAdvice, longest: usize, scope: &str) -> String
         String::new()
     };
     format!(
-        "Count the bookings{scope} in your system{filtered}. Unless you count exactly {longest}, \
-         copy the line below into the `list` rule. If you count fewer, also correct the search, \
-         because the system ignores one of its filters.{otherwise}\n\
+        "Count the bookings{scope} in your system{filtered}. If its search lists cancelled \
+         bookings, count those too, also the ones of this check. Unless you count exactly \
+         {longest}, copy the line below into the `list` rule. If you count fewer, also correct the \
+         search, because the system ignores one of its filters.{otherwise}\n\
          A list of {longest} rows then proves no absence, so the search must be narrow enough to \
          stay below that (docs/reference/mapping.md#lists).\n\
          {line}"

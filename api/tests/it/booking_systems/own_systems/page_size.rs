@@ -351,6 +351,7 @@ async fn fewer_than_five_rows_give_no_count(case: &Case) {
     let checked = system.check(case, "complete = true", &[]).await;
     assert_eq!(advised_line(&checked), Some("complete = \"= (true) and (body) | length < 5\""));
     assert!(checked.stdout.contains("Unless you count exactly 5, copy"), "{checked:?}");
+    assert!(checked.stdout.contains("cancelled bookings, count those too"), "{checked:?}");
     assert!(!checked.stdout.contains("Not verified: paging"), "{checked:?}");
 }
 
@@ -430,6 +431,8 @@ async fn a_count_of_filtered_rows_is_doubted_although_it_rejects_the_list(case: 
     let checked = system.check(case, old, &[FILTERED]).await;
     let line = advised_line(&checked).expect(&checked.stdout);
     assert!(line.ends_with(" and (body) | length < 10\""), "{line}");
+    let respelt = [(FILTERED.0, "rows = \"= body | without('cancelled') | default([])\"")];
+    assert_eq!(advised_line(&system.check(case, old, &respelt).await), Some(line));
     let rechecked = system.check(case, line, &[FILTERED]).await;
     assert!(!rechecked.stdout.contains("NOT PROVEN"), "{rechecked:?}");
 }
