@@ -145,6 +145,8 @@ test("the line beside Execute describes only the latest click", async (t) => {
   await setBody(page, { item_code: "SOLD-OUT" });
   await clickShows("422 · booking-rejected · not a replay");
   await clickShows("422 · booking-rejected · a replay of the stored response");
+  await page.route("**/reservations", (route) => route.fulfill({ status: 502, json: { code: { gateway: 7 } } }), { times: 1 });
+  await clickShows("502 · not a replay");
 
   const held = new Promise((resolve) => page.route("**/reservations", resolve, { times: 1 }));
   await clickShows("");

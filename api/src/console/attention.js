@@ -2,7 +2,7 @@
 import { explain } from "./causes.js";
 import { $, capitalized, element, fill, ROOT, t, time } from "./page.js";
 import { agreed, ask, say } from "./session.js";
-import { update } from "./update.js";
+import { setHidden, update } from "./update.js";
 
 /**
  * @typedef {object} Entry
@@ -73,8 +73,8 @@ export function showAttention(list, changed) {
     const items = list?.items ?? [];
     const shown = showsAll ? items : items.slice(0, FIRST_ENTRIES);
     update($("attention"), shown.map((entry) => item(entry, changed)));
+    setHidden($("all-attention"), items.length <= FIRST_ENTRIES);
     Object.assign($("all-attention"), {
-        hidden: items.length <= FIRST_ENTRIES,
         ariaExpanded: `${showsAll}`,
         textContent: showsAll ? t("showFewer") : fill("showMore", { n: items.length - FIRST_ENTRIES }),
         onclick: () => {

@@ -13,7 +13,7 @@ import { CREATION, describeLookup, repeatQuestion, wording } from "./question.js
 import { agreed, ask, query, say, showSignedIn, start } from "./session.js";
 import { showSummary } from "./summary.js";
 import { TEXTS } from "./texts.js";
-import { update } from "./update.js";
+import { setHidden, update } from "./update.js";
 
 const EVERY_MS = 3000;
 
@@ -33,8 +33,10 @@ const selected = new Map(); // the keys that the operator has chosen, as they we
 function showPageButtons(table, items, id) {
   const turnTo = (last) => () => { after[table] = last; refresh(); };
   const [first, next] = $(`${table}-pages`).children;
-  Object.assign(first, { hidden: after[table] === "", onclick: turnTo("") });
-  Object.assign(next, { hidden: items.length < PAGE, onclick: turnTo(items.at(-1)?.[id]) });
+  first.onclick = turnTo("");
+  next.onclick = turnTo(items.at(-1)?.[id]);
+  setHidden(first, after[table] === "");
+  setHidden(next, items.length < PAGE);
 }
 
 const button = (text, onclick) => element("button", text, { type: "button", onclick });
@@ -114,7 +116,7 @@ const selectedOperations = () => [...new Set([...selected.values()].map((key) =>
 function showSelection() {
   const operations = selectedOperations();
   $("many-no").textContent = operations.length === 1 ? wording(operations[0], "no") : t("noneTookEffect");
-  $("many").hidden = selected.size === 0;
+  setHidden($("many"), selected.size === 0);
   $("selected").textContent = fill("selected", { n: selected.size });
 }
 
@@ -146,7 +148,7 @@ function showDeliveries(events) {
   showEmptiness("no-deliveries", events, "noDeliveries");
   showPageButtons("deliveries", events ?? [], "id");
   update($("deliveries").tBodies[0], (events ?? []).map(deliveryRow));
-  $("deliveries").hidden = !events?.length;
+  setHidden($("deliveries"), !events?.length);
 }
 
 function deliveryRow(event) {
@@ -172,27 +174,48 @@ async function sendSince({ webhook, since }) {
   await sendAgain("send-again", { webhook: webhook.valueAsNumber, since_s: Math.max(0, Math.ceil((Date.now() - at) / 1000)) });
 }
 
-async function show(name, keepFocus = false) {
+/** Counts how often the operator has opened or closed a key. A reply that belongs to an earlier choice is dropped. */
+let choices = 0;
+
+const isOpen = (reference) => !$("detail").hidden && shownDetail.reference === reference;
+
+async function show(name) {
+  const choice = ++choices;
   try {
-    const detail = await (keepFocus ? read : ask)(`keys/${encodeURIComponent(name)}`);
-    // The operator has closed the key meanwhile, or opened another.
-    if (keepFocus && ($("detail").hidden || name !== $("name").textContent)) return;
-    shownDetail = detail;
+    const detail = await ask(`keys/${encodeURIComponent(name)}`);
+    if (choice !== choices) return;
     // It would belong to the key that was shown before.
-    if (!keepFocus) $("settle").elements.booking.value = "";
+    if (!isOpen(detail.reference)) $("settle").elements.booking.value = "";
+    shownDetail = detail;
     drawKey(detail);
-    if (keepFocus) return;
     // A link to this key, for a colleague.
     window.history.replaceState(null, "", `#${encodeURIComponent(detail.reference)}`);
     say("");
     revealKey();
   } catch (error) {
-    if (keepFocus) {
-      drawUnreadKey();
-      throw error;
-    }
+    if (choice !== choices) return;
     $("detail").hidden = true;
     say(error.message);
+  }
+}
+
+/** Returns a test of whether this key is still open, and the operator has chosen none since. */
+function watchOpenKey(reference) {
+  const choice = choices;
+  return () => choice === choices && isOpen(reference);
+}
+
+async function readOpenKey() {
+  const isStillOpen = watchOpenKey(shownDetail.reference);
+  try {
+    const detail = await read(`keys/${encodeURIComponent(shownDetail.reference)}`);
+    if (!isStillOpen()) return;
+    shownDetail = detail;
+    drawKey(detail);
+  } catch (error) {
+    if (!isStillOpen()) return;
+    drawUnreadKey();
+    throw error;
   }
 }
 
@@ -210,7 +233,7 @@ async function settle(action) {
     if (action === "ask") {
       const found = await ask(`keys/${key.reference}/booking`);
       // The answer must not appear beside another key that the operator has opened meanwhile.
-      if (shownDetail.reference !== key.reference) return;
+      if (!isOpen(key.reference)) return;
       if (found.booking_id && key.operation === CREATION) form.booking.value = found.booking_id;
       return say(t("says") + describeLookup(key.operation, found), true);
     }
@@ -222,12 +245,19 @@ async function settle(action) {
     if (action === "not-booked") body.not_booked = true;
     // The preview changes nothing. The attempt makes sure that the key is still as it was seen.
     await ask(path, { ...body, dry_run: true });
+    // The question would seem to be about the key that is open now.
+    if (!isOpen(key.reference)) return;
     const answer = action === "booked" ? "yes" : "no";
     const isAgreed = action === "look-again" ? confirmed(t("askLook")) : confirmed(wording(key.operation, `${answer}Confirm`, { id: body.booking_id }), repeatQuestion(detail, answer));
     if (!(await isAgreed)) return;
+    const isStillOpen = watchOpenKey(key.reference);
     const done = await ask(path, body);
-    await show(key.reference);
-    say(action === "look-again" ? t("willLook") : fill("isNow", { state: t(done.state), advice: wording(key.operation, `${answer}Done`) }), true);
+    if (isStillOpen()) {
+      form.booking.value = "";
+      await show(key.reference);
+    }
+    const result = action === "look-again" ? t("willLook") : fill("isNow", { state: t(done.state), advice: wording(key.operation, `${answer}Done`) });
+    say(isOpen(key.reference) ? result : `${key.reference}: ${result}`, true);
     refresh();
   } catch (error) {
     say(error.message);
@@ -317,7 +347,7 @@ async function refresh() {
       part(readKeys(), () => { showEmptiness("none"); showUnsettled([], []); }),
       part(readLatest(), () => { showLatest(); showFirstBooking(false); }),
       part(readDeliveries(), showDeliveries),
-      $("detail").hidden || part(show($("name").textContent, true)),
+      $("detail").hidden || part(readOpenKey()),
     ]);
   }
   if (errors.length > 0) say(complaint = errors[0].message);
@@ -346,11 +376,11 @@ $("toggle-tools").addEventListener("click", () => {
   wantsTools = $("tools").hidden;
   showTools();
   // A hidden filter would hide keys without saying so.
-  if (!wantsTools) filterByState("");
+  if (!wantsTools && [...$("filter").elements].some(({ value }) => value)) filterByState("");
 });
 // The filters must not close under the operator's hands when the list becomes empty.
 for (const type of ["focusin", "input"]) $("tools").addEventListener(type, () => { wantsTools = true; });
-$("close").addEventListener("click", closeKey);
+$("close").addEventListener("click", () => { choices += 1; closeKey(); });
 $("by-list").addEventListener("input", () => $("list-preview").replaceChildren());
 $("webhooks").addEventListener("toggle", refresh);
 $("all").addEventListener("change", (event) => {

@@ -1,11 +1,11 @@
 // Tells the reader of an empty console how to make a booking.
 import { $, ROOT } from "./page.js";
 import { hasToken } from "./session.js";
-import { update } from "./update.js";
+import { setHidden, update } from "./update.js";
 
 /** @param {boolean} isEmpty */
 export function showFirstBooking(isEmpty) {
-    $("first-booking").hidden = !isEmpty;
+    setHidden($("first-booking"), !isEmpty);
     $("first-token").hidden = !hasToken();
     const lines = [
         `curl '${ROOT.replaceAll("'", "%27")}/reservations'`,

@@ -5,7 +5,7 @@ import { resultBadge } from "./key.js";
 import { $, element, ROOT, t, time } from "./page.js";
 import { showQuestion } from "./question.js";
 import { timeline } from "./timeline.js";
-import { update } from "./update.js";
+import { setHidden, update } from "./update.js";
 
 /**
  * @typedef {object} KeyDetail `KeyDetail` of the operator API.
@@ -30,9 +30,10 @@ function formatValue(name, value) {
 
 /** @param {KeyDetail} detail */
 function stateText({ key, nothing_done: nothingDone }) {
-    if (!key) return nothingDone ? "" : t("expired");
-    if (key.waits_for_approval) return t("waits_for_approval");
-    return t(key.state === "released" && !key.next_at ? "final" : key.state);
+    if (!key) return nothingDone ? "" : t("keyGone");
+    const state = key.state === "released" && !key.next_at ? "final" : key.state;
+    const text = t(key.waits_for_approval ? "waits_for_approval" : state);
+    return key.stale_lease ? `${text} · ${t("lapsed")}` : text;
 }
 
 /** @param {KeyDetail} detail */
@@ -60,12 +61,12 @@ export function drawKey(detail) {
     update($("result"), key ? [resultBadge(key), element("strong", key.item_code ?? "")] : []);
     update($("facts"), facts({ ...detail, key }));
     update($("history"), timeline({ ...detail, key }));
-    $("to-reservation").hidden = !key && !detail.reservation_status;
+    setHidden($("to-reservation"), !key && !detail.reservation_status);
     $("to-reservation").setAttribute("href", `${ROOT}/console/reservations#${key?.reservation_id ?? detail.reference}`);
-    $("settle").hidden = key?.state !== "outcome_unknown";
+    setHidden($("settle"), key?.state !== "outcome_unknown");
     $("help").textContent = t(detail.waits_for_approval ? "checkWaiting" : key?.next_at ? "checkEarlier" : "checkThere");
-    $("look-again").hidden = !key?.next_at;
-    $("ask").hidden = detail.without_lookups === true;
+    setHidden($("look-again"), !key?.next_at);
+    setHidden($("ask"), detail.without_lookups === true);
     if (key) showQuestion({ ...detail, key });
     markOpenRows();
 }
@@ -74,7 +75,7 @@ export function drawKey(detail) {
 export function drawUnreadKey() {
     update($("result"), []);
     update($("facts"), [element("dt", t("state")), element("dd", t("notRead"))]);
-    $("settle").hidden = true;
+    setHidden($("settle"), true);
 }
 
 /** Beside a long list, the key appears where the reader is. It scrolls with the page, so it needs no scrollbar. */

@@ -2,7 +2,7 @@
 import { ageInSeconds, refusalParts, resultBadge } from "./key.js";
 import { $, duration, element, fill, group, t, time } from "./page.js";
 import { deadline } from "./timeline.js";
-import { update } from "./update.js";
+import { setHidden, update } from "./update.js";
 
 /** @typedef {import("./key.js").Key} Key */
 /** @typedef {{ open: (reference: string) => unknown, checkbox?: (key: Key) => HTMLElement | false }} Controls */
@@ -48,7 +48,11 @@ function row(key, item, { open, checkbox }) {
     ]);
     drawn.dataset.id = reference;
     drawn.onclick = ({ target }) => {
-        if (!(/** @type {HTMLElement} */ (target).closest(".select"))) open(reference);
+        const clicked = /** @type {HTMLElement} */ (target);
+        // Selecting text ends with a click too.
+        const selection = getSelection();
+        const selectsText = selection?.type === "Range" && clicked.closest("tr")?.contains(selection.anchorNode);
+        if (clicked.closest("button") || !(selectsText || clicked.closest(".select"))) open(reference);
     };
     return drawn;
 }
@@ -63,6 +67,6 @@ export function markOpenRows() {
 export function showKeys(id, keys, controls) {
     const table = /** @type {HTMLTableElement} */ ($(id));
     update(table.tBodies[0], keys.map((key) => row(key, itemOf(key, keys), controls)));
-    table.hidden = keys.length === 0;
+    setHidden(table, keys.length === 0);
     markOpenRows();
 }

@@ -69,7 +69,8 @@ fn response(content_type: &str, text: impl Into<poem::Body>) -> Response {
 mod tests {
     #[test]
     fn the_page_loads_only_files_that_are_served() {
-        let served: Vec<String> = super::paths().collect();
+        // The page also links to Swagger UI, which another module serves.
+        let served: Vec<String> = super::paths().chain(["/docs".to_owned()]).collect();
         for rest in include_str!("console.html").split("{root}").skip(1) {
             let path = rest.split('"').next().unwrap_or_default();
             assert!(path.is_empty() || served.iter().any(|known| known == path), "{path}");

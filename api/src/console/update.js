@@ -32,6 +32,18 @@ function updateChildren(parent, wanted) {
     });
 }
 
+/** @type {(part: HTMLElement) => HTMLElement | null | undefined} */
+const headingOf = (part) => part.closest("section")?.querySelector("h2, summary");
+
+/**
+ * If `part` has the focus when it is hidden, the heading of its section gets it.
+ * @type {(part: HTMLElement, isHidden: boolean) => void}
+ */
+export function setHidden(part, isHidden) {
+    if (isHidden && part.contains(document.activeElement)) headingOf(part)?.focus({ preventScroll: true });
+    part.hidden = isHidden;
+}
+
 /**
  * Makes the children of `parent` equal to `wanted`. They are matched by `data-id`, or else by position, and their only
  * handler may be `onclick`. If the focused element goes, the heading of its section gets the focus.
@@ -41,5 +53,5 @@ export function update(parent, wanted) {
     const focused = document.activeElement;
     updateChildren(parent, wanted);
     if (focused === document.activeElement || !(focused instanceof HTMLElement)) return;
-    (focused.isConnected ? focused : parent.closest("section")?.querySelector("h2"))?.focus({ preventScroll: true });
+    (focused.isConnected ? focused : headingOf(parent))?.focus({ preventScroll: true });
 }

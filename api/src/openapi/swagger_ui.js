@@ -89,7 +89,8 @@ const folds = () => ({
 
 function problemCode(response) {
   try {
-    return JSON.parse(response.get('text')).code;
+    const { code } = JSON.parse(response.get('text'));
+    return typeof code === 'string' ? code : undefined;
   } catch {
     return undefined; // a gateway may send any text
   }
