@@ -38,12 +38,17 @@ pub(super) async fn forget_all(case: &Case) {
     case.database.execute("DELETE FROM idempotency_key; DELETE FROM reservation").await;
 }
 
-/// Books these orders, and forgets them. Returns their ids.
-async fn lose(case: &Case, service: &Service, orders: &[Value]) -> Vec<String> {
+async fn ensure_all(service: &Service, orders: &[Value]) -> Vec<String> {
     let mut ids = Vec::new();
     for some in orders.chunks(20) {
         ids.extend(together(some.iter().map(async |it| ensure(service, it).await.id())).await);
     }
+    ids
+}
+
+/// Books these orders, and forgets them. Returns their ids.
+async fn lose(case: &Case, service: &Service, orders: &[Value]) -> Vec<String> {
+    let ids = ensure_all(service, orders).await;
     forget_all(case).await;
     ids
 }
@@ -142,9 +147,7 @@ async fn five_hundred_bookings_take_one_command_also_after_a_kill(case: &Case) {
     assert!((1..500).contains(&stored(case).await));
 
     adopt(case, &upstream, &rows).await.expect_success();
-    for (order, id) in orders.iter().zip(ids) {
-        assert_eq!(ensure(&service, order).await.id(), id);
-    }
+    assert_eq!(ensure_all(&service, &orders).await, ids);
     assert_eq!((upstream.bookings().len(), case.database.rows_with("restored").await), (500, 500));
 }
 

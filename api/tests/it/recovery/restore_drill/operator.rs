@@ -202,7 +202,8 @@ impl Operator<'_> {
 
     /// Cancels a reservation and erases its guest, as in steps 9 and 11.
     pub async fn cancel_and_erase(&self, id: &str, guest: &str) {
-        self.terminal.run("reservations cancel", &[("ID", id)]).await;
+        let exit = self.terminal.try_run("reservations cancel", &[("ID", id)]).await;
+        assert!(exit.status == Some(0) || exit.stderr.contains("cancelled already"), "{exit:?}");
         self.terminal.run("person erase", &[("GUEST", guest)]).await;
     }
 
