@@ -106,10 +106,11 @@ impl<'a> Columns<'a> {
             ));
         }
         if matches!(row, Row::Line(_)) {
-            // Spaces around the column's name show that the list pads its cells.
+            // Spaces beside the column's name show that the list pads its cells on that side.
             let name = &self.header[self.indexes[ORDER_NUMBER]];
             let cell = self.cell(row, ORDER_NUMBER);
-            let number = if name == name.trim() { cell } else { cell.trim() };
+            let cell = if name == name.trim_start() { cell } else { cell.trim_start() };
+            let number = if name == name.trim_end() { cell } else { cell.trim_end() };
             ensure_number_is_unaltered(number)?;
         }
         let values = KnownValues {
@@ -260,7 +261,7 @@ mod tests {
             ("ONE;Sato;7;;;", "6 fields instead of 5"),
             ("BK-17;7;;;", "the id of one reservation"),
         ] {
-            let text = format!("id;client_reference;quantity;starts_at;status\n{row}\nTWO;;;;");
+            let text = format!("id; client_reference;quantity;starts_at;status\n{row}\nTWO;;;;");
             let read = rows(&text).unwrap();
             assert!(read[0].as_ref().is_err_and(|why| why.contains(cause)), "{row}: {read:?}");
             assert_eq!(read[1].as_ref().unwrap().order_number, None);

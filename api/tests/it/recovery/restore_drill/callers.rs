@@ -61,6 +61,7 @@ pub struct Record {
     pub request: Value,
     pub is_ensure: bool,
     pub takes_id: bool,
+    pub is_from_before_backup: bool,
 }
 
 pub fn records(orders: &[Order]) -> Vec<Record> {
@@ -71,6 +72,7 @@ pub fn records(orders: &[Order]) -> Vec<Record> {
         request: order.request.clone(),
         is_ensure: order.is_ensure,
         takes_id: order.takes_id || order.is_cancelled,
+        is_from_before_backup: matches!(order.story, Story::Early(_) | Story::NeverSettled(_)),
     };
     orders.iter().map(record).collect()
 }

@@ -67,6 +67,7 @@ async fn drill(case: &Case, protocol: Protocol, skipped: Option<&'static str>) -
     callers.tokens[1] = operator.park_and_replace_second_token().await;
     let mut notices = operator.adopt_and_settle(&callers::records(&orders)).await;
     notices.moved = operator.refresh().await;
+    operator.check_unanswered_keys(&callers::records(&orders), &mut notices).await;
     callers.service = terminal.start_server().await;
     // The release job is faster than people are.
     eventually("the restored leases are taken over", async || {

@@ -69,9 +69,6 @@ impl Operator<'_> {
         for line in unknown.lines().skip(1).filter(|line| word(line, 4) != "cancelReservation") {
             self.settle(word(line, 0), &export).await;
         }
-        for record in records.iter().filter(|it| it.id.is_none() && !it.is_ensure) {
-            self.check_unanswered_key(record, &mut notices).await;
-        }
         self.terminal.run("attention list", &[]).await;
         notices
     }
@@ -173,17 +170,37 @@ impl Operator<'_> {
         };
     }
 
+    /// The end of step 8.
+    pub async fn check_unanswered_keys(&self, records: &[Record], notices: &mut Notices) {
+        for record in records.iter().filter(|it| it.id.is_none() && !it.is_ensure) {
+            self.check_unanswered_key(record, notices).await;
+        }
+    }
+
     async fn check_unanswered_key(&self, record: &Record, notices: &mut Notices) {
         let values = [("CALLERS_KEY", &*record.key), ("ACCOUNT", record.account)];
         let shown = self.terminal.try_run("keys show 'CALLERS_KEY'", &values).await.stdout;
         let field =
             |name| shown.lines().find(|line| word(line, 0) == name).map(|line| word(line, 1));
-        let (Some("confirmed"), Some(id)) = (field("status"), field("reservation")) else { return };
+        let found;
+        let id = match field("status") {
+            Some("confirmed") => field("reservation"),
+            None if shown.is_empty() && record.is_from_before_backup => {
+                let guest = cell(&record.request["reserved_by"]);
+                found = self.terminal.run("reservations list", &[("GUEST", &guest)]).await;
+                let rows =
+                    found.lines().filter(|row| row.split("  ").any(|cell| cell.trim() == guest));
+                rows.flat_map(str::split_whitespace)
+                    .find(|word| uuid::Uuid::try_parse(word).is_ok())
+            }
+            _ => None,
+        };
+        let Some(id) = id else { return };
+        let is_past =
+            |time: &str| time.parse::<jiff::Timestamp>().unwrap() < jiff::Timestamp::now();
         if record.takes_id {
             notices.ids_by_key.insert(record.key.clone(), id.to_owned());
-        } else if field("expires").unwrap().parse::<jiff::Timestamp>().unwrap()
-            < jiff::Timestamp::now()
-        {
+        } else if field("expires").is_none_or(is_past) {
             self.terminal.run("reservations cancel", &[("ID", id)]).await;
         }
     }

@@ -54,11 +54,12 @@ impl<'a> Terminal<'a> {
         self.database().number(count).await > 0
     }
 
-    /// Lets the outage last longer than `KEY_RETENTION`.
+    /// Lets all completed keys expire: those with a 202 before the backup, and the others during the
+    /// outage.
     pub async fn expire_keys(&self) {
-        self.database()
-            .execute("UPDATE idempotency_key SET expires_at_ms = 1 WHERE state = 'completed'")
-            .await;
+        let sql = "UPDATE idempotency_key SET expires_at_ms = 1 WHERE state = 'completed'; \
+             DELETE FROM idempotency_key WHERE state = 'completed' AND accepted_at_ms IS NOT NULL";
+        self.database().execute(sql).await;
     }
 
     pub fn save(&self, name: &str, lines: &[String]) {
