@@ -9,6 +9,7 @@ use entity::lifecycle::Keys;
 use entity::tables::api_token::{self, Role};
 use entity::tables::booking_system;
 use futures_util::FutureExt as _;
+use futures_util::FutureExt as _;
 use jobs::config::{self as shared, AcceptedArgs, Protocol};
 use jobs::operator::cli::tokens::stranded_local_warning;
 use jobs::process::drain;
@@ -89,9 +90,11 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
     let mut work =
         WorkerRuntime::start(keys, system, booking, &settings.keys, accepted, &mut stop_signal)
             .await?;
-    stop_signal.unless("the booking system", work.check_and_record_booking_system()).await?;
+    stop_signal.unless("the booking system", work.check_booking_system()).await?;
     // Only now, or the refused start of a trial would leave its token valid in a real database.
     stop_signal.unless("the tokens", store_tokens(&db, &settings)).await?;
+    let record = work.record_booking_system().map(Ok::<(), StartError>);
+    stop_signal.unless("the database", record).await?;
     stop_signal.unless("the database", record_settings(&db, &settings, accepted)).await?;
     match settings.http.scheduler {
         SchedulerMode::Embedded => work.start_scheduler(&settings.schedule).await?,

@@ -116,20 +116,24 @@ impl WorkerRuntime {
         })
     }
 
-    /// Checks the booking system of a server, and stores it as the one that all processes must use.
-    pub async fn check_and_record_booking_system(&self) -> Result<(), IdentityError> {
+    /// Checks the booking system of a server.
+    pub async fn check_booking_system(&self) -> Result<(), IdentityError> {
         let Some(identity) = &self.identity else { return Ok(()) };
         let keys = self.settler.keys();
         let system: &dyn Adapter = &self.settler.limited_adapter(Priority::Settling);
         let has_lookups = self.settler.settings().capabilities.lookup;
-        identity.run(Occasion::ServerStart, keys, has_lookups.then_some(system)).await?;
+        identity.run(Occasion::ServerStart, keys, has_lookups.then_some(system)).await
+    }
+
+    /// Stores the checked booking system as the one that all processes must use.
+    pub async fn record_booking_system(&self) {
+        let Some(identity) = &self.identity else { return };
         // A database that cannot store the record can still replay responses, so the start goes on.
-        if let Err(error) = identity.record(keys.db()).await {
+        if let Err(error) = identity.record(self.settler.keys().db()).await {
             tracing::warn!(
                 %error, "cannot note the booking system in the database; the next start tries again"
             );
         }
-        Ok(())
     }
 
     pub(crate) fn release_job(&self) -> ScheduledJob {

@@ -9,7 +9,7 @@ tests!(both [
     a_real_database_refuses_the_sandbox,
     a_trial_keeps_working_but_does_not_go_live,
     a_real_database_returns_after_five_fake_bookings,
-] sqlite [the_recorded_origin_alone_makes_a_database_real]);
+] sqlite [the_recorded_origin_alone_makes_a_database_real, a_refused_token_records_no_origin]);
 
 struct Compose {
     sandbox: Supplier,
@@ -130,4 +130,13 @@ async fn a_real_database_returns_after_five_fake_bookings(case: &Case) {
     assert_eq!(Vec::from_iter(not_found.filter_map(|line| line.split(' ').next())), fakes);
     returned.delete(&real).await.expect_no_content();
     assert_eq!(Vec::from_iter(compose.real.bookings().iter().map(|it| it.cancelled)), [true]);
+}
+
+async fn a_refused_token_records_no_origin(case: &Case) {
+    let compose = Compose::start(case).await;
+    let trial = || compose.on_sandbox(case, "api").set("API_TOKENS", "demo:only-for-a-trial");
+    start(trial()).await;
+    let said = refusal(compose.live(case, "api").set("API_TOKENS", "shop:only-for-a-trial")).await;
+    assert!(said.contains("belongs to another account"), "{said}");
+    start(trial()).await;
 }

@@ -108,7 +108,7 @@ fn when_leaving_sandbox(occasion: Occasion, facts: &Facts) -> Result<Verdict, Mi
         }
         // A trial may have no booking to look up, but its unsettled orders would book for real.
         Warn(_) if may_book && !facts.has_fallen_back()? && facts.contents()?.has_unparked_keys => {
-            Refuse(Mismatch::UnsettledKeys(EarlierUse::Sandbox))
+            Refuse(Mismatch::KeysOfSandbox)
         }
         verdict => verdict,
     })

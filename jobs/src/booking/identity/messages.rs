@@ -33,6 +33,11 @@ pub enum Mismatch {
     #[error("{FALLEN_BACK}, and its unsettled keys could book a second time. To return, {PARK}")]
     KeysAfterFallback,
     #[error(
+        "this database was last used with the sandbox, and its unsettled keys could now book for \
+         real. If any of its orders is real, {PARK}"
+    )]
+    KeysOfSandbox,
+    #[error(
         "{FALLEN_BACK}, so no lookup finds its latest bookings. Only if BOOKING_URL and \
          BOOKING_MAPPING are those from before, {FORCE}; otherwise DELETE may miss its booking"
     )]
@@ -139,6 +144,7 @@ impl Mismatch {
         matches!(
             self,
             Self::UnsettledKeys(EarlierUse::Sandbox)
+                | Self::KeysOfSandbox
                 | Self::MappingAfterSandbox
                 | Self::BookingsOfSandbox
         )

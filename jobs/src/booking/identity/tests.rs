@@ -254,6 +254,6 @@ fn a_separate_sandbox_is_kept_apart_from_real_bookings() {
         let samples = [Latest, LatestUntilOutage, LatestSinceMove].into_iter();
         let trial =
             samples.fold(beside_a("a", "b").with(interrupted), |it, one| it.and(one, Empty));
-        expect(occasion, [(trial, Refuse(UnsettledKeys(EarlierUse::Sandbox)))]);
+        expect(occasion, [(trial, Refuse(KeysOfSandbox))]);
     }
 }
