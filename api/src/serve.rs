@@ -9,7 +9,6 @@ use entity::lifecycle::Keys;
 use entity::tables::api_token::{self, Role};
 use entity::tables::booking_system;
 use futures_util::FutureExt as _;
-use futures_util::FutureExt as _;
 use jobs::config::{self as shared, AcceptedArgs, Protocol};
 use jobs::operator::cli::tokens::stranded_local_warning;
 use jobs::process::drain;
