@@ -148,6 +148,8 @@ impl Operator<'_> {
             ("START", &start),
             ("END", &end),
         ];
+        self.terminal.run("keys adopt", &values).await;
+        let values = [&values[..], &[("--dry-run", " ")]].concat();
         self.terminal.run("keys adopt", &values).await.split_whitespace().next().map(str::to_owned)
     }
 
