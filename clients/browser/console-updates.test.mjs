@@ -84,6 +84,66 @@ test("a late preview or decision leaves the next key open", async (t) => {
     assert.equal(await page.textContent("#name"), b);
 });
 
+for (const order of [[0, 1], [1, 0]]) {
+    test(`only the latest decision asks and is sent, if the previews return as ${order}`, async (t) => {
+        const { page, get, a } = await twoUnknownKeys(t);
+        const previews = [];
+        const decisions = [];
+        await page.route(/\/operator\/(settle|keys\/.*\/resolve)$/, (route) => {
+            const body = route.request().postDataJSON();
+            if (body.dry_run) return void previews.push(route);
+            decisions.push(body.booking_id ?? body);
+            return route.continue();
+        });
+        await page.check("#all");
+        await page.fill("#many [name=reason]", "checked");
+        await page.click("#many-no");
+        await openKey(page, a);
+        await page.fill("#settle [name=reason]", "checked");
+        await page.fill("#settle [name=booking]", "BK-9");
+        await page.click("#settle [value=not-booked]");
+        await page.click("#settle-yes");
+        await eventually(() => previews.length === 3);
+
+        // The server allows "not booked" only after the in-flight window.
+        const released = { reference: a, state: "released" };
+        const replies = [
+            () => Promise.all([previews[0].fulfill({ json: [released] }), previews[1].fulfill({ json: released })]),
+            () => previews[2].continue(),
+        ];
+        for (const index of order) {
+            await replies[index]();
+            await page.waitForTimeout(300);
+        }
+        await page.locator("#confirm").waitFor();
+        assert.match(await page.textContent("#question"), /BK-9/);
+        await page.click("#yes");
+        await page.locator("#message.good").waitFor();
+        assert.deepEqual(decisions, ["BK-9"]);
+        assert.equal((await get(`/operator/keys/${a}`)).key.state, "completed");
+    });
+}
+
+test("a late error names its key, and a preview does not ask while the next key loads", async (t) => {
+    const { page, a, b } = await twoUnknownKeys(t);
+    const answer = async () => {
+        await openKey(page, a);
+        await page.fill("#settle [name=reason]", "checked");
+        await page.fill("#settle [name=booking]", "BK-9");
+        await page.click("#settle-yes");
+    };
+    const failPreview = await hold(page, `${a}/resolve`, answer);
+    await openKey(page, b);
+    await failPreview("abort");
+    await page.locator("#message", { hasText: `${a}: ` }).waitFor();
+
+    const endPreview = await hold(page, `${a}/resolve`, answer);
+    const endLoading = await hold(page, b, () => rowOf(page, b).getByRole("button").click());
+    await endPreview("continue");
+    await endLoading("continue");
+    assert.equal(await page.isVisible("#confirm"), false);
+});
+
 test("a failed poll of one key does not blank the next", async (t) => {
     const { page, a, b } = await twoUnknownKeys(t);
     await openKey(page, a);

@@ -170,7 +170,7 @@ async function sendAgain(which, body) {
 
 async function sendSince({ webhook, since }) {
   const at = new Date(since.value);
-  if (!(await confirmed(fill("askSince", { webhook: webhook.value, since: time(at) })))) return;
+  if (!(await confirmed(beginDecision(), fill("askSince", { webhook: webhook.value, since: time(at) })))) return;
   await sendAgain("send-again", { webhook: webhook.valueAsNumber, since_s: Math.max(0, Math.ceil((Date.now() - at) / 1000)) });
 }
 
@@ -219,7 +219,18 @@ async function readOpenKey() {
   }
 }
 
-function confirmed(question, evidence = []) {
+/** Counts the decisions that the operator has begun. */
+let decisionsBegun = 0;
+
+/** Returns a test of whether this decision is still the latest. The operator may correct it while its preview is on the way. */
+function beginDecision() {
+  const decision = ++decisionsBegun;
+  return () => decision === decisionsBegun;
+}
+
+/** Only the latest decision asks. Two would share the dialog, and one click would confirm both. */
+async function confirmed(isLatest, question, evidence = []) {
+  if (!isLatest()) return false;
   $("evidence").replaceChildren(...evidence);
   $("question").textContent = question;
   return agreed("confirm");
@@ -229,6 +240,9 @@ async function settle(action) {
   const form = $("settle").elements;
   const detail = shownDetail;
   const { key } = detail;
+  const isLatest = beginDecision();
+  const isStillOpen = watchOpenKey(key.reference);
+  const aboutKey = (text) => (isOpen(key.reference) ? text : `${key.reference}: ${text}`);
   try {
     if (action === "ask") {
       const found = await ask(`keys/${key.reference}/booking`);
@@ -246,21 +260,20 @@ async function settle(action) {
     // The preview changes nothing. The attempt makes sure that the key is still as it was seen.
     await ask(path, { ...body, dry_run: true });
     // The question would seem to be about the key that is open now.
-    if (!isOpen(key.reference)) return;
+    if (!isStillOpen()) return;
     const answer = action === "booked" ? "yes" : "no";
-    const isAgreed = action === "look-again" ? confirmed(t("askLook")) : confirmed(wording(key.operation, `${answer}Confirm`, { id: body.booking_id }), repeatQuestion(detail, answer));
+    const isAgreed = action === "look-again" ? confirmed(isLatest, t("askLook")) : confirmed(isLatest, wording(key.operation, `${answer}Confirm`, { id: body.booking_id }), repeatQuestion(detail, answer));
     if (!(await isAgreed)) return;
-    const isStillOpen = watchOpenKey(key.reference);
     const done = await ask(path, body);
     if (isStillOpen()) {
       form.booking.value = "";
       await show(key.reference);
     }
     const result = action === "look-again" ? t("willLook") : fill("isNow", { state: t(done.state), advice: wording(key.operation, `${answer}Done`) });
-    say(isOpen(key.reference) ? result : `${key.reference}: ${result}`, true);
+    say(aboutKey(result), true);
     refresh();
   } catch (error) {
-    say(error.message);
+    say(aboutKey(error.message));
   }
 }
 
@@ -276,7 +289,7 @@ function summarize(decisions, results, stage) {
 }
 
 /** Shows what would happen, asks once, and does it. Each key is guarded by its attempt: one that has changed meanwhile stays as it is. */
-async function settleMany(decisions, reason, question, evidence) {
+async function settleMany(isLatest, decisions, reason, question, evidence) {
   const send = async (dry_run) => {
     const results = [];
     for (let from = 0; from < decisions.length; from += 500) {
@@ -291,7 +304,7 @@ async function settleMany(decisions, reason, question, evidence) {
     ...stays(would.filter((one) => one.left).map(({ cause, left }) => ({ cause, sentence: left }))),
   ];
   if (!would.some((one) => one.state)) return say([t("nothingToDo"), ...lines].join(" "));
-  if (!(await confirmed([question, ...lines].filter(Boolean).join("\n"), evidence))) return undefined;
+  if (!(await confirmed(isLatest, [question, ...lines].filter(Boolean).join("\n"), evidence))) return undefined;
   const done = await send(false);
   keepSelected([]);
   $("list-preview").replaceChildren();
@@ -303,12 +316,13 @@ async function settleMany(decisions, reason, question, evidence) {
 async function settleSelected(action, reason) {
   const decisions = [...selected.values()].map(({ reference, attempt, operation }) => ({ reference, attempt, operation, [action === "look-again" ? "look_again" : "not_booked"]: true }));
   const questions = selectedOperations().map((operation) => `${t(operation)}: ${wording(operation, "noConfirm")}`);
-  await settleMany(decisions, reason, action === "look-again" ? fill("askMany", { n: decisions.length }) : questions.join("\n"));
+  await settleMany(beginDecision(), decisions, reason, action === "look-again" ? fill("askMany", { n: decisions.length }) : questions.join("\n"));
 }
 
 /** Asks what the booking system's own list says about every unknown key that matches the filter. */
 async function settleByList(form) {
   const { list, complete, reason } = form;
+  const isLatest = beginDecision();
   const format = Object.fromEntries(["reference_column", "booking_id_column", "status_column", "confirmed_status", "encoding"].map((name) => [name, form[name].value.trim()]));
   say("");
   $("list-preview").replaceChildren();
@@ -326,7 +340,7 @@ async function settleByList(form) {
   $("list-preview").replaceChildren(...listPreview(reading, proposals));
   if (clear.length === 0) return say(t("nothingToDo"));
   const decisions = clear.map(({ key, booking_id, not_booked }) => ({ reference: key.reference, attempt: key.attempt, operation: key.operation, ...(booking_id ? { booking_id } : { not_booked }) }));
-  return settleMany(decisions, reason.value, unclear.join("\n"), listPreview(reading, proposals));
+  return settleMany(isLatest, decisions, reason.value, unclear.join("\n"), listPreview(reading, proposals));
 }
 
 let complaint = ""; // of the last refresh
