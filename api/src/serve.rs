@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use entity::database::Database;
 use entity::lifecycle::Keys;
-use entity::tables::api_token::{self, Role};
+use entity::tables::api_token;
 use entity::tables::booking_system;
 use futures_util::FutureExt as _;
 use jobs::config::{self as shared, AcceptedArgs, Protocol};
@@ -225,20 +225,14 @@ async fn record_settings(
 
 /// Stores the tokens of `API_TOKENS`.
 async fn store_tokens(db: &Database, settings: &Settings) -> Result<(), StartError> {
-    let tokens = Vec::from_iter(settings.http.api_tokens.iter().flat_map(|list| &list.0));
+    let Some(tokens) = settings.http.api_tokens.as_ref().map(|list| &list.0) else { return Ok(()) };
     let accounts = Vec::from_iter(tokens.iter().map(|(account, _)| account.as_str()));
     if let Some(warning) = stranded_local_warning(db, &accounts).await? {
         tracing::warn!("API_TOKENS has the first token, so every request needs one. {warning}");
     }
-    for (account, token) in tokens {
-        if !api_token::add(db, token, account, Role::Client).await? {
-            return Err(format!(
-                "API_TOKENS: the token given to {account} belongs to another account already"
-            )
-            .into());
-        }
-    }
-    Ok(())
+    let Some(account) = api_token::add_clients(db, tokens).await? else { return Ok(()) };
+    Err(format!("API_TOKENS: the token given to {account} belongs to another account already")
+        .into())
 }
 
 /// Without a token, only this machine may call. A `PUBLIC_URL` elsewhere says that others call,

@@ -1,6 +1,8 @@
 //! The table `api_token`. An account may have several tokens at the same time; only the SHA-256 of
 //! each is stored.
 
+use std::collections::HashMap;
+
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::{OnConflict, Query};
 use sea_orm::{QueryOrder as _, QuerySelect as _, QueryTrait as _};
@@ -103,6 +105,31 @@ pub async fn add(
     }
     let ours = Entity::find_by_id(digest(token)).filter(Column::Account.eq(account)).into_query();
     Ok(!db.select("find token", &ours).await?.is_empty())
+}
+
+/// Adds client tokens, given as pairs of account and token. If one belongs to another account, it
+/// adds none, and returns the account that asked for it. Only a process that takes a token in the
+/// same moment can leave the earlier ones added.
+///
+/// # Errors
+/// [`StoreError`]
+pub async fn add_clients<'a>(
+    db: &Database,
+    tokens: &'a [(String, String)],
+) -> Result<Option<&'a str>, StoreError> {
+    let stored = all(db).await?.into_iter();
+    let mut owners: HashMap<_, _> = stored.map(|it| (it.token_sha256, it.account)).collect();
+    for (account, token) in tokens {
+        if owners.entry(digest(token)).or_insert_with(|| account.clone()) != account {
+            return Ok(Some(account));
+        }
+    }
+    for (account, token) in tokens {
+        if !add(db, token, account, Role::Client).await? {
+            return Ok(Some(account));
+        }
+    }
+    Ok(None)
 }
 
 /// Revokes the token whose SHA-256 begins with `fingerprint` (8 or more hexadecimal digits).

@@ -9,6 +9,7 @@ tests!(both [
     a_real_database_refuses_the_sandbox,
     a_trial_keeps_working_but_does_not_go_live,
     a_real_database_returns_after_five_fake_bookings,
+    a_refused_list_stores_none_of_its_tokens,
 ] sqlite [the_recorded_origin_alone_makes_a_database_real, a_refused_token_records_no_origin]);
 
 struct Compose {
@@ -139,4 +140,16 @@ async fn a_refused_token_records_no_origin(case: &Case) {
     let said = refusal(compose.live(case, "api").set("API_TOKENS", "shop:only-for-a-trial")).await;
     assert!(said.contains("belongs to another account"), "{said}");
     start(trial()).await;
+}
+
+/// The trial would answer a live caller's token with a booking of the sandbox.
+async fn a_refused_list_stores_none_of_its_tokens(case: &Case) {
+    let compose = Compose::start(case).await;
+    start(compose.on_sandbox(case, "api").set("API_TOKENS", "demo:only-for-a-trial")).await;
+    for taken in ["only-for-a-trial", "for-a-live-caller"] {
+        let list = format!("web:for-a-live-caller,shop:{taken}");
+        let said = refusal(compose.live(case, "api").set("API_TOKENS", &list)).await;
+        assert!(said.contains("shop belongs to another account"), "{said}");
+        assert_eq!(case.database.number("SELECT count(*) AS n FROM api_token").await, 1);
+    }
 }
