@@ -64,7 +64,10 @@ impl Operator<'_> {
                 self.handle_missing(booking, parked_for, records, &mut notices).await;
             }
         }
-        self.terminal.try_run("keys settle", &[("EXPORTED", &exported_at)]).await;
+        let preview = "keys settle --bookings bookings.csv --complete --listed-at EXPORTED";
+        for command in [preview, &format!("{preview} --apply")] {
+            self.terminal.try_run(command, &[("EXPORTED", &exported_at)]).await;
+        }
         let unknown = self.terminal.run("keys list", &[]).await;
         for line in unknown.lines().skip(1).filter(|line| word(line, 4) != "cancelReservation") {
             self.settle(word(line, 0), &export).await;
@@ -190,8 +193,8 @@ impl Operator<'_> {
             None if shown.is_empty() && record.is_from_before_backup => {
                 let guest = cell(&record.request["reserved_by"]);
                 found = self.terminal.run("reservations list", &[("GUEST", &guest)]).await;
-                let rows =
-                    found.lines().filter(|row| row.split("  ").any(|cell| cell.trim() == guest));
+                let has = |row: &str, text: &str| row.split("  ").any(|cell| cell.trim() == text);
+                let rows = found.lines().filter(|row| has(row, &guest) && has(row, record.account));
                 rows.flat_map(str::split_whitespace)
                     .find(|word| uuid::Uuid::try_parse(word).is_ok())
             }
