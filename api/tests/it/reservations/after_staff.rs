@@ -125,7 +125,10 @@ async fn no_change_guesses_a_start_that_is_not_read(case: &Case) {
     let booked = BookedReservation::with(case, &edits, json!({})).await;
     for (from, until, why) in [(7, 8, "an end before"), (14, 15, "another `ends_at`")] {
         booked.staff_set(json!({"from": at(from), "until": at(until)})).await;
-        expect_detail(&booked.patch(json!({"note": "hi"})).await, 422, why);
+        let reply = booked.patch(json!({"note": "hi"})).await;
+        expect_detail(&reply, 422, why);
+        // An earlier attempt of the same key may have sent the change.
+        assert!(!reply.text().contains("Nothing was sent"), "{reply:?}");
         assert_eq!(booked.row(&["from", "until"]).await, json!([at(from), at(until)]));
     }
     booked.staff_set(json!({"from": at(10), "until": at(11)})).await;
