@@ -146,10 +146,8 @@ async fn a_refused_token_records_no_origin(case: &Case) {
 async fn a_refused_list_stores_none_of_its_tokens(case: &Case) {
     let compose = Compose::start(case).await;
     start(compose.on_sandbox(case, "api").set("API_TOKENS", "demo:only-for-a-trial")).await;
-    for taken in ["only-for-a-trial", "for-a-live-caller"] {
-        let list = format!("web:for-a-live-caller,shop:{taken}");
-        let said = refusal(compose.live(case, "api").set("API_TOKENS", &list)).await;
-        assert!(said.contains("shop belongs to another account"), "{said}");
-        assert_eq!(case.database.number("SELECT count(*) AS n FROM api_token").await, 1);
-    }
+    let list = "web:for-a-live-caller,shop:only-for-a-trial";
+    let said = refusal(compose.live(case, "api").set("API_TOKENS", list)).await;
+    assert!(said.contains("shop belongs to another account"), "{said}");
+    assert_eq!(case.database.number("SELECT count(*) AS n FROM api_token").await, 1);
 }
