@@ -124,7 +124,20 @@ for (const order of [[0, 1], [1, 0]]) {
     });
 }
 
-test("a late error names its key, and a preview does not ask while the next key loads", async (t) => {
+test("the refusal of a corrected decision does not replace the result", async (t) => {
+    const { page, a } = await twoUnknownKeys(t);
+    await openKey(page, a);
+    await page.fill("#settle [name=reason]", "checked");
+    await page.fill("#settle [name=booking]", "BK-9");
+    const endFirst = await hold(page, `${a}/resolve`, () => page.click("#settle [value=not-booked]"));
+    await page.click("#settle-yes");
+    await page.click("#yes");
+    const result = await page.textContent("#message.good");
+    await endFirst("continue");
+    assert.equal(await page.textContent("#message"), result);
+});
+
+test("a late error names its key, and the next key closes the question about it", async (t) => {
     const { page, a, b } = await twoUnknownKeys(t);
     const answer = async () => {
         await openKey(page, a);

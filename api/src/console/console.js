@@ -184,8 +184,11 @@ async function show(name) {
   try {
     const detail = await ask(`keys/${encodeURIComponent(name)}`);
     if (choice !== choices) return;
-    // It would belong to the key that was shown before.
-    if (!isOpen(detail.reference)) $("settle").elements.booking.value = "";
+    // Both would belong to the key that was shown before.
+    if (!isOpen(detail.reference)) {
+      $("settle").elements.booking.value = "";
+      $("confirm").close();
+    }
     shownDetail = detail;
     drawKey(detail);
     // A link to this key, for a colleague.
@@ -241,7 +244,6 @@ async function settle(action) {
   const detail = shownDetail;
   const { key } = detail;
   const isLatest = beginDecision();
-  const isStillOpen = watchOpenKey(key.reference);
   const aboutKey = (text) => (isOpen(key.reference) ? text : `${key.reference}: ${text}`);
   try {
     if (action === "ask") {
@@ -258,12 +260,13 @@ async function settle(action) {
     if (action === "booked") body.booking_id = form.booking.value.trim();
     if (action === "not-booked") body.not_booked = true;
     // The preview changes nothing. The attempt makes sure that the key is still as it was seen.
-    await ask(path, { ...body, dry_run: true });
+    await ask(path, { ...body, dry_run: true }).catch((error) => { if (isLatest()) throw error; });
     // The question would seem to be about the key that is open now.
-    if (!isStillOpen()) return;
+    if (!isOpen(key.reference)) return;
     const answer = action === "booked" ? "yes" : "no";
     const isAgreed = action === "look-again" ? confirmed(isLatest, t("askLook")) : confirmed(isLatest, wording(key.operation, `${answer}Confirm`, { id: body.booking_id }), repeatQuestion(detail, answer));
     if (!(await isAgreed)) return;
+    const isStillOpen = watchOpenKey(key.reference);
     const done = await ask(path, body);
     if (isStillOpen()) {
       form.booking.value = "";
@@ -299,6 +302,7 @@ async function settleMany(isLatest, decisions, reason, question, evidence) {
     return results;
   };
   const would = await send(true);
+  if (!isLatest()) return undefined;
   const lines = [
     ...summarize(decisions, would, "Count"),
     ...stays(would.filter((one) => one.left).map(({ cause, left }) => ({ cause, sentence: left }))),
