@@ -34,6 +34,13 @@ async function openKey(page, reference) {
     await page.locator("#name:focus", { hasText: reference }).waitFor();
 }
 
+async function answerBooked(page, reference) {
+    await openKey(page, reference);
+    await page.fill("#settle [name=reason]", "checked");
+    await page.fill("#settle [name=booking]", "BK-9");
+    await page.click("#settle-yes");
+}
+
 /** Holds the next request for a key. The result ends it with "continue" or "abort", and lets the page react. */
 async function hold(page, path, cause) {
     let held;
@@ -64,12 +71,7 @@ test("a late reply neither replaces a key that was opened later nor undoes Close
 
 test("a late preview or decision leaves the next key open", async (t) => {
     const { page, a, b } = await twoUnknownKeys(t);
-    const answer = async () => {
-        await openKey(page, a);
-        await page.fill("#settle [name=reason]", "checked");
-        await page.fill("#settle [name=booking]", "BK-9");
-        await page.click("#settle-yes");
-    };
+    const answer = () => answerBooked(page, a);
     const endPreview = await hold(page, `${a}/resolve`, answer);
     await openKey(page, b);
     await endPreview("continue");
@@ -139,12 +141,7 @@ test("the refusal of a corrected decision does not replace the result", async (t
 
 test("a late error names its key, and the next key closes the question about it", async (t) => {
     const { page, a, b } = await twoUnknownKeys(t);
-    const answer = async () => {
-        await openKey(page, a);
-        await page.fill("#settle [name=reason]", "checked");
-        await page.fill("#settle [name=booking]", "BK-9");
-        await page.click("#settle-yes");
-    };
+    const answer = () => answerBooked(page, a);
     const failPreview = await hold(page, `${a}/resolve`, answer);
     await openKey(page, b);
     await failPreview("abort");
