@@ -15,6 +15,8 @@ pub mod key;
 pub mod lifecycle;
 #[doc(hidden)]
 pub mod search;
+#[doc(hidden)]
+pub mod spelling;
 pub mod tables;
 pub mod timestamp;
 

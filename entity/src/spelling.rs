@@ -1,0 +1,146 @@
+//! Reads ids and times as ordinary programs spell them. All spellings of one value must give the
+//! same result, because it enters fingerprints and digests.
+
+use uuid::fmt::Hyphenated;
+
+use crate::timestamp::{NotATimestamp, Timestamp};
+
+/// Returns a UUID in lower case, as we store ids, and any other text unchanged. Swift and SQL
+/// Server write UUIDs in capitals.
+#[must_use]
+pub fn reservation_id(text: &str) -> String {
+    text.parse::<Hyphenated>().map_or_else(|_| text.to_owned(), |id| id.to_string())
+}
+
+/// Reads RFC 3339, and these departures from it:
+///
+/// - no seconds, as Java writes a full minute;
+/// - a space for the `T`, and one before the offset;
+/// - the offsets `+0900` and `UTC`;
+/// - a zone after the offset, such as `[Asia/Tokyo]`. It is ignored, because a retry must have the
+///   same fingerprint after the rules of that zone have changed.
+///
+/// It refuses `+05`, because Java's pattern `X` can cut `+05:30` to that.
+pub fn time(text: &str) -> Result<Timestamp, NotATimestamp> {
+    Timestamp::parse(&to_rfc_3339(text).ok_or(NotATimestamp)?)
+}
+
+/// Like [`time`], but also reads an offset in whole hours, as psql prints it.
+pub fn operator_time(text: &str) -> Result<Timestamp, NotATimestamp> {
+    match text.as_bytes() {
+        [.., b'+' | b'-', b'0'..=b'9', b'0'..=b'9'] => time(&format!("{text}:00")),
+        _ => time(text),
+    }
+}
+
+/// Only rearranges the text. [`Timestamp::parse`] checks its digits and their ranges.
+fn to_rfc_3339(text: &str) -> Option<String> {
+    let (date, rest) = without_zone(text).split_once(['T', 't', ' '])?;
+    let clock_length = rest.find(|character| !matches!(character, '0'..='9' | ':' | '.'))?;
+    let (clock, offset) = rest.split_at(clock_length);
+    let seconds = if clock.len() == "10:00".len() { ":00" } else { "" };
+    let offset = offset.strip_prefix(' ').unwrap_or(offset);
+    let offset = match offset.split_at_checked("+09".len()) {
+        Some(("UTC", "")) => "Z".to_owned(),
+        Some((hours, minutes)) if minutes.len() == 2 => format!("{hours}:{minutes}"),
+        _ => offset.to_owned(),
+    };
+    Some(format!("{date}T{clock}{seconds}{offset}"))
+}
+
+/// Removes a time zone in brackets (RFC 9557). One that `!` marks as critical must not be ignored,
+/// so it stays, and the time is refused.
+fn without_zone(text: &str) -> &str {
+    let is_in_zone = |byte: u8| byte.is_ascii_alphanumeric() || b"/_+-:.".contains(&byte);
+    match text.strip_suffix(']').and_then(|text| text.split_once('[')) {
+        Some((time, zone)) if !zone.is_empty() && zone.bytes().all(is_in_zone) => time,
+        _ => text,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    #[test]
+    fn only_a_uuid_loses_its_capitals() {
+        let id = "01a23500-6027-72cd-a98e-07770609ce4f";
+        assert_eq!(reservation_id(&id.to_uppercase()), id);
+        for other in ["Order-17", "01A23500602772CDA98E07770609CE4F", ""] {
+            assert_eq!(reservation_id(other), other);
+        }
+    }
+
+    #[test]
+    fn each_spelling_is_the_same_time() {
+        for text in [
+            "2031-05-01T10:00+09:00",
+            "2031-05-01T01:00Z",
+            "2031-05-01 10:00:00+09:00",
+            "2031-05-01T06:30:00.000+0530",
+            "2031-05-01 10:00:00 +0900",
+            "2031-04-30 20:00:00.0000000 -05:00",
+            "2031-05-01 01:00:00 UTC",
+            "2031-05-01T10:00+09:00[Asia/Tokyo]",
+            "2031-05-01T10:00+09:00[America/Port-au-Prince]",
+            "2031-05-01T01:00Z[UTC]",
+        ] {
+            assert_eq!(time(text).unwrap().to_string(), "2031-05-01T01:00:00Z", "{text}");
+            assert_eq!(operator_time(text), time(text));
+        }
+        assert_eq!(time("9999-12-31 23:59 UTC").unwrap().to_string(), "9999-12-31T23:59:00Z");
+    }
+
+    #[test]
+    fn a_time_that_would_be_a_guess_is_refused() {
+        for text in [
+            "",
+            "2031-05-01",
+            "2031-05-01 10:00",
+            "2031-05-01T10:00:00",
+            "2031-05-01T10:00:00[Asia/Tokyo]",
+            "2031-05-01T10:00:00+09:00[!Europe/Berlin]",
+            "2031-05-01T10:00:00+09:00[]",
+            "2031-05-01T10:00:00+25:00",
+            "2031-05-01T10:00:00+530",
+            "2031-05-01T10:00:00 0900",
+            "2031-05-01 10:00:00 IST",
+            "2031-05-01 10:00:00 UTC+9",
+            "2031-05-01T10Z",
+            "2031-05-01T10:00.5Z",
+            "31-5-1 10:00:00Z",
+            "9999-12-31 23:59-0100",
+        ] {
+            assert_eq!([time(text), operator_time(text)], [Err(NotATimestamp); 2], "{text}");
+        }
+    }
+
+    #[test]
+    fn only_an_operator_may_omit_the_minutes_of_an_offset() {
+        let text = "2031-05-01 10:00:00+09";
+        assert_eq!(time(text), Err(NotATimestamp));
+        assert_eq!(operator_time(text).unwrap().to_string(), "2031-05-01T01:00:00Z");
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..Default::default() })]
+
+        #[test]
+        fn rfc_3339_keeps_its_value(
+            date in "[0-9]{4}-[01][0-9]-[0-3][0-9][Tt]",
+            clock in r"[0-2][0-9]:[0-5][0-9]:([0-5][0-9]|60)(\.[0-9]{1,12})?",
+            offset in "[Zz]|[-+−][0-2][0-9]:[0-5][0-9]",
+        ) {
+            let text = format!("{date}{clock}{offset}");
+            prop_assert_eq!(time(&text), Timestamp::parse(&text));
+        }
+
+        #[test]
+        fn no_other_ending_counts_as_an_offset(ending in r"[0-9:. \[\]é時A-T]{0,9}") {
+            prop_assert_eq!(operator_time(&format!("2031-05-01 10:00{ending}")), Err(NotATimestamp));
+        }
+    }
+}
