@@ -99,8 +99,8 @@ def image():
 
 
 def docker_run():
-    """Follows the section on Docker in install.md."""
-    section = (ROOT / "docs/operate/install.md").read_text().split("\n## Docker\n")[1].split("\n## ")[0]
+    """Follows the section on Docker in containers.md."""
+    section = (ROOT / "docs/operate/containers.md").read_text().split("\n## Docker\n")[1].split("\n## ")[0]
     commands, request = re.findall(r"```sh\n(.*?)```", section, re.S)
     dockerfile, tag = re.search(r"docker build -f (\S+) -t (\S+) \.", commands).groups()
     options = re.search(rf"docker run (.*) {tag}$", commands)[1]
@@ -201,8 +201,8 @@ def expect_refusal(name: str, services: dict[str, dict], words: str) -> None:
 
 
 def compose_goes_live() -> None:
-    """Follows the sections on Compose in install.md and backups.md, beginning with the database of a trial."""
-    settings = dict(line.split("=") for line in shlex.split(block("install.md", "COMPOSE_PROJECT_NAME")))
+    """Follows the sections on Compose in containers.md and backups.md, beginning with the database of a trial."""
+    settings = dict(line.split("=") for line in shlex.split(block("containers.md", "COMPOSE_PROJECT_NAME")))
     live = compose_services({**settings, "POSTGRES_PASSWORD": PASSWORD, "TOKEN": TOKEN, "BOOKING_URL": f"http://{ADDRESS}:8002"})
     run("real", ["api", "sandbox"], {"SANDBOX_LISTEN": f"{ADDRESS}:8002", "DATABASE_URL": "sqlite://real.db"})
     wait("the real system listens", lambda: processes.get(8002, "/bookings")[0])
@@ -225,18 +225,18 @@ def compose_goes_live() -> None:
         f"{prefix} database": in_container({"PGHOST": host, "PGPORT": port, "PGPASSWORD": PASSWORD}),
     }
     shell(block("backups.md", "live exec -T database pg_dump"), containers)
-    assert shell(block("install.md", "live()"), containers).startswith("rsv_")
+    assert shell(block("containers.md", "live()"), containers).startswith("rsv_")
     shell(block("backups.md", "live stop").replace("monday", "mistyped").strip() + " || true", containers)
     assert psql("reservation", "SELECT count(*) FROM api_token") == "2", "a failed restore changes nothing"
     shell(block("backups.md", "live stop"), containers)
     assert [psql(name, "SELECT count(*) FROM api_token") for name in ("replaced", "reservation")] == ["2", "1"]
-    assert "1 same" in shell(block("install.md", "refresh.lock"), containers)
+    assert "1 same" in shell(block("containers.md", "refresh.lock"), containers)
     shell(block("backups.md", "docker compose").splitlines()[-1] + "; pg_restore --list $dump", containers)
     end("real", 10)
 
 
 def on_a_platform() -> None:
-    (command,) = re.findall(r"the start command `(.+?)`", (ROOT / "docs/operate/install.md").read_text())
+    (command,) = re.findall(r"the start command `(.+?)`", (ROOT / "docs/operate/containers.md").read_text())
     settings = {"PORT": "8080", "API_TOKENS": f"shop:{TOKEN}", "DATABASE_URL": database("platform")}
     start("platform", *shlex.split(f"{in_container(settings)} {command}"))
     probe("platform", 8080, "/health/ready")
@@ -249,7 +249,7 @@ def main():
     compose_starts_in_order()
     create_role_with_password()
     compose_with_a_mapping()
-    print(f"The container of install.md, {kubernetes()} containers of Kubernetes and {compose({})} of Compose start, book and stop")
+    print(f"The container of containers.md, {kubernetes()} containers of Kubernetes and {compose({})} of Compose start, book and stop")
     compose_goes_live()
     on_a_platform()
     print("Compose keeps a trial and a real database apart, and the manual's commands for Compose and for a platform work")

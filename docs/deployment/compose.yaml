@@ -1,6 +1,6 @@
 # POSTGRES_PASSWORD='...' TOKEN='...' docker compose -f docs/deployment/compose.yaml up --build
 # It books in the sandbox. For a real booking system, keep BOOKING_URL and the settings without a value below in a file
-# outside the checkout, and pass it with --env-file: docs/operate/install.md#compose.
+# outside the checkout, and pass it with --env-file: docs/operate/containers.md#compose.
 # The containers see the folder MAPPINGS as /mappings:
 #   MAPPINGS=/srv/mappings BOOKING_PROTOCOL=rest BOOKING_MAPPING=/mappings/pretix.toml
 # No other variable reaches them. Add a line for each further setting, and for each secret of your mapping.

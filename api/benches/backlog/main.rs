@@ -3,7 +3,7 @@
 //! measures live requests without the backlog, so the ratio is comparable between machines.
 //! Further parts measure a burst after a quiet week, `bookings compare`, and the use of the disk.
 //!
-//! `make backlog` runs it. `docs/reference/benchmarks.md` explains the tables.
+//! `make backlog` runs it. `api/benches/README.md` explains the tables.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

@@ -12,7 +12,7 @@
 //! - An operator erases a person's data: an entry is read again after a minute, so the old response
 //!   is gone by then.
 //! - A backup is restored, or the SQLite file is replaced: then all processes must be restarted
-//!   anyway (`docs/operate/backups.md`).
+//!   anyway (`docs/operate/restore.md`).
 
 use std::time::{Duration, SystemTime};
 

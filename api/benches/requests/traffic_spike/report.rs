@@ -1,4 +1,4 @@
-//! Prints the figures of a traffic spike. `docs/reference/benchmarks.md` explains the columns.
+//! Prints the figures of a traffic spike. `api/benches/README.md` explains the columns.
 
 use std::time::Duration;
 

@@ -16,7 +16,7 @@ tests!(both [
     a_job_runs_by_the_name_that_it_prints,
     a_mistyped_command_gets_advice_in_one_line,
     the_help_of_the_server_begins_with_the_main_settings,
-    the_manual_has_an_example_of_every_command,
+    the_manual_links_every_command_to_a_guide,
     the_help_of_a_command_shows_only_its_settings,
     a_command_in_another_folder_creates_no_database,
     the_first_token_may_create_the_database,
@@ -281,20 +281,22 @@ async fn wide_and_combining_characters_keep_a_table_aligned(case: &Case) {
     }
 }
 
-async fn the_manual_has_an_example_of_every_command(case: &Case) {
+async fn the_manual_links_every_command_to_a_guide(case: &Case) {
     let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/commands.md");
     let page = std::fs::read_to_string(page).unwrap();
-    let (mut commands, mut examples) = (vec![String::new()], 0);
+    let (mut commands, mut linked) = (vec![String::new()], 0);
     while let Some(command) = commands.pop() {
         let help = ctl(case, &format!("{command} --help")).run().await.stdout;
         let Some((_, list)) = help.split_once("\nCommands:\n") else {
-            assert!(page.contains(&format!("| `reservation-ctl{command}")), "{command}");
-            examples += 1;
+            let name = format!("`{}`", command.trim());
+            let mut rows = page.lines().filter(|line| line.contains(" | ["));
+            assert!(rows.any(|row| row.contains(&name)), "{command}");
+            linked += 1;
             continue;
         };
         let names = list.lines().map_while(|line| line.strip_prefix("  ")?.split(' ').next());
         let names = names.filter(|name| !["", "help"].contains(name));
         commands.extend(names.map(|name| format!("{command} {name}")));
     }
-    assert!(examples > 30, "{examples}");
+    assert!(linked > 30, "{linked}");
 }

@@ -1,4 +1,4 @@
-//! A backup in the middle of an outage, and its restore by the steps of `docs/operate/backups.md`.
+//! A backup in the middle of an outage, and its restore by the steps of `docs/operate/restore.md`.
 //! `CHAOS_SEED` chooses what the callers do.
 
 use std::fmt::Write as _;

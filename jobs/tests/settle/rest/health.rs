@@ -53,7 +53,7 @@ async fn no_write_follows_if_the_lease_has_ended_meanwhile() {
 
 #[tokio::test]
 async fn the_rule_of_the_manual_knows_a_lost_route_of_traefik() {
-    let manual = include_str!("../../../../docs/reference/mapping.md");
+    let manual = include_str!("../../../../docs/reference/mapping-missing-features.md");
     let rule = manual.lines().find(|line| line.starts_with("{ status = 404, when")).unwrap();
     let rules = format!("{rule}\n{{ status = 201,");
     let mut mapped = MappedSystem::with(&[HEALTH, ("{ status = 201,", &rules)]).await;

@@ -388,7 +388,7 @@ async fn a_list_without_pages_and_a_search_by_reference_are_not_probed(case: &Ca
 /// The rules are those of the manual. The system ignores the end of the period, and sorts by start.
 async fn a_sorted_list_is_complete_once_it_has_passed_the_period(case: &Case) {
     let system = PagedSystem::with_a_busy_day(Shape::Array).await;
-    let manual = include_str!("../../../../../docs/reference/mapping.md");
+    let manual = include_str!("../../../../../docs/reference/mapping-lists.md");
     let first = manual.lines().find(|line| line.contains("| last).from")).unwrap();
     let rules = format!("rules = [{first}\n{{ status = 200, is = \"list\"");
     let edits = [

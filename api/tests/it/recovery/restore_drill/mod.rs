@@ -1,4 +1,4 @@
-//! A hard day with a backup in its middle, and then "After a restore" of `docs/operate/backups.md`.
+//! A hard day with a backup in its middle, and then "After a restore" of `docs/operate/restore.md`.
 //! `CHAOS_SEED` chooses what the callers do.
 
 mod callers;

@@ -1,4 +1,4 @@
-//! Runs the commands of `docs/operate/backups.md` in a shell, as they are printed there.
+//! Runs the commands of `backups.md` and `restore.md` in a shell, as they are printed there.
 
 use super::callers::ACCOUNTS;
 use super::system::System;
@@ -12,7 +12,7 @@ const PAGE: &str = include_str!("../../../../../docs/operate/backups.md");
 
 /// Returns the steps of the page.
 pub fn steps() -> &'static str {
-    PAGE.split_once("## After a restore").unwrap().1
+    include_str!("../../../../../docs/operate/restore.md")
 }
 
 /// Finds the first command that begins with these words.
