@@ -25,7 +25,12 @@ impl FoundReservation {
     /// `not-found`, or as [`Service::storage`].
     pub async fn find(service: &Service, account: &str, id: &str) -> Result<Self, Problem> {
         if !is_id(id) {
-            return Err(not_found());
+            return Err(Problem::new(
+                Code::NotFound,
+                "The path has no reservation id, so this attempt did nothing, and your reservation \
+                 may still exist. Send its `id`: a UUID with its hyphens, and without braces or \
+                 quotes.",
+            ));
         }
         let keys = service.keys.clone();
         let account = account.to_owned();

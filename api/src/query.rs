@@ -2,7 +2,9 @@
 //! silently ignored.
 
 use chrono::DateTime;
+use entity::spelling;
 use entity::timestamp::{NotATimestamp, Timestamp};
+use percent_encoding::percent_decode_str;
 use poem::Request;
 
 use crate::problem::{FieldError, MAX_ERRORS, Problem};
@@ -21,6 +23,13 @@ impl QueryParameters {
         let pairs: Vec<(String, String)> =
             form_urlencoded::parse(query.as_bytes()).into_owned().collect();
         let mut errors = Vec::new();
+        // An order number in another encoding would match nothing, and the order would look unbooked.
+        if percent_decode_str(query).decode_utf8().is_err() {
+            errors.push(FieldError::new(
+                "",
+                "the query must be percent-encoded UTF-8, with %25 for `%`",
+            ));
+        }
         // Looking for repetitions of thousands of parameters would take long.
         for (i, (name, _)) in pairs.iter().enumerate().take(MAX_ERRORS + known.len()) {
             if !known.contains(&name.as_str()) {
@@ -52,17 +61,23 @@ pub fn invalid(name: &str, detail: &str) -> Problem {
     Problem::invalid(vec![FieldError::new("", format!("the query parameter `{name}` {detail}"))])
 }
 
-/// Reads RFC 3339, or what the SDKs of OpenAPI Generator put into a query:
-/// `2031-05-02T00:00:00.000000+0000` in Python, and `2031-05-02 00:00:00 UTC` or `+0900` in Ruby.
+/// Reads a time as in a body. A `+` that was not encoded arrives as a space.
 pub(crate) fn parse_timestamp(text: &str) -> Result<Timestamp, NotATimestamp> {
-    // A `+` that was not encoded arrives as a space.
+    let with_plus = |(time, offset)| spelling::time(&format!("{time}+{offset}")).ok();
+    spelling::time(text)
+        .ok()
+        .or_else(|| text.rsplit_once(' ').and_then(with_plus))
+        .or_else(|| parse_loose_timestamp(text))
+        .ok_or(NotATimestamp)
+}
+
+/// Reads what only a query may have, because released versions accept it there: a `+` for each
+/// space, and hours, minutes and seconds without their leading zeros.
+fn parse_loose_timestamp(text: &str) -> Option<Timestamp> {
     let text = text.replace(" UTC", " +0000").replace(' ', "+");
-    let of_sdk = |format| {
-        let at = DateTime::parse_from_str(&text, format).ok()?;
-        // chrono also takes "31-5-2", in the year 31.
-        text.starts_with(&at.format("%F").to_string()).then(|| at.timestamp_micros())
-    };
-    Timestamp::parse(&text).or_else(|error| {
-        Timestamp::from_micros(of_sdk("%FT%T%.f%z").or_else(|| of_sdk("%F+%T+%z")).ok_or(error)?)
-    })
+    let formats = ["%FT%T%.f%z", "%F+%T+%z"];
+    let at = formats.iter().find_map(|format| DateTime::parse_from_str(&text, format).ok())?;
+    // chrono also takes "31-5-2", in the year 31.
+    let has_whole_date = text.starts_with(&at.format("%F").to_string());
+    Timestamp::from_micros(at.timestamp_micros()).ok().filter(|_| has_whole_date)
 }

@@ -2,6 +2,7 @@
 //!
 //! All of this happens before the key is claimed, so an invalid body never uses up a key.
 
+mod derived;
 mod mismatch;
 mod pointer;
 mod receive;
@@ -16,6 +17,7 @@ use poem_openapi::{
 };
 use serde_json::Value;
 
+pub(crate) use self::derived::DerivedJson;
 pub(crate) use self::pointer::to_field;
 pub(crate) use self::receive::{declared_length, is_json};
 pub use self::{mismatch::mismatch, receive::BodyLimits, strict::parse_strict};

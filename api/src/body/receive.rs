@@ -111,12 +111,21 @@ pub(super) fn check_headers(headers: &HeaderMap) -> Result<(), Problem> {
 
 /// Whether this `Content-Type` is `application/json`, without a charset or with UTF-8.
 pub(crate) fn is_json(content_type: &str) -> bool {
+    // Many Java programs write `application/json; utf-8`, without the name of the parameter.
+    let content_type = match content_type.rsplit_once(';') {
+        Some((before, last)) if is_utf_8(last.trim()) => before,
+        _ => content_type,
+    };
     MediaType::parse(content_type.trim()).is_ok_and(|media_type| {
         media_type.essence() == MediaType::new(names::APPLICATION, names::JSON)
             && media_type
                 .get_param(names::CHARSET)
-                .is_none_or(|charset| charset.unquoted_str().eq_ignore_ascii_case("utf-8"))
+                .is_none_or(|charset| is_utf_8(&charset.unquoted_str()))
     })
+}
+
+fn is_utf_8(charset: &str) -> bool {
+    charset.eq_ignore_ascii_case("utf-8") || charset.eq_ignore_ascii_case("utf8")
 }
 
 #[cfg(test)]

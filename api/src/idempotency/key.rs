@@ -3,6 +3,7 @@
 
 use poem::http::HeaderMap;
 use sfv::{BareItem, Item, Parser};
+use uuid::fmt::Braced;
 
 use crate::problem::{Code, Problem};
 
@@ -11,6 +12,9 @@ pub const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
 /// Longest key, in decoded characters.
 const MAX_LENGTH: usize = 255;
+
+/// The syntax of headers, the marks of templates, and what Java writes for a letter that it lost.
+const NEEDS_QUOTES: &str = "\",;\\$%<>[]{}()`?";
 
 /// The forms in which a key is accepted (`KEY_SYNTAX`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,17 +68,22 @@ pub fn read(headers: &HeaderMap, syntax: KeySyntax) -> Result<IdempotencyKey, Pr
         return Err(malformed("The header Idempotency-Key was sent more than once."));
     }
     let text = line.as_bytes().trim_ascii();
-    let decoded = match (text.first(), syntax) {
-        (Some(b'"'), KeySyntax::Lenient | KeySyntax::Strict) => quoted(text),
-        (_, KeySyntax::Lenient) => parse_unquoted(text),
-        (_, KeySyntax::Strict) => None,
+    let is_quoted = text.starts_with(b"\"");
+    let decoded = match (is_quoted, syntax) {
+        (true, _) => quoted(text),
+        (false, KeySyntax::Lenient) => String::from_utf8(text.to_vec()).ok(),
+        (false, KeySyntax::Strict) => None,
     };
-    decoded.and_then(|key| from_path(&key).ok()).ok_or_else(|| {
+    let key = decoded.and_then(|key| from_path(&key).ok()).ok_or_else(|| {
         malformed(match syntax {
             KeySyntax::Lenient => "Idempotency-Key is not one key of 1 to 255 visible ASCII characters, quoted or bare.",
             KeySyntax::Strict => "Idempotency-Key is not one key of 1 to 255 visible ASCII characters in double quotes.",
         })
-    })
+    })?;
+    if !is_quoted {
+        check_bare(key.as_str())?;
+    }
+    Ok(key)
 }
 
 /// Checks a key without quotes, such as in the path of `GET /idempotency-keys/{key}`.
@@ -113,15 +122,35 @@ fn quoted(text: &[u8]) -> Option<String> {
     }
 }
 
-/// Reads an unquoted key, which must match `[A-Za-z0-9_-][A-Za-z0-9._~:/+=@-]{0,254}`.
-fn parse_unquoted(text: &[u8]) -> Option<String> {
-    let (first, rest) = text.split_first()?;
-    let first_ok = first.is_ascii_alphanumeric() || b"_-".contains(first);
-    let rest_ok = rest.iter().all(|b| b.is_ascii_alphanumeric() || b"._~:/+=@-".contains(b));
-    (first_ok && rest_ok).then(|| String::from_utf8(text.to_vec()).ok()).flatten()
+/// Refuses a bare key that is probably not the one that its caller meant. An unexpanded template is
+/// the same key for every order, and a list or a parameter can make a retry's key a new one.
+fn check_bare(key: &str) -> Result<(), Problem> {
+    let found = match key.chars().find(|character| NEEDS_QUOTES.contains(*character)) {
+        Some('{') if key.parse::<Braced>().is_ok() => return Ok(()),
+        Some('`') => "a backtick".to_owned(),
+        Some(character) => format!("the character `{character}`"),
+        // cmd.exe writes a variable as `!name!`, and keeps single quotes.
+        None if key.matches('!').count() > 1 => "more than one `!`".to_owned(),
+        None if key.starts_with('\'') => "a leading `'`".to_owned(),
+        None => return Ok(()),
+    };
+    let other_cause = if key.contains('?') {
+        " Java sends every non-ASCII letter as `?`, which makes different keys equal, so build \
+         your keys from ASCII."
+    } else if key.contains(',') {
+        " If the comma joins two keys, send only the key of the first attempt."
+    } else {
+        ""
+    };
+    Err(malformed(format!(
+        "Idempotency-Key has {found}, which a bare key may not have. Was a template or a variable \
+         left unexpanded? Then correct that, because in quotes it would be the same key for every \
+         request.{other_cause} Only if the key is as you meant it, put it in double quotes, with a \
+         backslash before each double quote or backslash in it. This attempt did nothing."
+    )))
 }
 
-fn malformed(detail: &'static str) -> Problem {
+fn malformed(detail: impl Into<String>) -> Problem {
     Problem::new(Code::KeyMalformed, detail)
 }
 
@@ -193,11 +222,7 @@ mod tests {
             b"\" a\"",
             b"\"a \"",
             b"?1",
-            b":SGVsbG8=:",
             b"%\"a\"",
-            b"*tok",
-            b".a",
-            b"a b",
             b"(\"a\")",
         ] {
             assert_eq!(

@@ -30,6 +30,7 @@ use poem_openapi::{OpenApi, OpenApiService};
 use serde_json::Value;
 
 use crate::auth::OperatorCaller;
+use crate::body::DerivedJson;
 use crate::openapi;
 use crate::openapi::schemas::KeyStateBody;
 use crate::problem::{Code, Problem};
@@ -216,7 +217,7 @@ impl OperatorApi {
         &self,
         request: &Request,
         reference: Path<String>,
-        body: Json<ResolveBody>,
+        body: DerivedJson<ResolveBody>,
     ) -> Result<Json<DoneBody>> {
         let ResolveBody { booking_id, not_booked, force, reason, attempt, dry_run } = body.0;
         let action = ActionBody { reason, attempt, dry_run };
@@ -242,7 +243,7 @@ impl OperatorApi {
         &self,
         request: &Request,
         reference: Path<String>,
-        body: Json<ActionBody>,
+        body: DerivedJson<ActionBody>,
     ) -> Result<Json<DoneBody>> {
         let (service, caller) = lenient_operator_context(request)?;
         let key = find_unchanged_key(&service.operator, reference.0, &body.0).await?;
@@ -357,7 +358,7 @@ impl OperatorApi {
     async fn settle(
         &self,
         request: &Request,
-        body: Json<SettleBody>,
+        body: DerivedJson<SettleBody>,
     ) -> Result<Json<Vec<SettledBody>>> {
         let SettleBody { keys, reason, dry_run } = body.0;
         check_reason(&reason)?;

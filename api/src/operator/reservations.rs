@@ -15,6 +15,7 @@ use poem_openapi::payload::Json;
 use poem_openapi::{Object, OpenApi};
 
 use super::{LIST_LIMIT, check_reason, invalid_request, operator, problem};
+use crate::body::DerivedJson;
 use crate::openapi::parameters::Query;
 use crate::problem::{Code, Problem};
 use crate::reservations::StatusFilter;
@@ -156,7 +157,7 @@ impl ReservationsApi {
     async fn search(
         &self,
         request: &Request,
-        body: Json<SearchBody>,
+        body: DerivedJson<SearchBody>,
     ) -> Result<Json<SearchMatches>> {
         let (service, _) = operator(request, &[])?;
         let text =
@@ -197,7 +198,7 @@ impl ReservationsApi {
         &self,
         request: &Request,
         id: Path<String>,
-        body: Json<RefreshRequestBody>,
+        body: DerivedJson<RefreshRequestBody>,
     ) -> Result<Json<RefreshBody>> {
         let (service, caller) = operator(request, &[])?;
         let seen =
@@ -220,7 +221,7 @@ impl ReservationsApi {
         &self,
         request: &Request,
         id: Path<String>,
-        body: Json<CancelBody>,
+        body: DerivedJson<CancelBody>,
     ) -> Result<Json<CancelledBody>> {
         let (service, caller) = operator(request, &[])?;
         let CancelBody { reason, version, here_only, dry_run } = body.0;
@@ -269,7 +270,7 @@ impl ReservationsApi {
         &self,
         request: &Request,
         id: Path<String>,
-        body: Json<DismissBody>,
+        body: DerivedJson<DismissBody>,
     ) -> Result<Json<DismissedBody>> {
         let (service, caller) = operator(request, &[])?;
         let DismissBody { reason, dry_run } = body.0;

@@ -8,6 +8,7 @@ use poem_openapi::payload::Json;
 use poem_openapi::{Object, OpenApi};
 
 use super::{LIST_LIMIT, operator};
+use crate::body::DerivedJson;
 use crate::problem::{Code, Problem};
 
 pub struct WebhooksApi;
@@ -109,7 +110,7 @@ impl WebhooksApi {
     async fn send_all_again(
         &self,
         request: &Request,
-        body: Json<SendAgainBody>,
+        body: DerivedJson<SendAgainBody>,
     ) -> Result<Json<SentAgainBody>> {
         send_again(
             request,

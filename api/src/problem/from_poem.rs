@@ -14,8 +14,8 @@ pub fn from_poem_error(error: &poem::Error) -> Problem {
     if let Some(problem) = error.downcast_ref::<Problem>() {
         return problem.clone();
     }
-    if let Some(ParseParamError { name, .. }) = error.downcast_ref() {
-        return invalid(name, "cannot be read");
+    if let Some(ParseParamError { name, reason }) = error.downcast_ref() {
+        return invalid(name, &format!("cannot be read: it {}", parameter_rule(reason)));
     }
     let is_path = error.is::<ParsePathError>() || error.is::<poem::error::ParsePathError>();
     match error.status() {
@@ -32,6 +32,15 @@ pub fn from_poem_error(error: &poem::Error) -> Problem {
             Problem::invalid(vec![FieldError::new("", "the request cannot be read")])
         }
         _ => Problem::internal(),
+    }
+}
+
+/// Says what a parameter must be. poem names the expected type only in the text of its error.
+fn parameter_rule(reason: &str) -> &'static str {
+    match reason.split('"').nth(1) {
+        Some("boolean") => "must be `true` or `false`, in lower case",
+        Some(name) if name.starts_with("integer") => "must be an integer within its range",
+        _ => "has a value that the API description does not allow",
     }
 }
 

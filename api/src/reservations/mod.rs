@@ -8,6 +8,7 @@ pub mod fields;
 pub(crate) mod read;
 pub(crate) mod refresh;
 
+use entity::spelling::reservation_id;
 use entity::tables::reservation::{Cursor, ListSelection};
 use entity::timestamp::Timestamp;
 use poem::{Request, Result};
@@ -132,7 +133,8 @@ impl ReservationsApi {
         prefer: Header<Preference>,
         body: StrictJson<Change>,
     ) -> Result<KeyedResponse> {
-        Ok(change::change(request, caller, id.0, key.0, if_match.0, prefer.0, body.0).await?)
+        let id = reservation_id(&id);
+        Ok(change::change(request, caller, id, key.0, if_match.0, prefer.0, body.0).await?)
     }
 
     /// Cancel a reservation
@@ -150,7 +152,7 @@ impl ReservationsApi {
         #[oai(name = "If-Match")]
         if_match: Header<EntityTags>,
     ) -> Result<KeyedResponse> {
-        Ok(cancel::cancel(request, caller, &id.0, if_match.0).await?)
+        Ok(cancel::cancel(request, caller, &reservation_id(&id), if_match.0).await?)
     }
 
     /// Refresh a reservation
@@ -168,7 +170,7 @@ impl ReservationsApi {
         /// `changes`: also copy the quantity, the times and the id that the booking system shows.
         follow: Query<Follow>,
     ) -> Result<RefreshBody> {
-        Ok(refresh::refresh(request, &caller, &id.0, follow.0).await?)
+        Ok(refresh::refresh(request, &caller, &reservation_id(&id), follow.0).await?)
     }
 
     /// Read a reservation
@@ -186,7 +188,7 @@ impl ReservationsApi {
         if_none_match: Header<EntityTags>,
     ) -> Result<Tagged<ReservationBody>> {
         Ok(Tagged {
-            body: read::get(request, &caller, &id.0).await?,
+            body: read::get(request, &caller, &reservation_id(&id)).await?,
             if_none_match: if_none_match.0,
         })
     }
@@ -203,7 +205,7 @@ impl ReservationsApi {
         /// Id of the reservation.
         id: Path<String>,
     ) -> Result<BookingBody> {
-        Ok(booking::get(request, &caller, &id.0).await?)
+        Ok(booking::get(request, &caller, &reservation_id(&id)).await?)
     }
 
     /// List reservations

@@ -143,6 +143,12 @@ impl QueryValue for Cursor {
     type Schema = String;
 
     fn read(text: &str) -> Result<Self, String> {
+        // A loop that writes the last page's null as an empty text would otherwise never end.
+        if text.is_empty() {
+            return Err(
+                "is empty; omit it for the first page, and stop when `next_cursor` is null".into(),
+            );
+        }
         Ok(text.parse()?)
     }
 }

@@ -133,18 +133,6 @@ async fn catch_panic<T>(method: &Method, handling: impl Future<Output = Result<T
     })
 }
 
-/// Many generated SDKs append `/reservations` to their base URL, even if that ends in a slash.
-fn explain_doubled_slash(problem: Problem, path: &str) -> Problem {
-    if problem.code() != Code::NotFound || !path.contains("//") {
-        return problem;
-    }
-    Problem::new(
-        Code::NotFound,
-        "This address does not exist: its path has a doubled slash. If your base URL ends in a \
-         slash, remove that slash.",
-    )
-}
-
 impl<E> Root<E> {
     /// A proxy may have stripped the sub-path already. So a path of ours stays as it is, unless
     /// what follows the sub-path is one, too.
@@ -181,6 +169,30 @@ impl<E> Root<E> {
             .map_or("unknown", |known| &known.template)
     }
 
+    /// Says which slash keeps this path from its route.
+    fn explain_slashes(&self, path: &str) -> Option<&'static str> {
+        let has_key =
+            ["/idempotency-keys/", "/operator/keys/"].iter().any(|it| path.starts_with(it));
+        if has_key && !self.is_known_path(path) {
+            Some(
+                "its path has a further slash, so no key was looked up. Write each `/` of the key \
+                 as `%2F`, and add no trailing slash.",
+            )
+        } else if path.contains("//") {
+            // Many generated SDKs append `/reservations` to a base URL that ends in a slash.
+            Some(
+                "its path has a doubled slash. If your base URL ends in a slash, remove that slash.",
+            )
+        } else if path.strip_suffix('/').is_some_and(|path| self.is_known_path(path)) {
+            Some(
+                "its path has a trailing slash. Remove it, or add the id that should follow it. \
+                 This attempt did nothing.",
+            )
+        } else {
+            None
+        }
+    }
+
     fn problem_response(
         &self,
         problem: Problem,
@@ -188,7 +200,12 @@ impl<E> Root<E> {
         path: &str,
         language: Language,
     ) -> Response {
-        let problem = explain_doubled_slash(problem, path);
+        let problem = match (problem.code(), self.explain_slashes(path)) {
+            (Code::NotFound, Some(cause)) => {
+                Problem::new(Code::NotFound, format!("This address does not exist: {cause}"))
+            }
+            _ => problem,
+        };
         let allow = || {
             let template = self.path_template(path);
             let mut methods: Vec<String> = self

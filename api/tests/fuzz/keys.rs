@@ -26,6 +26,8 @@ const WORDS: &[&str] = &[
     ")",
     "k",
     "*",
+    "!",
+    "'",
 ];
 
 fn key(line: &[u8], syntax: KeySyntax) -> Option<Result<String, Code>> {
@@ -44,10 +46,14 @@ fn simple_parser(line: &[u8], syntax: KeySyntax) -> Option<Option<String>> {
     let is_key =
         |key: &str| (1..=255).contains(&key.len()) && !key.starts_with(' ') && !key.ends_with(' ');
     let Some(inner) = text.strip_prefix(b"\"") else {
-        let first = text.first().is_some_and(|b| b.is_ascii_alphanumeric() || b"_-".contains(b));
-        let bare = first
-            && text.len() <= 255
-            && text.iter().all(|b| b.is_ascii_alphanumeric() || b"._~:/+=@-".contains(b));
+        let shape = text.iter().map(|b| if b.is_ascii_hexdigit() { b'0' } else { *b });
+        let bare = shape.eq(*b"{00000000-0000-0000-0000-000000000000}")
+            || ((1..=255).contains(&text.len())
+                && text[0] != b'\''
+                && text.split(|b| *b == b'!').count() <= 2
+                && text
+                    .iter()
+                    .all(|b| b.is_ascii_alphanumeric() || b" !#&'*+-./:=@^_|~".contains(b)));
         return Some(
             (bare && syntax == KeySyntax::Lenient)
                 .then(|| String::from_utf8(text.to_vec()).unwrap()),

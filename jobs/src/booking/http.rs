@@ -15,7 +15,7 @@ use crate::booking::adapter::{
 use crate::booking::client::{Client, HttpReply, HttpSettings, SetUpError};
 use crate::booking::shown::Shown;
 use crate::booking::{
-    Booking, Context, Created, NewBooking, Reason, Refusal, Standing, is_booking_id,
+    Booking, Context, Created, NewBooking, Reason, Refusal, Standing, ignored_times, is_booking_id,
 };
 
 #[derive(Debug, Clone)]
@@ -337,7 +337,9 @@ fn read_booking(body: &[u8], reference: &str, must_name: bool) -> Result<Booking
             ));
         }
     };
-    Ok(Booking { booking_id, shown: Shown::read(body) })
+    let fields = serde_json::from_slice(body).unwrap_or_default();
+    ignored_times::report_once(&fields);
+    Ok(Booking { booking_id, shown: Shown::from_fields(&fields) })
 }
 
 #[cfg(test)]

@@ -17,6 +17,7 @@ pub mod freshness;
 pub mod http;
 #[doc(hidden)]
 pub mod identity;
+mod ignored_times;
 #[doc(hidden)]
 pub mod lookups;
 pub mod octo;

@@ -62,9 +62,10 @@ impl Shown {
     /// Reads the fields from the JSON of a booking. Anything else has none.
     #[must_use]
     pub fn read(body: &[u8]) -> Self {
-        let Ok(fields) = serde_json::from_slice::<Map<String, Value>>(body) else {
-            return Self::default();
-        };
+        Self::from_fields(&serde_json::from_slice(body).unwrap_or_default())
+    }
+
+    pub(super) fn from_fields(fields: &Map<String, Value>) -> Self {
         let time = |name| match fields.get(name)? {
             Value::Null => Some(None),
             Value::String(text) => ShownTime::read(text).map(Some),

@@ -46,8 +46,11 @@ pub(super) fn text(code: Code) -> ProblemPageText {
         Code::KeyMalformed => ProblemPageText {
             happened: "The request does not have exactly one valid key. The header was sent twice, \
                  contains a list, has no closing quote, is empty, is longer than 255 characters, \
-                 or contains characters that are not visible ASCII. This attempt did nothing.",
-            to_do: "Send one header line with the key in double quotes: `Idempotency-Key: \
+                 or contains characters that are not visible ASCII. Or the key has no quotes, and \
+                 has a character that needs them. This attempt did nothing.",
+            to_do: "First check that the key is not an unexpanded template, and that no letter has \
+                 become `?`, because different requests would then share one key. \
+                 Send one header line with the key in double quotes: `Idempotency-Key: \
                  \"8e03978e-40d5-43e8-bc93-6894a57f9324\"`. Inside the quotes, write `\\\"` for a \
                  quote and `\\\\` for a backslash.",
         },

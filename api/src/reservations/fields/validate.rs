@@ -305,8 +305,10 @@ fn quantity(value: &Value) -> Result<i32, String> {
 }
 
 fn parse_timestamp(value: &Value) -> Result<Timestamp, String> {
-    value.as_str().and_then(|text| Timestamp::parse(text).ok()).ok_or_else(|| {
-        "must be an RFC 3339 date-time with an offset, such as 2030-01-02T10:00:00+09:00".to_owned()
+    value.as_str().and_then(|text| entity::spelling::time(text).ok()).ok_or_else(|| {
+        "must be an RFC 3339 date-time with an offset in hours and minutes, such as \
+         2030-01-02T10:00:00+09:00"
+            .to_owned()
     })
 }
 

@@ -6,6 +6,7 @@ mod certificates;
 mod content_codings;
 mod django;
 mod expressions;
+mod ignored_times;
 mod indico;
 mod mappings;
 mod octo;

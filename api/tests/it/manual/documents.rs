@@ -462,7 +462,7 @@ async fn the_examples_are_real_responses(case: &Case) {
         ),
         ("key-reused", service.post("a", &changed(&body, json!({"quantity": 2}))).await),
         ("forbidden", service.get("/reservations").header("Host", "example.com").await),
-        ("not-found", service.get("/reservations/nothing-here").await),
+        ("not-found", service.get("/reservations/01a23500-6027-72cd-a98e-07770609ce4f").await),
         ("if-match-missing", patch().await),
         ("version-stale", patch().header("If-Match", "\"an-old-one\"").await),
         (

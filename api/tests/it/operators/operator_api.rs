@@ -61,7 +61,7 @@ async fn an_operator_settles_a_key_over_http_once(case: &Case) {
         (json!({"reason": " ", "attempt": attempt, "not_booked": true}), "reason"),
         (json!({"reason": "r", "attempt": 99, "not_booked": true}), "changed"),
         (json!({"reason": "r", "attempt": attempt}), "not_booked"),
-        (json!({"reason": "r", "attempt": attempt, "bookingId": "BK-9"}), "cannot be read"),
+        (json!({"reason": "r", "attempt": attempt, "bookingId": "BK-9"}), "/bookingId"),
         (json!({"reason": "r", "attempt": attempt, "booking_id": "a\nb"}), "booking_id"),
     ] {
         let refused = resolve(body).await;

@@ -207,7 +207,7 @@ async fn a_day_is_listed_by_start_without_gaps(case: &Case) {
     ] {
         assert_eq!(list(&format!("starts_from=2031-05-{same}")).await, [4, 1, 2, 3, 0, 5]);
     }
-    let body = changed(&case.body(), json!({"starts_at": "2031-05-02T00:00:00+0900"}));
+    let body = changed(&case.body(), json!({"starts_at": "2031-05-02T00:00:00 09:00"}));
     service.post(&case.key(), &body).await.expect_problem(400, "request-invalid");
     assert_eq!(list(before).await, [6, 4, 1, 2, 3, 0]);
     assert_eq!(list(&format!("{from}&item_code=ROOM&status=confirmed")).await, [4, 1, 5]);
@@ -216,7 +216,7 @@ async fn a_day_is_listed_by_start_without_gaps(case: &Case) {
     let id = &ids[0];
     for query in [
         "starts_from=2031-05-02",
-        "starts_from=2031-05-02+00:00:00Z",
+        "starts_from=2031-05-02+00:00",
         "starts_from=2031-05-02T00:00:00",
         "starts_from=2031-05-02T00:00:00%2B09",
         "starts_before=",
@@ -320,12 +320,9 @@ async fn a_key_that_needs_escaping_can_be_read(case: &Case) {
         service.get(&format!("/idempotency-keys/{key}")).await.expect_problem(404, "not-found");
     }
     service.reservation(&first.id().replace('-', "%2d")).await.expect_same_reservation(&first);
-    for other in [
-        first.id().to_uppercase(),
-        format!("{}/", first.id()),
-        format!("{{{}}}", first.id()),
-        first.id().replace('-', ""),
-    ] {
+    for other in
+        [format!("{}/", first.id()), format!("{{{}}}", first.id()), first.id().replace('-', "")]
+    {
         service.reservation(&other).await.expect_problem(404, "not-found");
     }
 }

@@ -198,8 +198,12 @@ fn parse_quantity(cell: &str) -> Result<i32, String> {
 /// Also reads `2031-05-01 10:00:00+09`, as databases export a time. Without an offset, the zone would
 /// be a guess.
 fn parse_time(cell: &str) -> Result<Timestamp, String> {
-    let time = cell.parse::<jiff::Timestamp>().ok();
-    time.and_then(|time| Timestamp::from_micros(time.as_microsecond()).ok()).ok_or_else(|| {
+    // A list may also have the other forms of ISO 8601, such as `20310501T010000Z`.
+    let time = match cell.parse::<jiff::Timestamp>() {
+        Ok(time) => Timestamp::from_micros(time.as_microsecond()),
+        Err(_) => entity::spelling::operator_time(cell),
+    };
+    time.map_err(|_| {
         "must be a time with an offset, such as 2031-05-01T10:00:00+09:00; export the column as text"
             .into()
     })

@@ -131,10 +131,10 @@ pub struct Booked {
     #[arg(long, value_parser = parse_guest, required = false)]
     reserved_by: String,
     /// When it begins, such as 2030-05-01T10:00:00Z
-    #[arg(long, value_parser = Timestamp::parse)]
+    #[arg(long, value_parser = entity::spelling::operator_time)]
     starts_at: Option<Timestamp>,
     /// When it ends
-    #[arg(long, value_parser = Timestamp::parse)]
+    #[arg(long, value_parser = entity::spelling::operator_time)]
     ends_at: Option<Timestamp>,
     /// A remark
     #[arg(long, value_parser = parse_note)]

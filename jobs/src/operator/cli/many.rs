@@ -62,7 +62,7 @@ pub struct Settle {
     #[arg(long, requires = "listed_at")]
     complete: bool,
     /// With --complete: when the list was made, such as 2030-05-01T10:00:00Z
-    #[arg(long, value_name = "TIME", value_parser = Timestamp::parse, requires = "complete")]
+    #[arg(long, value_name = "TIME", value_parser = entity::spelling::operator_time, requires = "complete")]
     listed_at: Option<Timestamp>,
     /// Only keys of this account
     #[arg(long)]

@@ -78,7 +78,10 @@ fn time_or_date(text: &str) -> Result<Timestamp, &'static str> {
     // Where summer time begins at midnight, that day begins at one.
     let first = |hour| date?.and_hms_opt(hour, 0, 0)?.and_local_timezone(Local).earliest();
     (first(0).or_else(|| first(1)))
-        .map_or_else(|| Timestamp::parse(text), |at| Timestamp::from_micros(at.timestamp_micros()))
+        .map_or_else(
+            || entity::spelling::operator_time(text),
+            |at| Timestamp::from_micros(at.timestamp_micros()),
+        )
         .map_err(
             |_| "must be a date such as 2031-05-01, or a time such as 2031-05-01T00:00:00+09:00",
         )
