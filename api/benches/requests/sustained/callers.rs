@@ -12,9 +12,16 @@ use crate::workload::{ExpectedResponse, new_key};
 
 pub const CALLERS: u32 = 16;
 
+/// How long a booking took from the time when it was due.
+pub struct Latency {
+    /// Counts from the start of the load.
+    pub due: Duration,
+    pub took: Duration,
+}
+
 pub struct Callers {
     tasks: JoinSet<BenchResult<()>>,
-    latencies: Arc<Mutex<Vec<Duration>>>,
+    latencies: Arc<Mutex<Vec<Latency>>>,
 }
 
 impl Callers {
@@ -38,7 +45,10 @@ impl Callers {
                         tokio::time::sleep_until(due.into()).await;
                     }
                     connection.exchange(new_key(), ExpectedResponse::Created).await?;
-                    latencies.lock().unwrap().push(due.elapsed());
+                    latencies
+                        .lock()
+                        .unwrap()
+                        .push(Latency { due: due - began, took: due.elapsed() });
                 }
                 Ok(())
             });
@@ -62,7 +72,7 @@ impl Callers {
     }
 
     /// Returns one latency per booking since the last call.
-    pub fn take_latencies(&self) -> Vec<Duration> {
+    pub fn take_latencies(&self) -> Vec<Latency> {
         std::mem::take(&mut self.latencies.lock().unwrap())
     }
 }

@@ -6,6 +6,7 @@ use jobs::process::boot_clock::millis;
 use jobs::scheduled::delete_expired_keys::TIME_LIMIT;
 
 use super::Plan;
+use super::callers::Latency;
 use super::observer::{CallLogs, Cleanup};
 use crate::load::percentile_ms;
 
@@ -15,12 +16,14 @@ pub const HEAD: &str = "| after, s | cleanup took, s | bookings/s | p99 ms | pea
 
 /// The callers must make this share of the offered bookings.
 const REQUIRED_SHARE: f64 = 0.99;
+/// The p99 must stay below this in every minute. Over a whole run, quiet minutes would hide a stall.
+const P99_LIMIT_MS: f64 = 100.0;
 
 #[derive(Default)]
 pub struct Summary {
     pub cleanups: Vec<Cleanup>,
     pub logs: CallLogs,
-    pub latencies: Vec<Duration>,
+    pub latencies: Vec<Latency>,
     pub peak_mib: f64,
 }
 
@@ -29,7 +32,7 @@ impl Summary {
     pub fn add_row(
         &mut self,
         cleanup: Cleanup,
-        mut latencies: Vec<Duration>,
+        latencies: Vec<Latency>,
         length: Duration,
         peak_mib: f64,
     ) {
@@ -38,7 +41,7 @@ impl Summary {
             cleanup.ended_ms / 1000,
             (cleanup.ended_ms - cleanup.due_ms) as f64 / 1e3,
             latencies.len() as f64 / length.as_secs_f64(),
-            p99_ms(&mut latencies),
+            p99_ms(&latencies),
             self.logs.incomplete,
             cleanup.waiting_keys,
             cleanup.waiting_entries,
@@ -53,22 +56,32 @@ impl Summary {
         println!(
             "\n{bookings} bookings, {per_second:.0} per second, p99 {:.1} ms, peak memory {:.0} \
              MiB, {} with lost log entries",
-            p99_ms(&mut self.latencies),
+            p99_ms(&self.latencies),
             self.peak_mib,
             self.logs.incomplete
         );
-        println!("{}", self.verdict(plan, per_second));
+        let minutes = self.p99_ms_by_minute();
+        println!("p99 of each minute, ms: {minutes:.1?}");
+        println!("{}", self.verdict(plan, per_second, &minutes));
     }
 
-    fn verdict(&self, plan: &Plan, per_second: f64) -> String {
+    fn p99_ms_by_minute(&mut self) -> Vec<f64> {
+        let minute = |latency: &Latency| latency.due.as_secs() / 60;
+        self.latencies.sort_by_key(minute);
+        self.latencies.chunk_by(|one, next| minute(one) == minute(next)).map(p99_ms).collect()
+    }
+
+    fn verdict(&self, plan: &Plan, per_second: f64, minutes: &[f64]) -> String {
         // A run ends before its time limit only if it has run out of expired rows.
         let has_caught_up = self.cleanups.iter().any(|cleanup| {
             had_full_load(cleanup, plan) && cleanup.ended_ms - cleanup.due_ms < millis(TIME_LIMIT)
         });
         let long_enough = plan.retention + plan.period * 3;
         let offered = plan.rate.map_or(0.0, |rate| rate.get().into());
+        let too_slow = format!("the p99 of a minute reached {P99_LIMIT_MS} ms");
         let faults = [
             (per_second < offered * REQUIRED_SHARE, "the bookings fell behind the offered rate"),
+            (minutes.iter().any(|p99| *p99 >= P99_LIMIT_MS), &too_slow),
             (self.logs.incomplete > 0, "the call log lost entries"),
             (!has_caught_up && plan.length >= long_enough, "the cleanup did not catch up"),
         ];
@@ -79,6 +92,8 @@ impl Summary {
             format!("No verdict: the cleanup needs a run of at least {long_enough:?}.")
         } else if self.logs.checked != self.latencies.len() as i64 {
             format!("No verdict: the logs of only {} bookings were checked.", self.logs.checked)
+        } else if plan.rate.is_none() {
+            "No verdict: at full speed no request waits for its turn. Offer a --rate.".into()
         } else {
             format!("The rate held: {per_second:.0} bookings per second.")
         }
@@ -92,7 +107,8 @@ fn had_full_load(cleanup: &Cleanup, plan: &Plan) -> bool {
     cleanup.due_ms >= millis(last_three.max(plan.retention + plan.period))
 }
 
-fn p99_ms(latencies: &mut [Duration]) -> f64 {
-    latencies.sort_unstable();
-    percentile_ms(latencies, 0.99)
+fn p99_ms(latencies: &[Latency]) -> f64 {
+    let mut times = Vec::from_iter(latencies.iter().map(|latency| latency.took));
+    times.sort_unstable();
+    percentile_ms(&times, 0.99)
 }
