@@ -40,8 +40,8 @@ impl Keys {
         self.claim_key(new, order.as_deref(), mode, decision).await
     }
 
-    /// Deletes the key of a claim that had no effect. It also gives up an accepted request (202),
-    /// which `try_unclaim` protects.
+    /// Deletes the key of a claim that had no effect. It does so even after a 202, so the service
+    /// then never carries that request out. `try_unclaim` can keep such a key.
     ///
     /// # Errors
     /// [`StoreError`]: the key may or may not be gone.
@@ -49,8 +49,8 @@ impl Keys {
         self.try_unclaim(lease, true).await
     }
 
-    /// Marks the key `released`. It also gives up an accepted request (202), which `try_release`
-    /// protects. That function explains the arguments.
+    /// Marks the key `released`. It does so even after a 202, so the service then never carries
+    /// that request out. `try_release` can keep such a key, and explains the arguments.
     ///
     /// # Errors
     /// [`StoreError`]: the lease expires, and the release job takes the key again.

@@ -206,8 +206,9 @@ pub async fn up_to(db: &DatabaseConnection, steps: u32) -> Result<(), DbErr> {
     apply(db, Sessions::Own, Some(steps), LockWait::Unlimited).await
 }
 
-/// Whether a statement waited for a lock longer than `lock_timeout` or `busy_timeout` allows, or
-/// for a concurrent build of an index that waited for it in turn.
+/// Whether a statement failed only for lack of a lock: it exceeded `lock_timeout` or
+/// `busy_timeout`, or PostgreSQL ended it as a deadlock. A migration and the concurrent build of an
+/// index can wait for each other in that way.
 fn is_locked(error: &DbErr) -> bool {
     let code = connect::as_sqlx_error(error).and_then(|error| error.as_database_error()?.code());
     connect::is_busy(error) || matches!(code.as_deref(), Some(LOCK_TIMED_OUT | DEADLOCK))

@@ -125,7 +125,7 @@ impl Keys {
     }
 
     /// Stores the state that the booking had before this change was sent.
-    pub async fn store_before_change(
+    pub async fn record_state_before_change(
         &self,
         lease: &Lease,
         before: BeforeChange,

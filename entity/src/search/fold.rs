@@ -35,7 +35,7 @@ impl FoldedText {
     }
 }
 
-/// Stored and typed texts both pass here.
+/// Folds a text for comparison. Stored and typed texts must be folded alike, or they never match.
 pub(super) fn fold(text: &str, marks: Punctuation) -> FoldedText {
     let write = |spells_out| {
         let text_so_far = String::with_capacity(text.len());

@@ -9,7 +9,7 @@ const MIN_PHONE_DIGITS: usize = 6;
 /// What appears before the last digits depends on the country from which one calls.
 const COMPARED_DIGITS: usize = 9;
 
-/// How well a text matches. The closest is the least.
+/// How well a text matches. Better matches come first, so `min` picks the best one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum MatchQuality {
     /// An id or an order number.
@@ -50,7 +50,7 @@ impl SearchQuery {
         Self { typed, id, name, address: address.plain.contains('@').then_some(address), numbers }
     }
 
-    /// With a gap, it may also be a name and an address.
+    /// Whether only an e-mail address was typed. A text with a space may also contain a name.
     fn is_email_only(&self) -> bool {
         self.address.is_some() && !self.typed.trim().contains(char::is_whitespace)
     }
@@ -122,9 +122,9 @@ impl SearchQuery {
 
     /// Every typed word must appear in the name, in any order. An address is not split into words.
     pub(super) fn match_name(&self, stored: &str) -> Option<MatchQuality> {
-        let as_url = self.match_email(stored);
-        if self.is_email_only() || as_url.is_some() {
-            return as_url;
+        let email_match = self.match_email(stored);
+        if self.is_email_only() || email_match.is_some() {
+            return email_match;
         }
         if self.name.plain.is_empty() {
             return self.matches_id(stored).then_some(MatchQuality::Whole);

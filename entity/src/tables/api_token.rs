@@ -72,9 +72,6 @@ fn digest(token: &str) -> Vec<u8> {
 
 /// Finds the account behind a token; `None` if the token is unknown or revoked. The lookup compares
 /// digests, so its duration tells nothing about the token.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn authenticate(db: &Database, token: &str) -> Result<Option<Principal>, StoreError> {
     let query =
         Entity::find_by_id(digest(token)).filter(Column::RevokedAtMs.is_null()).into_query();
@@ -84,9 +81,6 @@ pub async fn authenticate(db: &Database, token: &str) -> Result<Option<Principal
 
 /// Adds a token. One that exists stays as it is, even if it is revoked. Returns false if it belongs
 /// to another account.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn add(
     db: &Database,
     token: &str,
@@ -110,9 +104,6 @@ pub async fn add(
 /// Adds client tokens, given as pairs of account and token. If one belongs to another account, it
 /// adds none, and returns the account that asked for it. Only a process that takes a token in the
 /// same moment can leave the earlier ones added.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn add_clients<'a>(
     db: &Database,
     tokens: &'a [(String, String)],
@@ -134,9 +125,6 @@ pub async fn add_clients<'a>(
 
 /// Revokes the token whose SHA-256 begins with `fingerprint` (8 or more hexadecimal digits).
 /// Returns the number of revoked tokens: 0 or 1.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn revoke(db: &Database, fingerprint: &str) -> Result<u64, StoreError> {
     let tokens = all(db).await?;
     let mut matching = tokens.iter().filter(|token| token.matches(fingerprint));
@@ -151,9 +139,6 @@ pub async fn revoke(db: &Database, fingerprint: &str) -> Result<u64, StoreError>
 /// Revokes every token except those whose SHA-256 begins with one of these fingerprints. Returns
 /// the number of revoked tokens; `None` if a fingerprint matches no valid token, and then none is
 /// revoked.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn revoke_all(db: &Database, except: &[String]) -> Result<Option<u64>, StoreError> {
     let tokens = all(db).await?;
     let is_valid = |kept: &String| {
@@ -172,9 +157,6 @@ pub async fn revoke_all(db: &Database, except: &[String]) -> Result<Option<u64>,
 }
 
 /// Returns all tokens, oldest first.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn all(db: &Database) -> Result<Vec<Model>, StoreError> {
     let query = Entity::find()
         .order_by_asc(Column::CreatedAtMs)
@@ -185,9 +167,6 @@ pub async fn all(db: &Database) -> Result<Vec<Model>, StoreError> {
 
 /// Whether there is a token, revoked or not. Without one, the server asks for no token and listens
 /// only on loopback.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn any(db: &Database) -> Result<bool, StoreError> {
     Ok(!db.select("any token", &Entity::find().limit(1).into_query()).await?.is_empty())
 }

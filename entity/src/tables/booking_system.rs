@@ -129,9 +129,6 @@ pub async fn find_real_booking(db: &Database) -> Result<Option<String>, StoreErr
 }
 
 /// Reads the note of the latest server.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn noted(db: &Database) -> Result<Option<Model>, StoreError> {
     Ok(db.select_as::<Model>("read booking system", &Entity::find().into_query()).await?.pop())
 }

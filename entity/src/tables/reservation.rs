@@ -276,9 +276,6 @@ impl Reservation {
 }
 
 /// Finds a reservation of `account`.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn find(
     db: &Database,
     account: &str,
@@ -295,9 +292,6 @@ pub async fn find(
 
 /// Finds the reservation that stands for an order of `account`: of several, the oldest confirmed
 /// one, or else the oldest.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn of_order(
     db: &Database,
     account: &str,
@@ -337,9 +331,6 @@ fn with_order_number(db: &Database, account: &str, number: &str) -> sea_orm::Sel
 }
 
 /// Finds a reservation of any account.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn find_any(db: &Database, id: &str) -> Result<Option<Reservation>, StoreError> {
     let query = select_full_row(db, base_select().filter(db.bytewise(row::Column::Id).eq(id)));
     db.select("find any reservation", &query).await?.first().map(Reservation::read).transpose()
@@ -370,9 +361,6 @@ pub async fn summaries(db: &Database, ids: &[&str]) -> Result<Vec<Summary>, Stor
 
 /// Returns the id and the booking id of at most `limit` confirmed reservations of all accounts, in
 /// the order of their ids. These are greater than `after` and no greater than `until`.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn confirmed(
     db: &Database,
     after: &str,
@@ -394,9 +382,6 @@ pub async fn confirmed(
 }
 
 /// Returns at most `limit` confirmed reservations of all accounts, newest first.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn latest_confirmed(db: &Database, limit: u64) -> Result<Vec<Reservation>, StoreError> {
     let found = base_select()
         .filter(row::Column::Status.eq(Status::Confirmed))
@@ -416,9 +401,6 @@ statement!(
 );
 
 /// Finds the reservation of any account that has this booking. It reads the whole table.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn find_by_booking(
     db: &Database,
     booking_id: &str,
@@ -479,9 +461,6 @@ pub async fn for_each_booking_reference(
 
 /// Returns at most `limit` reservations of all accounts in the order of their ids, which are
 /// greater than `after`.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn page(db: &Database, after: &str, limit: u64) -> Result<Vec<Reservation>, StoreError> {
     let id = || db.bytewise(row::Column::Id);
     let query =
@@ -532,9 +511,6 @@ pub struct Filter {
 ///
 /// Ids are never reused and never change, so pages neither repeat nor skip a reservation that
 /// existed when the first page was read.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn list(
     db: &Database,
     account: &str,

@@ -112,9 +112,10 @@ pub struct AdapterProperties {
     pub sets_end: bool,
     /// A mapping describes the system, so the credentials and the states come from its file.
     pub is_mapping: bool,
-    /// The system has sent `Age`, so a cache may keep a lookup that follows a write too closely. A
-    /// mapping does not set this, because its lookup before the write has filled that cache
-    /// already.
+    /// The system has sent `Age`, so it has a cache, and a worker pauses between a write and its
+    /// lookup. An earlier lookup could not prove that it includes the write, and the cache would
+    /// keep serving it. A mapping gains nothing by the pause, because its lookup before the write
+    /// has filled that cache already.
     pub(crate) delays_lookups: bool,
     /// Only staff can cancel a booking, so a booking for a cancelled order would stay.
     pub(crate) never_cancels: bool,

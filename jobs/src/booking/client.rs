@@ -62,9 +62,6 @@ pub enum SetUpError {
 
 impl Client {
     /// Prepares the client. It does not connect yet.
-    ///
-    /// # Errors
-    /// [`SetUpError`].
     pub(super) fn new(settings: &HttpSettings) -> Result<Self, SetUpError> {
         Self::with_identity(
             settings,

@@ -261,7 +261,8 @@ pub struct WriteHistory {
     pub changed_at_ms: Option<i64>,
     /// The latest possible start of the last call of this key that may have had an effect.
     pub called_at_ms: Option<i64>,
-    /// When the response came, if every call of this key got one that named the booking.
+    /// When the last response came. It is set only if every call of this key got a response that
+    /// named the booking, because only then can none of them take effect later.
     pub answered_at_ms: Option<i64>,
     /// When a withdrawal may have gone out.
     pub withdrawn_at_ms: Option<i64>,

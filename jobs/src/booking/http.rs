@@ -45,9 +45,6 @@ struct BookingResponse {
 
 impl HttpBookingSystem {
     /// Prepares the client. It does not connect yet.
-    ///
-    /// # Errors
-    /// [`SetUpError`].
     pub fn new(settings: &HttpSettings) -> Result<Self, SetUpError> {
         Client::new(settings).map(Self)
     }

@@ -45,7 +45,7 @@ impl BookingOwners {
     /// Returns the refusal of a finding whose booking id belongs to another reservation.
     pub(super) fn refusal_of(&self, key: &Record, finding: &Finding) -> Option<DeclinedAction> {
         let Assignment { reservation_id, booking_id } = Assignment::of(key, finding)?;
-        let owners = self.0.get(&comparable(booking_id))?;
+        let owners = self.0.get(&normalize_booking_id(booking_id))?;
         let is_other = |id: &&String| *id != reservation_id;
         let cause = if let Some(other) = owners.confirmed.iter().find(is_other) {
             let text = format!("the confirmed reservation {other} has this booking id already");
@@ -60,7 +60,7 @@ impl BookingOwners {
 }
 
 /// Also drops spaces around an id, because a system may read `37 ` as 37.
-fn comparable(booking_id: &str) -> String {
+fn normalize_booking_id(booking_id: &str) -> String {
     with_lowercase_uuid(booking_id.trim()).into_owned()
 }
 
@@ -77,11 +77,11 @@ impl Operator {
         }
         let mut by_booking = HashMap::<_, Owners>::new();
         for assignment in assignments {
-            let owners = by_booking.entry(comparable(assignment.booking_id)).or_default();
+            let owners = by_booking.entry(normalize_booking_id(assignment.booking_id)).or_default();
             owners.assigned.insert(assignment.reservation_id.to_owned());
         }
         reservation::for_each_confirmed(self.keys.db(), |id, booking_id| {
-            if let Some(owners) = by_booking.get_mut(&comparable(&booking_id)) {
+            if let Some(owners) = by_booking.get_mut(&normalize_booking_id(&booking_id)) {
                 owners.confirmed.insert(id);
             }
         })

@@ -52,9 +52,6 @@ impl Operator {
     /// Finds the confirmed reservations that a complete list lacks: their bookings were cancelled
     /// there, or got lost. The references contain the time at which they were made, so only
     /// reservations between the oldest and the newest of the list count.
-    ///
-    /// # Errors
-    /// [`OperatorError`]
     pub async fn not_listed(
         &self,
         list: &[ListedBooking],

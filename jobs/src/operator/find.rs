@@ -109,9 +109,6 @@ impl History {
 
 impl Operator {
     /// Finds a key, or what is left of it.
-    ///
-    /// # Errors
-    /// [`OperatorError`]
     pub async fn find(&self, name: &KeyName) -> Result<KeyTrace, OperatorError> {
         let db = self.keys.db();
         let typed = match name {
@@ -264,9 +261,6 @@ impl Operator {
     }
 
     /// Like [`Operator::find`], but only a key will do.
-    ///
-    /// # Errors
-    /// [`OperatorError`]
     pub async fn find_key(&self, name: &KeyName) -> Result<Record, OperatorError> {
         match self.find(name).await? {
             KeyTrace::Key(key) => Ok(*key),
@@ -275,9 +269,6 @@ impl Operator {
     }
 
     /// Returns what happened under this reference.
-    ///
-    /// # Errors
-    /// [`StoreError`]
     pub async fn history(&self, reference: &str) -> Result<History, StoreError> {
         // The key is read first, so an attempt that begins meanwhile does not look interrupted.
         let key = self.keys.find_by_reference(reference).await?;

@@ -293,9 +293,6 @@ impl Operator {
     }
 
     /// Reads the keys after those of the last page; an empty page is the end.
-    ///
-    /// # Errors
-    /// [`OperatorError`]
     pub async fn next_page(&self, filter: &mut KeyFilter) -> Result<Vec<Record>, OperatorError> {
         filter.limit = PAGE_SIZE;
         let page = self.keys.list(filter).await?;

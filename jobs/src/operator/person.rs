@@ -49,9 +49,6 @@ impl Operator {
     /// Finds the reservations and requests that name somebody similar, and that [`Operator::erase`]
     /// leaves: the same name in other letters, in another order or with other spaces, or a note
     /// that contains it. Texts that have nothing else in them come first. It reads everything.
-    ///
-    /// # Errors
-    /// [`OperatorError`]
     pub async fn similar(&self, name: &str) -> Result<Vec<SimilarText>, OperatorError> {
         const PAGE_SIZE: u64 = 1000;
         let wanted = SearchQuery::new(name);

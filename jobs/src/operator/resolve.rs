@@ -157,9 +157,6 @@ impl Operator {
 
     /// Whether a lookup shows that the request of this key was carried out. A booking that is found
     /// speaks for a creation, and against a cancellation. `None`: the lookup does not tell.
-    ///
-    /// # Errors
-    /// [`OperatorError`]
     pub async fn carried_out(
         &self,
         key: &Record,

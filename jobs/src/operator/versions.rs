@@ -23,7 +23,8 @@ pub(super) fn backfill_history(
     let is_change = |step: &ReservationEvent| {
         (step.what == "change" && step.result == "done") || step.result == AUDIT_CHANGE_SYNCED
     };
-    // The versions that only a key or the audit log tells of, and those that are not kept.
+    // `lost` counts the versions that the reservation has not kept. `told` counts the events from
+    // keys and the audit log that match no kept version. Each of those stands in for a lost one.
     let mut told = later.iter().filter(|step| is_change(step)).count() as i64
         + i64::from(creation.values.is_some());
     let mut lost = 0;

@@ -207,7 +207,8 @@ fn after_gaining_lookups(facts: &Facts, earlier: EarlierUse) -> Result<Verdict, 
 fn at_new_origin(facts: &Facts, origins: Origins) -> Result<Verdict, MissingFact> {
     let mut result = facts.lookup(Sample::LatestUntilOutage)?;
     let mut counted: fn(String) -> Counted = Counted::Latest;
-    // A server that returns to the system before the last move still finds the older bookings.
+    // The system that we left at the last move still has the older bookings, so finding those
+    // proves nothing. Only the bookings since that move tell the two systems apart.
     if result == FoundOnlyOlder
         && let newer @ (Denied { .. } | Failed { .. }) = facts.lookup(Sample::LatestSinceMove)?
     {

@@ -5,10 +5,10 @@ use thiserror::Error;
 use super::samples::is_outage;
 use crate::booking::adapter::Fault;
 
-pub(super) const NEW_DATABASE: &str = "use a new database, such as \
+pub(super) const NEW_DATABASE_ADVICE: &str = "use a new database, such as \
      DATABASE_URL='sqlite://data/new.db?mode=rwc'. It knows no earlier keys, so retries of real \
      orders would book again";
-pub(super) const NEW_PROJECT: &str = "stop this Compose project, and start one with a new project \
+pub(super) const NEW_PROJECT_ADVICE: &str = "stop this Compose project, and start one with a new project \
      name (docs/operate/install.md#compose). Its database knows no earlier keys, so retries of \
      real orders would book again";
 const FALLEN_BACK: &str = "this real database has fallen back to the sandbox \

@@ -24,7 +24,7 @@ use tokio::sync::{Mutex, OnceCell};
 
 pub use decision::Occasion;
 use decision::{BookingIds, Contents, Facts, MissingFact, Verdict, decide};
-use messages::{Mismatch, NEW_DATABASE, NEW_PROJECT, Warning};
+use messages::{Mismatch, NEW_DATABASE_ADVICE, NEW_PROJECT_ADVICE, Warning};
 pub(crate) use pace::StartupPace;
 use record::SystemRecord;
 pub(super) use record::{MappingRecord, WithoutFind};
@@ -143,8 +143,11 @@ impl IdentityCheck {
                 Ok(Verdict::Refuse(mismatch)) if mismatch.is_after_sandbox() => {
                     let database = keys.db().location();
                     // In Compose, a SQLite file would be lost with its container.
-                    let advice =
-                        if self.sandbox_origin.is_some() { NEW_PROJECT } else { NEW_DATABASE };
+                    let advice = if self.sandbox_origin.is_some() {
+                        NEW_PROJECT_ADVICE
+                    } else {
+                        NEW_DATABASE_ADVICE
+                    };
                     return Err(IdentityError::AfterSandbox { mismatch, database, advice });
                 }
                 Ok(Verdict::Refuse(mismatch)) => return Err(mismatch.into()),

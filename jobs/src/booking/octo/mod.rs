@@ -54,9 +54,6 @@ pub struct OctoBookingSystem {
 impl OctoBookingSystem {
     /// Prepares the client. It does not connect yet. Every request carries the `headers`, such as
     /// `Octo-Capabilities`.
-    ///
-    /// # Errors
-    /// [`SetUpError`].
     pub fn new(
         settings: &HttpSettings,
         headers: HeaderMap,

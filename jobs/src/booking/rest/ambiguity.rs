@@ -21,8 +21,8 @@ pub(super) enum Ambiguity {
 }
 
 impl Ambiguity {
-    /// The scope in which the condition has its other meaning.
-    pub(super) fn alternative_scope(self, scope: &VariableScope) -> VariableScope {
+    /// Returns variables with which the condition calculates with texts as numbers, or counts rows.
+    pub(super) fn scope_with_other_meaning(self, scope: &VariableScope) -> VariableScope {
         let names = match self {
             Self::ArithmeticOnTexts => json!({
                 "headers": parse_numeric_strings(scope.json_of("headers")),

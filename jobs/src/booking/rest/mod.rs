@@ -574,7 +574,8 @@ impl Adapter for RestBookingSystem {
         let (found, stamp) =
             with_lookup_stamp(context.now_ms, self.find(context, &COMPARED_FIELDS)).await;
         let found = found.map_err(lookup_fault)?;
-        // The predecessor of a changed booking has void tickets.
+        // Some systems replace a booking at each change. A search that lags then shows the old
+        // booking, whose tickets are void.
         if self.may_be_outdated(found.as_slice(), &context.as_of(stamp)) {
             return Err(Fault::NotListedYet);
         }

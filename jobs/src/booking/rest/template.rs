@@ -283,7 +283,7 @@ impl Template {
         let result = evaluate(scope)?;
         if let TemplateForm::Expression { ambiguities, .. } = &self.form {
             for ambiguity in ambiguities {
-                if evaluate(&ambiguity.alternative_scope(scope)) == Ok(!result) {
+                if evaluate(&ambiguity.scope_with_other_meaning(scope)) == Ok(!result) {
                     return Err(self.place.error(ambiguity.advice()));
                 }
             }

@@ -305,7 +305,7 @@ impl ChangeWorker<'_, '_> {
                     if before == BeforeChange::Edited {
                         change_history::store_overwritten_edit(keys.db(), id).await?;
                     }
-                    keys.store_before_change(&attempt.lease, before).await
+                    keys.record_state_before_change(&attempt.lease, before).await
                 };
                 match attempt.retry_statement(store).await {
                     Some(Transition::Applied) => SendOutcome::Requeued,

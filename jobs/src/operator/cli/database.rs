@@ -14,9 +14,6 @@ pub enum DatabaseCommand {
 }
 
 /// Returns what to print.
-///
-/// # Errors
-/// [`BackupError`]
 pub async fn run(database_url: &str, command: &DatabaseCommand) -> Result<String, BackupError> {
     match command {
         DatabaseCommand::Backup { file } => {

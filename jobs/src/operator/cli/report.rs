@@ -33,9 +33,6 @@ const GROUPS: [&str; 8] = [
 ];
 
 /// Prints what happened: a line per day, and the sums with their details.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn run(operator: &Operator, Report { since }: &Report) -> Result<String, StoreError> {
     let mut days = BTreeMap::<i64, [i64; GROUPS.len()]>::new();
     let mut details = BTreeMap::<(usize, String), i64>::new();

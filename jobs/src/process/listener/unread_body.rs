@@ -16,7 +16,7 @@ use poem::{Body, Request};
 use super::activity::ReceivingGuard;
 
 const LIMIT_BYTES: usize = 8 * 1024 * 1024;
-const LIMIT_TIME: Duration = Duration::from_secs(5);
+const DISCARD_TIMEOUT: Duration = Duration::from_secs(5);
 
 type Chunks = Fuse<BoxStream<'static, std::io::Result<Bytes>>>;
 
@@ -48,7 +48,7 @@ impl UnreadBody {
         if self.chunks.lock().unwrap_or_else(PoisonError::into_inner).is_done() {
             return;
         }
-        tokio::spawn(tokio::time::timeout(LIMIT_TIME, async move {
+        tokio::spawn(tokio::time::timeout(DISCARD_TIMEOUT, async move {
             let mut seen_bytes = 0;
             while seen_bytes <= LIMIT_BYTES
                 && let Some(Ok(chunk)) = self.next().await
