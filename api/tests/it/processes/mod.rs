@@ -3,8 +3,8 @@
 mod banner;
 mod config;
 mod draining;
+mod health;
 mod incidents;
-mod instruments;
 mod missing_jobs;
 mod monitoring;
 mod open_files;

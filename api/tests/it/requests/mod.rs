@@ -1,9 +1,11 @@
 //! HTTP itself: syntax, limits and tokens.
 
+mod cors;
 mod framework_errors;
 mod http2;
 mod limits;
 mod panics;
+mod public_url;
 mod refusal_causes;
 mod spellings;
 mod strict_body;

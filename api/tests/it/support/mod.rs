@@ -85,3 +85,6 @@ macro_rules! case_on {
         }
     };
 }
+
+// This module uses the macros above, so it must follow them.
+mod self_tests;
