@@ -138,7 +138,8 @@ fn a_failure_stays_where_it_is() {
 }
 
 /// Returns two means over 20 seeds: the time to serve all selected callers, and the number of
-/// unknown outcomes.
+/// unknown outcomes. Each selected caller must be served, because a limiter that sends nothing has
+/// no unknown outcomes either.
 fn mean_duration_and_unknowns(
     what: &str,
     world: &World,
@@ -149,6 +150,7 @@ fn mean_duration_and_unknowns(
     for seed in seeds().take(20) {
         let seen = world.run(seed);
         let meant = || world.callers.iter().zip(&seen.answered_at).filter(|(c, _)| is_meant(c));
+        assert!(meant().all(|(_, at)| *at < world.ends_at), "{what}: unserved with seed {seed}");
         let first = meant().map(|(caller, _)| caller.comes_at).fold(f64::INFINITY, f64::min);
         seconds += (meant().map(|(_, at)| *at).fold(0.0, f64::max) - first) / 20.0;
         unknown += seen.unknown as f64 / 20.0;
