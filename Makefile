@@ -3,8 +3,8 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
-# The commit of the last version, 0.11.0.
-RELEASED := 40d21733
+# The commit of the last version, 0.12.0.
+RELEASED := 53c4a50b
 
 CARGO_DENY_VERSION := 0.19.0
 
