@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use entity::key::Record;
-use jobs::config::AcceptedArgs;
+use jobs::config::ExtraArgs;
 use jobs::engine::settle::Outcome;
 pub use jobs::operator::cli::{octo, tokens, webhooks};
 use jobs::process::boot_clock::BootInstant;
@@ -127,12 +127,13 @@ pub async fn respond(
     flow::handle_request(service, &request, preference).await
 }
 
-/// Serves until SIGTERM or SIGINT.
+/// Serves until SIGTERM or SIGINT. It sets no globals, so it ignores the proxies in `settings`
+/// unless the program has called [`use_proxies`](jobs::config::BookingArgs::use_proxies).
 ///
 /// # Errors
 /// One line for the user: why the service did not start.
 pub async fn serve(settings: Settings) -> Result<(), Box<dyn std::error::Error>> {
-    crate::serve::serve_api(settings, AcceptedArgs::default()).await
+    crate::serve::serve_api(settings, &ExtraArgs::default()).await
 }
 
 impl Service {

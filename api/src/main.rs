@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use api::config::{Arguments, Command};
 use api::{openapi, serve};
 use clap::{CommandFactory as _, Parser};
-use jobs::config::{AcceptedArgs, CertificateArgs, SandboxArgs};
+use jobs::config::ExtraArgs;
 use jobs::operator::cli;
 use mimalloc::MiMalloc;
 use program::arguments::{parse_as, show_used_settings};
@@ -22,11 +22,7 @@ static ALLOCATOR: MiMalloc = MiMalloc;
 #[command(name = "api")]
 struct AllArguments {
     #[command(flatten)]
-    accepted: AcceptedArgs,
-    #[command(flatten)]
-    certificate: CertificateArgs,
-    #[command(flatten)]
-    sandbox: SandboxArgs,
+    extra: ExtraArgs,
     #[command(flatten)]
     arguments: Arguments,
 }
@@ -79,13 +75,11 @@ fn uses_setting(command: &[&str], setting: &str) -> bool {
 }
 
 async fn run(all: AllArguments) -> Result<(), Box<dyn Error>> {
-    let AllArguments { accepted, certificate, sandbox, arguments } = all;
-    certificate.use_certificate();
-    sandbox.register();
+    let AllArguments { extra, arguments } = all;
     let Arguments { command, settings } = arguments;
-    settings.booking.use_proxies();
+    extra.set_globals(&settings.booking);
     let command = match command {
-        None => return serve::serve_api(settings, accepted).await,
+        None => return serve::serve_api(settings, &extra).await,
         Some(Command::Sandbox { protocol }) => {
             return serve::serve_sandbox(protocol, settings).await;
         }

@@ -9,7 +9,7 @@ use entity::lifecycle::Keys;
 use entity::tables::api_token;
 use entity::tables::booking_system;
 use futures_util::FutureExt as _;
-use jobs::config::{self as shared, AcceptedArgs, Protocol};
+use jobs::config::{self as shared, ExtraArgs, Protocol};
 use jobs::operator::cli::tokens::stranded_local_warning;
 use jobs::process::drain;
 use jobs::process::listener::{self, Limits};
@@ -46,7 +46,7 @@ const SANDBOX_ADDRESS: SocketAddr =
 /// # Errors
 /// One line for the user: why the service did not start.
 #[doc(hidden)]
-pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(), StartError> {
+pub async fn serve_api(settings: Settings, extra: &ExtraArgs) -> Result<(), StartError> {
     shared::check(&settings.booking, &settings.keys)?;
     let mut stop_signal = StopSignal::receive()?;
     let is_new_file = migration::connect::missing_file(&settings.database.database_url).is_some();
@@ -54,7 +54,7 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
     let has_token = settings.http.api_tokens.as_ref().is_some_and(|list| !list.0.is_empty())
         || stop_signal.unless("the tokens", api_token::any(&db)).await?;
     let open = !has_token && may_run_without_tokens(&settings)?;
-    stop_signal.unless("the database", warnings::log(&db, &settings, accepted)).await?;
+    stop_signal.unless("the database", warnings::log(&db, &settings, extra)).await?;
     let api_listener = bind(settings.http.listen, "LISTEN")?;
     let api_url = api_listener.local_addr()?;
 
@@ -87,14 +87,14 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
         }
     };
     let mut work =
-        WorkerRuntime::start(keys, system, booking, &settings.keys, accepted, &mut stop_signal)
+        WorkerRuntime::start(keys, system, booking, &settings.keys, extra, &mut stop_signal)
             .await?;
     stop_signal.unless("the booking system", work.check_booking_system()).await?;
     // Only now, or the refused start of a trial would leave its token valid in a real database.
     stop_signal.unless("the tokens", store_tokens(&db, &settings)).await?;
     let record = work.record_booking_system().map(Ok::<(), StartError>);
     stop_signal.unless("the database", record).await?;
-    stop_signal.unless("the database", record_settings(&db, &settings, accepted)).await?;
+    stop_signal.unless("the database", record_settings(&db, &settings, extra)).await?;
     match settings.http.scheduler {
         SchedulerMode::Embedded => work.start_scheduler(&settings.schedule).await?,
         SchedulerMode::Off => {}
@@ -209,10 +209,9 @@ async fn refuse_sandbox_for_real_bookings(db: &Database) -> Result<(), StartErro
 async fn record_settings(
     db: &Database,
     settings: &Settings,
-    accepted: AcceptedArgs,
+    extra: &ExtraArgs,
 ) -> Result<(), StartError> {
-    if let Err(error) =
-        shared::record_settings(db, &settings.booking, &settings.keys, accepted).await
+    if let Err(error) = shared::record_settings(db, &settings.booking, &settings.keys, extra).await
     {
         tracing::warn!(
             %error,

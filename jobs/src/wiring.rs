@@ -14,7 +14,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::booking::adapter::Adapter;
 use crate::booking::identity::{IdentityCheck, IdentityError, Occasion, StartupPace};
-use crate::config::{self, AcceptedArgs, BookingArgs, KeyArgs, ScheduleArgs, ServerSettingsReader};
+use crate::config::{self, BookingArgs, ExtraArgs, KeyArgs, ScheduleArgs, ServerSettingsReader};
 use crate::engine::settle::Settler;
 use crate::engine::settle::journal::CallLog;
 use crate::gate::Priority;
@@ -79,7 +79,7 @@ impl WorkerRuntime {
         PreparedSystem { adapter: system, pace }: PreparedSystem,
         booking: &BookingArgs,
         key_settings: &KeyArgs,
-        accepted: AcceptedArgs,
+        extra: &ExtraArgs,
         stop_signal: &mut StopSignal,
     ) -> Result<Self, Box<dyn Error>> {
         let identity = config::identity_check(booking).with_pace(&pace);
@@ -100,7 +100,7 @@ impl WorkerRuntime {
                 system,
                 limiter,
                 settings,
-                accepted.retry_accepted_for,
+                extra.retry_accepted_for,
                 call_log.clone(),
                 tasks.clone(),
             ),

@@ -12,9 +12,7 @@ use clap::{CommandFactory as _, Parser, ValueEnum};
 use program::arguments::{parse_as, show_used_settings};
 use program::terminal::print_error;
 
-use crate::config::{
-    AcceptedArgs, BookingArgs, CertificateArgs, DatabaseArgs, KeyArgs, SandboxArgs, ScheduleArgs,
-};
+use crate::config::{BookingArgs, DatabaseArgs, ExtraArgs, KeyArgs, ScheduleArgs};
 use crate::operator::cli::{self, AnyCommand};
 use crate::scheduled::scheduler::{CLEANUP, RELEASE, WEBHOOKS};
 
@@ -39,11 +37,7 @@ struct Arguments {
     #[command(flatten)]
     booking: BookingArgs,
     #[command(flatten)]
-    accepted: AcceptedArgs,
-    #[command(flatten)]
-    certificate: CertificateArgs,
-    #[command(flatten)]
-    sandbox: SandboxArgs,
+    extra: ExtraArgs,
     #[command(flatten)]
     keys: KeyArgs,
     #[command(flatten)]
@@ -113,9 +107,7 @@ async fn parse_and_run(command: clap::Command) -> ExitCode {
 
 async fn run(arguments: &Arguments) -> Result<ExitCode, Box<dyn Error>> {
     let Arguments { command, once, database, booking, keys, .. } = arguments;
-    booking.use_proxies();
-    arguments.certificate.use_certificate();
-    arguments.sandbox.register();
+    arguments.extra.set_globals(booking);
     match command {
         None => run_jobs::run(arguments).await,
         Some(_) if *once => {

@@ -168,7 +168,7 @@ async fn start_worker_runtime(
     }
     let system = wiring::prepare_booking_system(&keys, booking, url, stop_signal).await?;
     let mut work =
-        WorkerRuntime::start(keys, system, booking, key_settings, arguments.accepted, stop_signal)
+        WorkerRuntime::start(keys, system, booking, key_settings, &arguments.extra, stop_signal)
             .await?;
     work.settings_reader = Some(settings_reader);
     Ok(work)

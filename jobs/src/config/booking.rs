@@ -1,7 +1,7 @@
 //! The settings of the booking system.
 
 use std::path::PathBuf;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
@@ -9,69 +9,10 @@ use clap::{Args, ValueEnum};
 use reqwest::Url;
 use reqwest::header::HeaderValue;
 
+use crate::booking::proxy;
 use crate::booking::rest::RestArgs;
-use crate::booking::{certificate, proxy};
 use crate::gate::{Concurrency, RateOrOff};
 use crate::process::values::{base_url, duration, duration_or_zero, is_loopback};
-
-pub(crate) const RETRY_ACCEPTED_FOR: Duration = Duration::from_secs(300);
-
-// Programs construct `BookingArgs`, so a new setting of the booking system belongs here.
-#[doc(hidden)]
-#[derive(Debug, Clone, Copy, Args)]
-#[command(next_help_heading = "Booking system")]
-pub struct AcceptedArgs {
-    /// How long a request with a 202 is tried again after its first failure
-    #[arg(long, env, value_name = "DURATION", default_value = "5m")]
-    #[arg(value_parser = duration_or_zero, global = true)]
-    pub retry_accepted_for: Duration,
-}
-
-impl Default for AcceptedArgs {
-    fn default() -> Self {
-        Self { retry_accepted_for: RETRY_ACCEPTED_FOR }
-    }
-}
-
-#[doc(hidden)]
-#[derive(Debug, Clone, Args)]
-#[command(next_help_heading = "Booking system")]
-pub struct CertificateArgs {
-    /// PEM file with the client certificate for BOOKING_URL, and its key
-    #[arg(long, env, value_name = "FILE", hide_env_values = true, global = true)]
-    booking_client_certificate: Option<PathBuf>,
-}
-
-impl CertificateArgs {
-    /// Lets all clients of the booking system that this process makes from now on show it.
-    pub fn use_certificate(&self) {
-        if let Some(path) = &self.booking_client_certificate {
-            certificate::FILE.get_or_init(|| path.clone());
-        }
-    }
-}
-
-/// `BOOKING_SANDBOX_URL`. Programs construct the settings that commands get, so those cannot carry it.
-pub(super) static SANDBOX_URL: OnceLock<Url> = OnceLock::new();
-
-#[doc(hidden)]
-#[derive(Debug, Clone, Args)]
-#[command(next_help_heading = "Booking system")]
-pub struct SandboxArgs {
-    /// URL of Compose's sandbox; a database with real bookings refuses it as BOOKING_URL
-    #[arg(long, env, value_name = "URL", hide_env_values = true)]
-    #[arg(value_parser = base_url, global = true)]
-    booking_sandbox_url: Option<Url>,
-}
-
-impl SandboxArgs {
-    /// Lets all later checks of the booking system in this process recognise that sandbox.
-    pub fn register(&self) {
-        if let Some(url) = &self.booking_sandbox_url {
-            SANDBOX_URL.get_or_init(|| url.clone());
-        }
-    }
-}
 
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Booking system")]
@@ -225,7 +166,8 @@ pub enum OnAbsent {
     Rebook,
 }
 
-/// Parses `BOOKING_PROTOCOL`.
+/// Parses `BOOKING_PROTOCOL`. `rest` becomes [`Protocol::Http`], because that released enum cannot
+/// gain a variant. [`BookingArgs::adapter_kind`] tells the two apart by the mapping.
 fn protocol() -> impl TypedValueParser<Value = Protocol> {
     let rest = PossibleValue::new("rest")
         .help("Any REST system, as BOOKING_MAPPING describes it: docs/connect/rest.md");

@@ -3,16 +3,17 @@
 
 mod booking;
 mod database;
+mod extra;
 mod keys;
 mod noted;
 mod parts;
 
-pub(crate) use booking::RETRY_ACCEPTED_FOR;
-#[doc(hidden)]
-pub use booking::{AcceptedArgs, CertificateArgs, SandboxArgs};
 pub use booking::{BookingArgs, OctoEnvironment, OnAbsent, Protocol};
 pub(crate) use database::open_or_create;
 pub use database::{DatabaseArgs, open, open_existing};
+#[doc(hidden)]
+pub use extra::ExtraArgs;
+pub(crate) use extra::RETRY_ACCEPTED_FOR;
 pub use keys::{KeyArgs, ScheduleArgs};
 #[doc(hidden)]
 pub use noted::record_settings;

@@ -9,7 +9,7 @@ use entity::database::{Database, StoreError};
 use entity::tables::server_settings::{self, Model};
 
 use super::booking::AdapterKind;
-use super::{AcceptedArgs, BookingArgs, KeyArgs};
+use super::{BookingArgs, ExtraArgs, KeyArgs};
 use crate::process::boot_clock::millis;
 
 fn settings_row(booking: &BookingArgs, keys: &KeyArgs) -> Model {
@@ -68,9 +68,9 @@ pub async fn record_settings(
     db: &Database,
     booking: &BookingArgs,
     keys: &KeyArgs,
-    accepted: AcceptedArgs,
+    extra: &ExtraArgs,
 ) -> Result<(), StoreError> {
-    let retry_accepted_for_ms = Some(millis(accepted.retry_accepted_for));
+    let retry_accepted_for_ms = Some(millis(extra.retry_accepted_for));
     let ours = Model { retry_accepted_for_ms, ..settings_row(booking, keys) };
     let before = server_settings::read_stored(db).await?;
     if before.as_ref() == Some(&ours) {

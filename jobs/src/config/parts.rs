@@ -6,7 +6,8 @@ use std::sync::Arc;
 use reqwest::Url;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 
-use super::booking::{AdapterKind, SANDBOX_URL};
+use super::booking::AdapterKind;
+use super::extra::SANDBOX_URL;
 use super::{BookingArgs, KeyArgs, OctoEnvironment, OnAbsent};
 use crate::booking::adapter::Adapter;
 use crate::booking::http::HttpBookingSystem;
