@@ -10,6 +10,7 @@ use opentelemetry::propagation::TextMapPropagator as _;
 use opentelemetry::trace::{TraceContextExt as _, TracerProvider as _};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::propagation::TraceContextPropagator;
+use opentelemetry_sdk::resource::{EnvResourceDetector, ResourceDetector as _};
 use opentelemetry_sdk::trace::SdkTracerProvider;
 use program::terminal::{briefly, logs_to_journal, printable};
 use tracing::field::Field;
@@ -245,7 +246,9 @@ fn build_tracer_provider(program: &'static str) -> Result<Option<SdkTracerProvid
         Some(advice) => format!("OTEL_EXPORTER_OTLP_ENDPOINT: {error}; {advice}"),
         None => format!("OTEL_EXPORTER_OTLP_ENDPOINT: {error}"),
     })?;
-    let resource = if is_set("OTEL_SERVICE_NAME") {
+    let attribute = EnvResourceDetector::new().detect().get(&"service.name".into());
+    let has_name_attribute = attribute.is_some_and(|name| !name.as_str().is_empty());
+    let resource = if is_set("OTEL_SERVICE_NAME") || has_name_attribute {
         Resource::builder()
     } else {
         Resource::builder().with_service_name(format!("reservation-{program}"))

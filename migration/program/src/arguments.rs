@@ -12,7 +12,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command, FromArgMatches, Parser};
 use clap_complete::Shell;
 
-use crate::terminal::{print_error, print_warning};
+use crate::terminal::{print_error, print_warning, record_output_error};
 
 /// Reads flags and environment. No message contains a secret.
 /// Call it first in `main`, because it restarts the program if `PGHOSTADDR` is set.
@@ -86,7 +86,7 @@ fn rename_pghostaddr() -> std::io::Result<()> {
 /// mistake.
 fn print_help_or_error(error: &clap::Error, command: &mut Command) -> ExitCode {
     if !error.use_stderr() {
-        let _ = error.print();
+        record_output_error(error.print());
         return ExitCode::SUCCESS;
     }
     if matches!(
@@ -98,13 +98,13 @@ fn print_help_or_error(error: &clap::Error, command: &mut Command) -> ExitCode {
     {
         let _ = write!(std::io::stderr(), "{help}");
     } else {
-        print_error(redacted_error_line(error, command) + &spelling_advice(error));
+        print_error(redacted_error_line(error, command) + &spelling_advice(error, command));
     }
     ExitCode::from(2)
 }
 
 /// Ends the line about an unknown command or flag. It repeats nothing that the user has typed.
-fn spelling_advice(error: &clap::Error) -> String {
+fn spelling_advice(error: &clap::Error, command: &Command) -> String {
     if !matches!(error.kind(), ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument) {
         return String::new();
     }
@@ -116,7 +116,22 @@ fn spelling_advice(error: &clap::Error) -> String {
         Some(ContextValue::Strings(names)) => names.last(),
         _ => None,
     };
-    meant.map_or_else(|| "; see --help".into(), |name| format!("; did you mean '{name}'?"))
+    match (job_typed_as_command(error, command), meant) {
+        // `webhooks` is a job, but more likely the plural of the command `webhook`.
+        (Some(job), _) if meant.is_none_or(|name| !job.starts_with(name)) => {
+            format!("; did you mean '--once --job {job}'?")
+        }
+        (_, Some(name)) => format!("; did you mean '{name}'?"),
+        (_, None) => "; see --help".into(),
+    }
+}
+
+/// Returns the value of `--job` that was typed instead of a command, as in `jobs cleanup`.
+fn job_typed_as_command(error: &clap::Error, command: &Command) -> Option<String> {
+    let is_in_group = std::env::args_os().any(|word| command.find_subcommand(word).is_some());
+    let typed = error.get(ContextKind::InvalidSubcommand).filter(|_| !is_in_group)?.to_string();
+    let jobs = command.get_arguments().find(|flag| flag.get_id() == "job")?.get_possible_values();
+    jobs.iter().find(|job| job.matches(&typed, false)).map(|job| job.get_name().to_owned())
 }
 
 /// Lets the help of each command show only the settings that it `uses`, and that of a group none.

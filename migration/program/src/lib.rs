@@ -10,7 +10,7 @@ pub mod terminal;
 pub use signals::{StopSignal, Stopped};
 
 /// Runs a program. Its end does not wait for blocking calls: a name lookup may take half a minute
-/// and cannot be interrupted.
+/// and cannot be interrupted. The exit status is 1 if [`terminal::show`] has lost any output.
 ///
 /// # Panics
 /// The operating system gives the process no thread.
@@ -22,7 +22,12 @@ pub fn run(program: impl Future<Output = ExitCode>) -> ExitCode {
         .expect("threads for the program");
     let code = runtime.block_on(program);
     runtime.shutdown_background();
-    code
+    let Some(error) = terminal::output_error() else { return code };
+    terminal::print_error(format_args!(
+        "the command has ended, but its output was lost: {error}; nothing was undone, so check \
+         what it did before you repeat it"
+    ));
+    ExitCode::FAILURE
 }
 
 /// Starts a task that nobody joins.

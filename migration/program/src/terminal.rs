@@ -2,14 +2,17 @@
 
 use std::borrow::Cow;
 use std::fmt::Display;
-use std::io::{IsTerminal as _, Write as _};
+use std::io::{self, ErrorKind, IsTerminal as _, Write as _};
 use std::path::PathBuf;
-use std::sync::mpsc;
+use std::sync::{OnceLock, mpsc};
 use std::time::Duration;
 
 /// How long a line may wait for its reader. A pipe that nobody reads must stop neither a server nor
 /// its end.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The first error that has lost a part of a command's result.
+static OUTPUT_ERROR: OnceLock<io::Error> = OnceLock::new();
 
 /// Does something that may block forever, and waits for it only briefly.
 pub fn briefly(work: impl FnOnce() + Send + 'static) {
@@ -34,6 +37,17 @@ pub fn printable(text: &str) -> Cow<'_, str> {
         if controls_terminal(c) { c.escape_default().collect::<String>() } else { c.to_string() }
     };
     Cow::Owned(text.chars().map(escaped).collect())
+}
+
+/// Like [`printable`], for one line of JSON. It uses JSON's own escapes, so every value stays the
+/// same, and [`show`] finds nothing more to escape.
+#[doc(hidden)]
+#[must_use]
+pub fn printable_json(json: &str) -> String {
+    let escaped = |c: char| {
+        if controls_terminal(c) { format!("\\u{:04x}", u32::from(c)) } else { c.to_string() }
+    };
+    json.chars().map(escaped).collect()
 }
 
 fn controls_terminal(c: char) -> bool {
@@ -80,12 +94,25 @@ pub fn say(line: impl Display) {
     briefly(move || _ = std::io::stdout().write_all(line.as_bytes()));
 }
 
-/// Prints the result of a command on standard output, however slowly it is read. A closed pipe and
-/// a full disk are ignored.
+/// Prints the result of a command on standard output, however slowly it is read. A failed write
+/// does not interrupt the command: [`crate::run`] reports it at the end.
 pub fn show(text: &str) {
     for line in text.lines() {
-        let _ = writeln!(std::io::stdout(), "{}", printable(line));
+        record_output_error(writeln!(std::io::stdout(), "{}", printable(line)));
     }
+}
+
+/// Ignores a closed pipe, because a reader such as `head` has got all that it wanted.
+pub(crate) fn record_output_error(written: io::Result<()>) {
+    if let Err(error) = written
+        && error.kind() != ErrorKind::BrokenPipe
+    {
+        OUTPUT_ERROR.get_or_init(|| error);
+    }
+}
+
+pub(crate) fn output_error() -> Option<&'static io::Error> {
+    OUTPUT_ERROR.get()
 }
 
 /// Replaces the last line of standard error, if that is a terminal. An empty text clears the line.

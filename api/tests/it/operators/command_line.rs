@@ -122,7 +122,11 @@ async fn a_mistyped_command_gets_advice_in_one_line(case: &Case) {
         ("tokens list", "; did you mean 'token'?"),
         ("keys lst", "; did you mean 'list'?"),
         ("keys resolve KEY --booked", "; see --help"),
-        ("cleanup", "; see --help"),
+        ("cleanup", "; did you mean '--once --job cleanup'?"),
+        ("jobs cleanup", "; did you mean '--once --job cleanup'?"),
+        ("--once release-stale-leases", "; did you mean '--once --job release'?"),
+        ("webhooks list", "; did you mean 'webhook'?"),
+        ("token cleanup", "; see --help"),
     ] {
         let ended = ctl(case, typed).run().await;
         assert_eq!((ended.status, ended.stderr.lines().count()), (Some(2), 1), "{ended:?}");

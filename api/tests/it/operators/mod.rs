@@ -17,5 +17,6 @@ pub(crate) mod operator;
 mod operator_api;
 mod operator_many;
 mod operator_restore;
+mod output;
 mod park;
 mod revoke_tokens;

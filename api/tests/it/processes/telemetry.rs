@@ -15,6 +15,8 @@ tests!(both [
     a_collector_that_hangs_delays_neither_requests_nor_the_stop,
     a_collector_that_refuses_is_warned_about_once,
     only_a_5xx_marks_its_span_as_an_error,
+    the_resource_attributes_can_name_the_service,
+    other_attributes_leave_the_name_of_the_service,
 ]);
 
 /// A collector of OpenTelemetry. It keeps what it gets; one that `hangs` never answers.
@@ -236,4 +238,24 @@ async fn neither_log_nor_traces_hold_personal_data_or_secrets(case: &Case) {
     assert!(leaks.is_empty(), "{leaks:#?}");
     assert!(!metrics.contains(SECRET) && !contains(&spans.lock().unwrap(), SECRET.as_bytes()));
     assert!(!spans.lock().unwrap().is_empty());
+}
+
+async fn expect_service_name(case: &Case, (setting, value): (&str, &str), name: &str) {
+    let (address, spans) = collector(false).await;
+    let setup = case.api(&case.upstream().await).set("OTEL_EXPORTER_OTLP_ENDPOINT", &address);
+    let service = setup.set("OTEL_BSP_SCHEDULE_DELAY", "100").set(setting, value).start().await;
+    service.get("/reservations").await;
+    eventually("a span arrives", async || (!spans.lock().unwrap().is_empty()).then_some(())).await;
+    assert!(contains(&spans.lock().unwrap(), name.as_bytes()), "{setting}={value}");
+}
+
+async fn the_resource_attributes_can_name_the_service(case: &Case) {
+    let setting = ("OTEL_RESOURCE_ATTRIBUTES", "team=a, service.name=front-desk");
+    expect_service_name(case, setting, "front-desk").await;
+}
+
+async fn other_attributes_leave_the_name_of_the_service(case: &Case) {
+    let setting = ("OTEL_RESOURCE_ATTRIBUTES", "service.namespace=hotel");
+    expect_service_name(case, setting, "reservation-api").await;
+    expect_service_name(case, ("OTEL_SERVICE_NAME", "front-desk"), "front-desk").await;
 }

@@ -49,7 +49,7 @@ pub(super) async fn run(operator: &Operator, list: &AdoptList) -> Result<String,
              BOOKING_MAPPING), so nothing can be adopted; staff must manage these bookings there"
             .into());
     }
-    let (name, bytes) = list_file::read_named(Some(&list.file))?;
+    let (name, bytes) = list_file::read_named(Some(&list.file)).await?;
     let rows = read_reservations(&bytes, list.encoding).map_err(|why| format!("{name}: {why}"))?;
     let adoptions = Vec::from_iter(rows.iter().filter_map(|(_, row)| row.as_ref().ok()));
     warn_of_unknown_account(operator, &list.account).await?;

@@ -220,7 +220,7 @@ impl Command {
                     WebhookCommand::Create { .. } => open_or_create(database, stop).await?,
                     _ => config::open_existing(database, stop).await?,
                 };
-                stop.unless("the database", webhooks::run(&db, command)).await?
+                stop.unless(self.awaited(), webhooks::run(&db, command)).await?
             }
             // The database is not opened: a restore replaces the file, which may be damaged.
             Self::Database(command) => (
@@ -260,6 +260,19 @@ impl Command {
             print_error(note);
         }
         Ok(())
+    }
+
+    /// Names all that the command may be waiting for when a signal stops it.
+    const fn awaited(&self) -> &'static str {
+        match self {
+            Self::Webhook(WebhookCommand::Test { .. }) => "the webhook's receiver or the database",
+            Self::Keys(KeysCommand::Settle(_))
+            | Self::Bookings(Bookings::Compare(_) | Bookings::Adopt(_)) => {
+                "the list, the booking system or the database"
+            }
+            _ if self.may_call_booking_system() => "the booking system or the database",
+            _ => "the database",
+        }
     }
 
     /// The others work with any `BOOKING_PROTOCOL`.
@@ -322,7 +335,7 @@ impl Command {
             stop.unless("the booking system", identity.run(occasion, &keys, system)).await?;
         }
         let operator = Operator::new(keys, booking, settings);
-        Ok((stop.unless("the database", command(&operator, used)).await?, None))
+        Ok((stop.unless(self.awaited(), command(&operator, used)).await?, None))
     }
 }
 

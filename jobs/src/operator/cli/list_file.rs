@@ -19,10 +19,15 @@ enum ListFileError {
 }
 
 /// Returns the name of a list for messages, and its bytes. `-` or no file is standard input.
-pub(super) fn read_named(file: Option<&Path>) -> Result<(String, Vec<u8>), String> {
+pub(super) async fn read_named(file: Option<&Path>) -> Result<(String, Vec<u8>), String> {
     let file = file.filter(|file| file.as_os_str() != "-");
     let name = file.map_or_else(|| "standard input".into(), |file| file.display().to_string());
-    let bytes = read(file).map_err(|error| format!("{name}: {error}"))?;
+    // A terminal or a pipe may stay silent, and Ctrl-C must still end the command.
+    let file = file.map(Path::to_owned);
+    let bytes = tokio::task::spawn_blocking(move || read(file.as_deref()))
+        .await
+        .unwrap_or_else(|panic| Err(io::Error::from(panic).into()))
+        .map_err(|error| format!("{name}: {error}"))?;
     Ok((name, bytes))
 }
 

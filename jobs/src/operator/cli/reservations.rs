@@ -10,7 +10,7 @@ use clap::Subcommand;
 use entity::tables::reservation::{self, Cursor, ListSelection, Status};
 use entity::timestamp::Timestamp;
 use poem_openapi::types::ToJSON;
-use program::terminal::{print_error, printable};
+use program::terminal::{print_error, printable, printable_json};
 use serde_json::{Value, json};
 use tokio_util::task::TaskTracker;
 use unicode_width::UnicodeWidthStr as _;
@@ -174,17 +174,8 @@ fn describe_unsent_order(UnsentOrder { account, at, why, .. }: &UnsentOrder) -> 
     format!("the account {account} last sent this order at {}, and {why}", format_time(*at))
 }
 
-/// JSON escapes only the control characters of ASCII, and others act on a terminal too.
 fn json_line(value: &impl ToJSON) -> String {
-    let mut line = String::new();
-    for c in value.to_json_string().chars() {
-        let _ = if c.is_control() {
-            write!(line, "\\u{:04x}", u32::from(c))
-        } else {
-            line.write_char(c)
-        };
-    }
-    line + "\n"
+    printable_json(&value.to_json_string()) + "\n"
 }
 
 /// A worker takes its slots itself, so it needs the booking system without the operator's
