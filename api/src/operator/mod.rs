@@ -17,6 +17,7 @@ use std::sync::Arc;
 
 use entity::key::{KeyState, Record};
 use entity::lifecycle::{KeyFilter, KeyOrder};
+use entity::spelling::reservation_id;
 use entity::tables::operator_action::OperatorAction;
 use jobs::booking::{LookupResult, is_booking_id};
 use jobs::operator::booking_list::{self, ExportFormat, ListFormat};
@@ -386,7 +387,7 @@ impl OperatorApi {
         for (reference, attempt, decision) in decisions {
             match find_key_at_attempt(&service.operator, reference.clone(), attempt).await {
                 Ok(key) => seen.push((key, decision)),
-                Err(error) => results.push(SettledBody::new(reference, Err(error.into()))),
+                Err(error) => results.push(SettledBody::new(reference, Err(error))),
             }
         }
         let settled = service.operator.apply_decisions(seen, by).await;
@@ -408,7 +409,7 @@ fn filter(
         state,
         account,
         older_than_ms,
-        after,
+        after: after.as_deref().map(reservation_id),
         limit: u64::from(limit.unwrap_or(100)).min(LIST_LIMIT),
     }
 }
@@ -473,9 +474,9 @@ async fn find_key_at_attempt(
     operator: &Operator,
     reference: String,
     attempt: i64,
-) -> Result<Record, OperatorError> {
-    let key = operator.find_key(&KeyName::Any(reference)).await?;
-    if key.attempt == attempt { Ok(key) } else { Err(OperatorError::Changed) }
+) -> Result<Record, DeclinedAction> {
+    let key = operator.find_key_for_write(&KeyName::Any(reference)).await?;
+    if key.attempt == attempt { Ok(key) } else { Err(OperatorError::Changed.into()) }
 }
 
 fn check_reason(reason: &str) -> Result<(), Problem> {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use entity::database::StoreError;
 use entity::key::{KeyDigest, Operation, Record};
+use entity::spelling::reservation_id;
 use entity::tables::api_token;
 use entity::tables::attempt_journal;
 use entity::tables::call_log_cleanup;
@@ -15,6 +16,9 @@ use uuid::Uuid;
 use super::{Cause, Operator, OperatorError};
 use crate::engine::representation;
 use crate::engine::settle::Outcome;
+
+/// The operations for which a caller chooses the key.
+pub(super) const KEYED_OPERATIONS: &[Operation] = &[Operation::Create, Operation::Change];
 
 /// Identifies a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,6 +48,13 @@ impl KeyTrace {
             Self::Key(key) => &key.reference,
             Self::Reservation(reservation) => &reservation.id,
             Self::Journal(reference) => reference,
+        }
+    }
+
+    pub(super) fn into_key(self) -> Result<Record, OperatorError> {
+        match self {
+            Self::Key(key) => Ok(*key),
+            Self::Reservation(_) | Self::Journal(_) => Err(OperatorError::Expired),
         }
     }
 }
@@ -110,37 +121,49 @@ impl History {
 impl Operator {
     /// Finds a key, or what is left of it.
     pub async fn find(&self, name: &KeyName) -> Result<KeyTrace, OperatorError> {
-        let db = self.keys.db();
+        self.find_with_spelling(name).await.1
+    }
+
+    /// Also returns the text that has led to this result: the typed one, or else the trimmed one.
+    pub(super) async fn find_with_spelling<'a>(
+        &self,
+        name: &'a KeyName,
+    ) -> (&'a str, Result<KeyTrace, OperatorError>) {
         let typed = match name {
             KeyName::Key { account, operation, key } => {
-                return self.find_in_account(account, *operation, key).await;
+                return (key, self.find_in_account(account, *operation, key).await);
             }
-            KeyName::Any(name) => name,
+            KeyName::Any(typed) => typed,
         };
-        // People copy a key with its quotes, and an id in upper case.
-        let mut name = typed.trim().trim_matches('"');
+        // People copy spaces and quotes with a name, but these may also belong to it.
+        let trimmed = typed.trim().trim_matches('"');
+        match self.find_in_any_account(typed).await {
+            Err(OperatorError::NotFound) if trimmed != typed => {
+                (trimmed, self.find_in_any_account(trimmed).await)
+            }
+            found => (typed, found),
+        }
+    }
+
+    /// Returns every account that could have sent a key.
+    pub(super) async fn accounts(&self) -> Result<BTreeSet<String>, StoreError> {
+        let tokens = api_token::all(self.keys.db()).await?;
+        Ok(tokens.into_iter().map(|token| token.account).chain(["local".into()]).collect())
+    }
+
+    async fn find_in_any_account(&self, name: &str) -> Result<KeyTrace, OperatorError> {
+        let db = self.keys.db();
         let id = Uuid::parse_str(name).map_or_else(|_| name.to_owned(), |id| id.to_string());
         if let Some(found) = self.find_reference(&id).await? {
             return Ok(found);
         }
-        // Only digests are stored, so the key is tried with every account that could have sent it.
-        let mut accounts: BTreeSet<String> =
-            api_token::all(db).await?.into_iter().map(|token| token.account).collect();
-        accounts.insert("local".into());
-        let orders_of = |name: &str| {
-            accounts.iter().map(|account| KeyDigest::of_order(account, name)).collect::<Vec<_>>()
-        };
-        // Spaces and quotes may belong to the reference of an order.
-        if name != typed && !self.find_by_digests(&orders_of(typed)).await?.is_empty() {
-            name = typed;
-        }
-        let digest = |account: &String| {
-            [Operation::Create, Operation::Change]
-                .map(|operation| KeyDigest::of(account, operation, name))
-        };
-        let digests: Vec<_> = accounts.iter().flat_map(digest).collect();
+        // Only digests are stored, so the key is tried with every account.
+        let accounts = self.accounts().await?;
+        let digests = digests_of_key(&accounts, KEYED_OPERATIONS, name);
+        let order_digests: Vec<_> =
+            accounts.iter().map(|account| KeyDigest::of_order(account, name)).collect();
         let mut keys = self.find_by_digests(&digests).await?;
-        let mut orders = self.find_by_digests(&orders_of(name)).await?;
+        let mut orders = self.find_by_digests(&order_digests).await?;
         // An operator may settle what is found, so of several none is chosen.
         if keys.len() + orders.len() > 1 {
             return Err(OperatorError::Ambiguous);
@@ -154,21 +177,9 @@ impl Operator {
         {
             return Ok(found);
         }
-        let mut ordered = Vec::new();
-        for account in &accounts {
-            let filter = reservation::Filter {
-                client_reference: Some(name.to_owned()),
-                limit: 2,
-                ..reservation::Filter::default()
-            };
-            ordered.extend(
-                reservation::list(db, account, filter)
-                    .await?
-                    .into_iter()
-                    .map(|reservation| reservation.id),
-            );
-        }
-        ordered.extend(self.unsettled_references_for_order(name).await?);
+        let mut ordered = self.reservations_of_order(&accounts, name).await?;
+        let uncompleted = self.uncompleted_keys_of_order(name).await?;
+        ordered.extend(uncompleted.into_iter().map(|key| key.reference));
         let id = match ordered.pop() {
             Some(_) if !ordered.is_empty() => return Err(OperatorError::SeveralReservations),
             Some(id) => id,
@@ -195,7 +206,10 @@ impl Operator {
         name: &str,
     ) -> Result<KeyTrace, OperatorError> {
         let db = self.keys.db();
-        let digest = KeyDigest::of(account, operation, name);
+        let id = reservation_id(name);
+        // The key of a cancellation is the id of its reservation.
+        let key = if operation == Operation::Cancel { &id } else { name };
+        let digest = KeyDigest::of(account, operation, key);
         let may_be_order = operation == Operation::Create;
         let digests: Vec<_> = [digest]
             .into_iter()
@@ -207,12 +221,17 @@ impl Operator {
         }
         let reference = match attempt_journal::find(db, None, &digests).await? {
             Some(reference) => reference,
+            None if may_be_order
+                && let Some(order) = reservation::of_order(db, account, name).await? =>
+            {
+                order.id
+            }
+            // After an ambiguous name, an operator repeats the same command with a reference.
             None => {
-                reservation::of_order(db, account, name)
-                    .await?
-                    .filter(|_| may_be_order)
+                let key = self.keys.find_by_reference(&id).await?;
+                key.filter(|key| key.account == account && key.operation == operation)
                     .ok_or(OperatorError::NotFound)?
-                    .id
+                    .reference
             }
         };
         self.find_reference(&reference).await?.ok_or(OperatorError::NotFound)
@@ -227,12 +246,31 @@ impl Operator {
         Ok(found)
     }
 
-    /// The references of keys that may still book for this `client_reference`. Until they have, no
+    /// Returns the ids of at most two reservations per account that have this order number.
+    pub(super) async fn reservations_of_order(
+        &self,
+        accounts: &BTreeSet<String>,
+        client_reference: &str,
+    ) -> Result<Vec<String>, StoreError> {
+        let mut ids = Vec::new();
+        for account in accounts {
+            let filter = reservation::Filter {
+                client_reference: Some(client_reference.to_owned()),
+                limit: 2,
+                ..reservation::Filter::default()
+            };
+            let found = reservation::list(self.keys.db(), account, filter).await?;
+            ids.extend(found.into_iter().map(|reservation| reservation.id));
+        }
+        Ok(ids)
+    }
+
+    /// Returns the keys that may still book for this `client_reference`. Until they have, no
     /// reservation has it.
-    async fn unsettled_references_for_order(
+    pub(super) async fn uncompleted_keys_of_order(
         &self,
         client_reference: &str,
-    ) -> Result<Vec<String>, OperatorError> {
+    ) -> Result<Vec<Record>, OperatorError> {
         let mut found = Vec::new();
         let note = |key: Record| {
             let details = representation::stored_details(&key)
@@ -241,7 +279,7 @@ impl Operator {
             if details.is_some_and(|details| {
                 details.client_reference.as_deref() == Some(client_reference)
             }) {
-                found.push(key.reference);
+                found.push(key);
             }
         };
         self.for_each_uncompleted_key(note).await?;
@@ -262,10 +300,7 @@ impl Operator {
 
     /// Like [`Operator::find`], but only a key will do.
     pub async fn find_key(&self, name: &KeyName) -> Result<Record, OperatorError> {
-        match self.find(name).await? {
-            KeyTrace::Key(key) => Ok(*key),
-            KeyTrace::Reservation(_) | KeyTrace::Journal(_) => Err(OperatorError::Expired),
-        }
+        self.find(name).await?.into_key()
     }
 
     /// Returns what happened under this reference.
@@ -287,6 +322,19 @@ impl Operator {
         }
         Ok(history)
     }
+}
+
+/// Returns the digests that a caller's key would have in these accounts and operations.
+pub(super) fn digests_of_key(
+    accounts: &BTreeSet<String>,
+    operations: &[Operation],
+    key: &str,
+) -> Vec<KeyDigest> {
+    let mut digests = Vec::new();
+    for account in accounts {
+        digests.extend(operations.iter().map(|operation| KeyDigest::of(account, *operation, key)));
+    }
+    digests
 }
 
 #[cfg(test)]

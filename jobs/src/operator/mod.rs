@@ -17,6 +17,7 @@ pub(crate) mod comparison;
 mod find;
 mod interrupted;
 pub mod many;
+mod name_clash;
 mod orphans;
 pub mod person;
 #[doc(hidden)]

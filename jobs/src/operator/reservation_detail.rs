@@ -157,13 +157,24 @@ impl AccountReservation {
 }
 
 impl SearchMatches {
-    /// Returns the ids that have this order number, or else this number after a `#`, newest first.
-    pub(super) fn ids_of_order(&self, number: &str) -> Vec<&str> {
+    fn ids_of_exact_order(&self, typed: &str) -> Vec<&str> {
+        let all = self.items.iter().map(|one| &one.reservation);
+        all.filter(|one| one.client_reference.as_deref() == Some(typed))
+            .map(|one| &*one.id)
+            .collect()
+    }
+
+    /// Returns the ids that have the order number as it was `typed`, or else the trimmed `number`,
+    /// or else that number after a `#`, newest first.
+    pub(super) fn ids_of_order(&self, typed: &str, number: &str) -> Vec<&str> {
         let with = |number: &str| -> Vec<_> {
             let of_order = self.items.iter().filter(|one| one.has_order(number));
             of_order.map(|one| &*one.reservation.id).collect()
         };
-        let mut ids = with(number);
+        let mut ids = self.ids_of_exact_order(typed);
+        if ids.is_empty() {
+            ids = with(number);
+        }
         if ids.is_empty() {
             ids = with(&format!("#{number}"));
         }
@@ -193,7 +204,19 @@ impl Operator {
     }
 
     /// Like [`Operator::search`], but does not scan the reservations if an index finds this order.
-    pub(super) async fn search_order(&self, number: &str) -> Result<SearchMatches, OperatorError> {
+    /// `number` is the `typed` text without the spaces around it.
+    pub(super) async fn search_order(
+        &self,
+        typed: &str,
+        number: &str,
+    ) -> Result<SearchMatches, OperatorError> {
+        // The spaces may belong to the order number, and only the scan finds such a number.
+        if typed != number {
+            let found = self.search(number).await?;
+            if !found.ids_of_exact_order(typed).is_empty() {
+                return Ok(found);
+            }
+        }
         // A match after a `#` is not enough, because the scan may find the number with a space.
         if !self.search_exactly(number).await?.items.iter().any(|one| one.has_order(number)) {
             return self.search(number).await;

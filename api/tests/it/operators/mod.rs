@@ -13,6 +13,7 @@ mod erase_person;
 mod interrupted;
 mod key_results;
 mod large_lists;
+mod names;
 pub(crate) mod operator;
 mod operator_api;
 mod operator_many;

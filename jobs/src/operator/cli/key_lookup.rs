@@ -1,8 +1,10 @@
 //! `reservation-ctl keys lookup`
 
+use entity::spelling::reservation_id;
 use entity::tables::origin_change;
 use program::terminal::{print_warning, printable};
 
+use super::named_key;
 use crate::booking::adapter::Lookup;
 use crate::operator::{Cause, KeyName, KeyTrace, Operator, OperatorError};
 
@@ -17,12 +19,12 @@ pub(super) async fn run(
     name: &KeyName,
     typed: &str,
 ) -> Result<String, OperatorError> {
-    let (id, key) = match operator.find(name).await {
+    let (id, key) = match named_key::for_read(operator, name).await {
         Ok(KeyTrace::Key(key)) => (key.reservation_id.clone(), Some(key)),
         Ok(found) => (found.reference().to_owned(), None),
         // Perhaps only the booking system knows it.
         Err(OperatorError::NotFound) if uuid::Uuid::parse_str(typed).is_ok() => {
-            (typed.to_owned(), None)
+            (reservation_id(typed), None)
         }
         Err(error) => return Err(error),
     };

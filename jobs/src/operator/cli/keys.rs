@@ -7,13 +7,14 @@ use std::time::Duration;
 use clap::Subcommand;
 use entity::key::{KeyState, Operation, Record, State};
 use entity::lifecycle::KeyFilter;
+use entity::spelling::reservation_id;
 use entity::tables::reservation::{self, Details};
 use entity::timestamp::Timestamp;
 use program::terminal::{print_error, printable};
 
 use super::adopt::{self, AdoptArgs};
 use super::many::{self, OneOrAll, Settle};
-use super::{Action, booking_id, key_lookup};
+use super::{Action, booking_id, key_lookup, named_key};
 use crate::config::{account, duration};
 use crate::operator::adoption::{parse_guest, parse_item_code, parse_note};
 use crate::operator::question::{format_meaning, format_question};
@@ -198,7 +199,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
         KeysCommand::List { state, account, older_than, limit, after } => {
             let account = account.clone();
             let older_than_ms = older_than.map(millis);
-            let after = after.clone();
+            let after = after.as_deref().map(reservation_id);
             let filter = KeyFilter {
                 state: *state,
                 account,
@@ -217,7 +218,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
             Ok(format_key_table(&keys))
         }
         KeysCommand::Show(name) => {
-            let found = operator.find(&name.into()).await?;
+            let found = named_key::for_read(operator, &name.into()).await?;
             let reservation = match &found {
                 KeyTrace::Key(key) => {
                     reservation::find_any(operator.keys.db(), &key.reservation_id).await?
@@ -284,7 +285,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
             let Some(name) = which.single_key_name() else {
                 return many::schedule_rechecks(operator, which, action).await;
             };
-            let key = operator.find_key(&name).await?;
+            let key = named_key::for_write(operator, &name).await?;
             let said = (!action.dry_run).then(|| action.audit_action("look again"));
             operator.recheck_soon(&key, said.as_ref()).await?;
             Ok(format!(
@@ -333,7 +334,7 @@ async fn resolve(
     action: &Action,
     force: bool,
 ) -> Result<String, Box<dyn Error>> {
-    let key = operator.find_key(&name.into()).await?;
+    let key = named_key::for_write(operator, &name.into()).await?;
     let has_202 = operator.keys.marks(&key).await?.is_accepted;
     let before = reservation::find_any(operator.keys.db(), &key.reservation_id).await?;
     let said = (!action.dry_run).then(|| action.audit_action(&finding.said(key.operation)));

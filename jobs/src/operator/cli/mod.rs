@@ -15,6 +15,7 @@ mod key_lookup;
 pub mod keys;
 mod list_file;
 mod many;
+mod named_key;
 pub mod octo;
 mod orphan_advice;
 mod outage;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::{ArgGroup, ArgMatches, FromArgMatches, Subcommand};
 use entity::lifecycle::{ErasureByAgeCounts, Person};
+use entity::spelling;
 use entity::timestamp::Timestamp;
 use program::terminal::{print_error, printable};
 
@@ -165,7 +166,9 @@ pub async fn run(operator: &Operator, command: &PersonCommand) -> Result<String,
     let PersonCommand::Erase { reserved_by, reservation, action } = command;
     let person = match (reserved_by, reservation) {
         (Some(name), _) => Person::Name(name.clone()),
-        (None, id) => Person::OfReservation(id.clone().unwrap_or_default()),
+        (None, id) => {
+            Person::OfReservation(id.as_deref().map(spelling::reservation_id).unwrap_or_default())
+        }
     };
     let said = (!action.dry_run).then(|| action.audit_action("erased"));
     let erased = operator.erase(&person, said.as_ref()).await?;

@@ -149,13 +149,13 @@ pub(super) async fn run(
 
 async fn find_by_order_number(
     operator: &Operator,
-    number: &str,
+    typed: &str,
 ) -> Result<ReservationDetail, Box<dyn Error>> {
     const NOT_FOUND_MESSAGE: &str = "there is no reservation with this id or order number";
-    let number = search_text(number).map_err(|_| NOT_FOUND_MESSAGE)?;
-    let matches = operator.search_order(&number).await?;
+    let number = search_text(typed).map_err(|_| NOT_FOUND_MESSAGE)?;
+    let matches = operator.search_order(typed, &number).await?;
     let unsent = &matches.unsent;
-    match &matches.ids_of_order(&number)[..] {
+    match &matches.ids_of_order(typed, &number)[..] {
         [] => Err(unsent
             .as_ref()
             .map_or_else(|| NOT_FOUND_MESSAGE.into(), describe_unsent_order)
