@@ -207,7 +207,9 @@ impl OperatorApi {
             LookupResult::Refused(_) => ("rejected", None),
             LookupResult::Unknown(_) => ("unknown", None),
         };
-        Ok(Json(BookingBody { result: result.into(), booking_id, carried_out }))
+        let warning = service.operator.release_warning(&key).await.map_err(problem)?;
+        let warning = warning.filter(|_| result == "not_booked").map(Into::into);
+        Ok(Json(BookingBody { result: result.into(), booking_id, carried_out, warning }))
     }
 
     /// Say what the booking system has done for a key whose outcome is unknown
@@ -225,6 +227,8 @@ impl OperatorApi {
         let finding = parse_finding(booking_id, not_booked)?;
         let (service, caller) = lenient_operator_context(request)?;
         let key = find_unchanged_key(&service.operator, reference.0, &action).await?;
+        let warning = service.operator.release_warning(&key).await.map_err(problem)?;
+        let warning = warning.filter(|_| finding == Finding::NotBooked).map(Into::into);
         let state = if action.dry_run {
             service.operator.settle(&key, &finding, None, force).await.map_err(problem)?
         } else {
@@ -235,7 +239,7 @@ impl OperatorApi {
             };
             service.operator.settle(&key, &finding, Some(&said), force).await.map_err(problem)?
         };
-        Ok(Json(DoneBody { state: state.to_string(), done: !action.dry_run }))
+        Ok(Json(DoneBody { state: state.to_string(), done: !action.dry_run, warning }))
     }
 
     /// Let the release job look a key up again now
@@ -255,7 +259,11 @@ impl OperatorApi {
         };
         let said = (!body.0.dry_run).then(said);
         service.operator.recheck_soon(&key, said.as_ref()).await.map_err(problem)?;
-        Ok(Json(DoneBody { state: KeyState::OutcomeUnknown.to_string(), done: !body.0.dry_run }))
+        Ok(Json(DoneBody {
+            state: KeyState::OutcomeUnknown.to_string(),
+            done: !body.0.dry_run,
+            warning: None,
+        }))
     }
 
     /// Show how the booking system's list is read
@@ -348,8 +356,13 @@ impl OperatorApi {
         let filter =
             filter(Some(KeyState::OutcomeUnknown), account.0, older_than_s.0, limit.0, after.0);
         let page = service.storage(async move { keys.list(&filter).await }).await?;
+        let mut warnings =
+            operator.release_warnings(&Vec::from_iter(&page)).await.map_err(problem)?;
         let proposals = service.operator.settle_with_causes(&evidence, page, None).await;
-        Ok(Json(proposals.into_iter().map(ProposalBody::from).collect()))
+        let proposals = proposals.into_iter().map(|(key, finding)| {
+            ProposalBody::new(&key, finding, warnings.remove(&key.reference))
+        });
+        Ok(Json(proposals.collect()))
     }
 
     /// Settle many keys, or let the release job look them up again now
@@ -390,9 +403,16 @@ impl OperatorApi {
                 Err(error) => results.push(SettledBody::new(reference, Err(error))),
             }
         }
-        let settled = service.operator.apply_decisions(seen, by).await;
-        results
-            .extend(settled.into_iter().map(|(key, done)| SettledBody::new(key.reference, done)));
+        let to_release: Vec<_> = seen
+            .iter()
+            .filter(|(_, decision)| *decision == Decision::Settle(Finding::NotBooked))
+            .map(|(key, _)| key)
+            .collect();
+        let warnings = service.operator.release_warnings(&to_release).await.map_err(problem)?;
+        for (key, done) in service.operator.apply_decisions(seen, by).await {
+            let warning = warnings.get(&key.reference).cloned();
+            results.push(SettledBody::new(key.reference, done).with_warning(warning));
+        }
         Ok(Json(results))
     }
 }

@@ -30,6 +30,21 @@ impl From<&Cause> for CauseBody {
     }
 }
 
+/// Why "not booked" may be wrong for this key, although the booking system shows no booking.
+#[derive(Debug, Object)]
+#[oai(rename = "ReleaseWarning")]
+pub struct WarningBody {
+    /// `parked_before_move`, or `parked` if no move is recorded. Show `text` for any other code.
+    code: String,
+    text: String,
+}
+
+impl From<Cause> for WarningBody {
+    fn from(cause: Cause) -> Self {
+        Self { code: cause.code.into(), text: cause.text }
+    }
+}
+
 /// Keys of all accounts that are not settled.
 #[derive(Debug, Object)]
 #[oai(rename = "Summary")]
@@ -334,6 +349,8 @@ pub struct BookingBody {
     pub booking_id: Option<String>,
     /// Whether this shows that the request of the key was carried out. For a cancellation, a booking that is found says no. Absent if it does not tell.
     pub carried_out: Option<bool>,
+    #[oai(skip_serializing_if_is_none)]
+    pub warning: Option<WarningBody>,
 }
 
 /// A change by an operator.
@@ -377,6 +394,8 @@ pub struct DoneBody {
     pub state: String,
     /// False after a dry run.
     pub done: bool,
+    #[oai(skip_serializing_if_is_none)]
+    pub warning: Option<WarningBody>,
 }
 
 /// An operator's decision for a key. Say `booking_id`, `not_booked` or `look_again`.
@@ -419,19 +438,31 @@ pub struct SettledBody {
     left: Option<String>,
     #[oai(skip_serializing_if_is_none)]
     cause: Option<CauseBody>,
+    #[oai(skip_serializing_if_is_none)]
+    warning: Option<WarningBody>,
 }
 
 impl SettledBody {
+    /// A key that was left as it is gets no warning.
+    pub(super) fn with_warning(self, warning: Option<Cause>) -> Self {
+        Self { warning: warning.filter(|_| self.state.is_some()).map(Into::into), ..self }
+    }
+
     pub(super) fn new(reference: String, done: Result<KeyState, DeclinedAction>) -> Self {
         match done.map_err(|error| error.cause()) {
-            Ok(state) => {
-                Self { reference, state: Some(state.to_string()), left: None, cause: None }
-            }
+            Ok(state) => Self {
+                reference,
+                state: Some(state.to_string()),
+                left: None,
+                cause: None,
+                warning: None,
+            },
             Err(cause) => Self {
                 reference,
                 state: None,
                 cause: Some((&cause).into()),
                 left: Some(cause.text),
+                warning: None,
             },
         }
     }
@@ -448,17 +479,24 @@ pub struct ProposalBody {
     unclear: Option<String>,
     #[oai(skip_serializing_if_is_none)]
     cause: Option<CauseBody>,
+    #[oai(skip_serializing_if_is_none)]
+    warning: Option<WarningBody>,
 }
 
-impl From<(Record, Result<Finding, Cause>)> for ProposalBody {
-    fn from((key, finding): (Record, Result<Finding, Cause>)) -> Self {
+impl ProposalBody {
+    pub(super) fn new(
+        key: &Record,
+        finding: Result<Finding, Cause>,
+        warning: Option<Cause>,
+    ) -> Self {
         let (booking_id, not_booked, unclear) = match finding {
             Ok(Finding::Booked(id)) => (Some(id), false, None),
             Ok(Finding::NotBooked) => (None, true, None),
             Err(why) => (None, false, Some(why)),
         };
         Self {
-            key: (&key).into(),
+            key: key.into(),
+            warning: warning.filter(|_| not_booked).map(Into::into),
             booking_id,
             not_booked,
             cause: unclear.as_ref().map(Into::into),

@@ -25,6 +25,7 @@ pub mod question;
 pub mod refresh;
 #[doc(hidden)]
 pub mod refusal;
+mod release_warning;
 #[doc(hidden)]
 pub mod reservation_detail;
 mod resolve;

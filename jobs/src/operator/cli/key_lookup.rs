@@ -1,11 +1,11 @@
 //! `reservation-ctl keys lookup`
 
 use entity::spelling::reservation_id;
-use entity::tables::origin_change;
 use program::terminal::{print_warning, printable};
 
 use super::named_key;
 use crate::booking::adapter::Lookup;
+use crate::operator::release_warning::PARKED_BEFORE_MOVE;
 use crate::operator::{Cause, KeyName, KeyTrace, Operator, OperatorError};
 
 const NOT_FOUND_AFTER_MOVE: &str = "not found at this BOOKING_URL\n\
@@ -30,13 +30,11 @@ pub(super) async fn run(
     };
     let found = operator.look_up_rejecting_stale(&id).await?;
     if let Some(key) = key
-        && operator.keys.marks(&key).await?.is_parked
+        && let Some(warning) = operator.release_warning(&key).await?
     {
-        let moved_at_ms = origin_change::changed_at_ms(operator.keys.db()).await?;
-        if found == Lookup::NotFound && moved_at_ms > Some(key.created_at_ms) {
+        if found == Lookup::NotFound && warning.code == PARKED_BEFORE_MOVE {
             return Ok(NOT_FOUND_AFTER_MOVE.into());
         }
-        // No move is recorded before the first start at the new origin, or for a new path.
         print_warning(Cause::parked());
     }
     Ok(describe(&found, operator.settings.capabilities.lookup) + "\n")

@@ -10,7 +10,7 @@ use entity::lifecycle::KeyFilter;
 use entity::spelling::reservation_id;
 use entity::tables::reservation::{self, Details};
 use entity::timestamp::Timestamp;
-use program::terminal::{print_error, printable};
+use program::terminal::{print_error, print_warning, printable};
 
 use super::adopt::{self, AdoptArgs};
 use super::many::{self, OneOrAll, Settle};
@@ -335,6 +335,7 @@ async fn resolve(
     force: bool,
 ) -> Result<String, Box<dyn Error>> {
     let key = named_key::for_write(operator, &name.into()).await?;
+    let warning = operator.release_warning(&key).await?.filter(|_| *finding == Finding::NotBooked);
     let has_202 = operator.keys.marks(&key).await?.is_accepted;
     let before = reservation::find_any(operator.keys.db(), &key.reservation_id).await?;
     let said = (!action.dry_run).then(|| action.audit_action(&finding.said(key.operation)));
@@ -346,6 +347,9 @@ async fn resolve(
         }
         Err(why) => return Err(why.error.into()),
     };
+    if let Some(warning) = warning {
+        print_warning(format_args!("warning: {warning}"));
+    }
     let is = if action.dry_run { "would become" } else { "is" };
     let mut text = format!("{} {is} {state}\n", key.reference);
     text += &format_meaning(&key, finding, before.as_ref(), action.dry_run);

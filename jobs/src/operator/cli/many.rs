@@ -9,14 +9,15 @@ use clap::builder::NonEmptyStringValueParser;
 use entity::key::{KeyState, Operation};
 use entity::lifecycle::KeyFilter;
 use entity::timestamp::Timestamp;
-use program::terminal::printable;
+use program::terminal::{print_warning, printable};
 
 use super::keys::operation;
 use super::{Action, operator_name, read_booking_export};
 use crate::config::duration;
 use crate::operator::booking_list::{Export, ExportFormat};
 use crate::operator::many::Decision;
-use crate::operator::{Cause, KeyName, Operator};
+use crate::operator::release_warning::PARKED_BEFORE_MOVE;
+use crate::operator::{Cause, Finding, KeyName, Operator};
 use crate::process::boot_clock::millis;
 
 #[derive(Debug, Clone, clap::Args)]
@@ -143,7 +144,15 @@ pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<Strin
         if page.is_empty() {
             break;
         }
+        let mut warnings = operator.release_warnings(&Vec::from_iter(&page)).await?;
+        // After a restore every key is parked, and a list is the usual way to settle them.
+        warnings.retain(|_, warning| warning.code == PARKED_BEFORE_MOVE);
         for (key, finding) in operator.settle_with_causes(&evidence, page, by).await {
+            if let (Ok(Finding::NotBooked), Some(warning)) =
+                (&finding, warnings.get(&key.reference))
+            {
+                print_warning(format_args!("warning: {}: {warning}", key.reference));
+            }
             let said = match finding {
                 Ok(finding) => {
                     settled += 1;
