@@ -690,6 +690,19 @@ SELECT id FROM reservation
   AND updated_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3
   AND (coalesce(ends_at_us, starts_at_us + 86400000000) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint * 1000) IS NOT TRUE;
 
+-- entity::lifecycle::reported_gone::REFUSED
+SELECT reference, answer_body FROM idempotency_key
+  WHERE reference COLLATE "C" = ANY (ARRAY(SELECT reference COLLATE "C" FROM idempotency_key
+  WHERE reference COLLATE "C" >= $1
+  AND reference COLLATE "C" < $2 EXCEPT
+  SELECT id COLLATE "C" FROM (SELECT id FROM reservation
+  WHERE id COLLATE "C" >= $1
+  AND id COLLATE "C" < $2
+  AND id <> '' ORDER BY id COLLATE "C" DESC LIMIT 2000) AS made ORDER BY 1 DESC))
+  AND (answer_status = 422
+  AND operation = 'createReservation'
+  AND expires_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE;
+
 -- entity::lifecycle::reported_gone::RELEASED
 SELECT reference FROM idempotency_key
   WHERE reference COLLATE "C" = ANY (ARRAY(SELECT reference COLLATE "C" FROM idempotency_key

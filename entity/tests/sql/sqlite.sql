@@ -673,6 +673,19 @@ SELECT id FROM reservation
   AND updated_at_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3
   AND (coalesce(ends_at_us, starts_at_us + 86400000000) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) * 1000) IS NOT TRUE;
 
+-- entity::lifecycle::reported_gone::REFUSED
+SELECT reference, answer_body FROM idempotency_key
+  WHERE reference IN (SELECT reference FROM idempotency_key
+  WHERE reference >= $1
+  AND reference < $2 EXCEPT
+  SELECT id FROM (SELECT id FROM reservation
+  WHERE id >= $1
+  AND id < $2
+  AND id <> '' ORDER BY id DESC LIMIT 2000) AS made ORDER BY 1 DESC)
+  AND (answer_status = 422
+  AND operation = 'createReservation'
+  AND expires_at_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE;
+
 -- entity::lifecycle::reported_gone::RELEASED
 SELECT reference FROM idempotency_key
   WHERE reference IN (SELECT reference FROM idempotency_key

@@ -30,6 +30,12 @@ pub trait Adapter: std::fmt::Debug + Send + Sync {
         reference.to_owned()
     }
 
+    /// Returns false if a lookup needs the settings of this item, and they have been removed.
+    #[doc(hidden)]
+    fn can_look_up_item(&self, _item_code: &str) -> bool {
+        true
+    }
+
     /// Checks the settings against the booking system before the service starts.
     async fn check(&self) -> Result<(), CheckError> {
         Ok(())

@@ -32,6 +32,9 @@ pub struct Refusal {
 }
 
 impl Refusal {
+    /// Only these words tell a stored withdrawal from another refusal, so they must not change.
+    pub(crate) const WITHDRAWN_DETAIL: &str = "The reservation was cancelled before it was booked.";
+
     #[must_use]
     pub const fn with_status(status: u16) -> Self {
         Self { status: Some(status), detail: None, reason: None, reason_text: None }
@@ -52,7 +55,7 @@ impl Refusal {
     }
 
     pub(crate) fn withdrawn() -> Self {
-        let detail = Some("The reservation was cancelled before it was booked.".into());
+        let detail = Some(Self::WITHDRAWN_DETAIL.into());
         Self { detail, ..Self::default() }
     }
 

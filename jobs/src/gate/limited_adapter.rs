@@ -75,6 +75,10 @@ impl Adapter for LimitedAdapter {
         self.booking.form_of(reference)
     }
 
+    fn can_look_up_item(&self, item_code: &str) -> bool {
+        self.booking.can_look_up_item(item_code)
+    }
+
     /// The startup check needs no slot, because no other call runs yet.
     async fn check(&self) -> Result<(), CheckError> {
         self.booking.check().await

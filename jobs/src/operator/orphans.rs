@@ -1,18 +1,19 @@
-//! Looks for orphans: active bookings of released keys and of cancelled reservations. It stores
-//! nothing.
+//! Looks for orphans: active bookings of released keys, withdrawn creations and cancelled
+//! reservations. It stores nothing.
 //!
 //! A lost route, a wrong path or a token that sees fewer bookings all look like "no such booking".
 //! The engine cannot tell them from the truth, but a lookup after their repair can.
 
 use entity::database::StoreError;
 use entity::extras::Extras;
-use entity::key::State;
-use entity::tables::change_history;
+use entity::key::{Operation, Record, State};
 use entity::tables::reservation::{self, Details};
+use entity::tables::{change_history, operator_action};
+use serde_json::Value;
 
-use super::{Operator, OperatorError};
+use super::{Finding, Operator, OperatorError};
 use crate::booking::adapter::{Fault, Lookup};
-use crate::booking::{Context, lookups};
+use crate::booking::{Context, Refusal, lookups};
 use crate::engine::cancel::CancelKey;
 use crate::engine::representation;
 
@@ -22,6 +23,8 @@ const CANCELLED_WITHIN_MS: i64 = 30 * 86_400_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum GoneAs {
     Released,
+    /// Its caller cancelled it before any booking was confirmed.
+    Withdrawn,
     Cancelled,
 }
 
@@ -44,17 +47,21 @@ pub(super) enum OrphanedBooking {
 
 #[derive(Debug)]
 pub(super) enum OrphanLookup {
-    /// No lookup was made, because the key has changed or the cancellation is too recent.
+    /// No lookup was made, because the key has changed, its request was never sent, or the
+    /// cancellation is too recent.
     Skipped,
+    /// No lookup can be built, because the mapping has lost the item with this code.
+    RemovedItem(String),
     NoOrphan,
     Found(Orphan),
     Failed(Fault),
 }
 
-/// A released key or a cancelled reservation, with the values that a search may need.
+/// A reservation that should have no booking, with the values that a search may need.
 struct Candidate {
     account: String,
     reference: String,
+    booking_id: Option<String>,
     details: Option<Details>,
     extras: Extras,
     last_call_ms: Option<i64>,
@@ -69,6 +76,7 @@ impl Operator {
     ) -> Result<Vec<String>, StoreError> {
         match gone_as {
             GoneAs::Released => self.keys.finally_released().await,
+            GoneAs::Withdrawn => self.keys.refused_creations(is_withdrawal).await,
             GoneAs::Cancelled => self.keys.recently_cancelled(CANCELLED_WITHIN_MS).await,
         }
     }
@@ -80,21 +88,39 @@ impl Operator {
     ) -> Result<OrphanLookup, OperatorError> {
         let candidate = match gone_as {
             GoneAs::Released => self.released_candidate(id).await?,
+            GoneAs::Withdrawn => self.withdrawn_candidate(id).await?,
             GoneAs::Cancelled => self.cancelled_candidate(id).await?,
         };
-        let Some(Candidate { account, reference, details, extras, last_call_ms, now_ms }) =
-            candidate
+        let Some(Candidate {
+            account,
+            reference,
+            booking_id,
+            details,
+            extras,
+            last_call_ms,
+            now_ms,
+        }) = candidate
         else {
             return Ok(OrphanLookup::Skipped);
         };
         let system = self.adapter()?;
-        // Without the stored booking id, every booking under the reference counts, and absence is
-        // no error.
+        if let Some(details) = details.as_ref().filter(|it| !system.can_look_up_item(&it.item_code))
+        {
+            return Ok(OrphanLookup::RemovedItem(details.item_code.clone()));
+        }
+        // Without the reservation, absence is no error, and every booking under the reference
+        // counts. Only `stable_ids` tells a copy from our booking.
         let context = Context::of(&reference, details.as_ref(), None).or_extras(&extras);
-        let context = Context { awaits_decision: true, ..context };
+        let context = Context {
+            awaits_decision: true,
+            cancelled_booking_id: booking_id.as_deref(),
+            ..context
+        };
         let (found, stamp) = lookups::look_up(&*system, &context, now_ms).await;
         let window_ms = self.settings.timing.in_flight_window_ms();
         let booking = match found {
+            // The search returns a single row, which is such a copy.
+            Lookup::Unknown(Fault::OtherBooking) => return Ok(OrphanLookup::NoOrphan),
             Lookup::Unknown(why) if why != Fault::SEVERAL_BOOKINGS => {
                 return Ok(OrphanLookup::Failed(why));
             }
@@ -130,15 +156,50 @@ impl Operator {
         if !matches!(key.state, State::Released { next_check_at_ms: None, .. }) {
             return Ok(None);
         }
+        self.candidate_of_key(key).await.map(Some)
+    }
+
+    /// Returns `None` for a request that was never sent, and within the in-flight window.
+    async fn withdrawn_candidate(&self, id: &str) -> Result<Option<Candidate>, OperatorError> {
+        let Some(key) = self.keys.find_by_reference(id).await? else { return Ok(None) };
+        let State::Completed { completed_at_ms, .. } = key.state else { return Ok(None) };
+        let is_adopted = reservation::find_any(self.keys.db(), id).await?.is_some();
+        if is_adopted || !self.may_have_been_sent(&key).await? {
+            return Ok(None);
+        }
+        let mut candidate = self.candidate_of_key(key).await?;
+        // The withdrawal of a hold or of a pending booking is a call too.
+        let properties = self.adapter()?.properties();
+        if properties.holds || properties.decides_later {
+            candidate.last_call_ms = Some(completed_at_ms);
+        }
+        let window_ms = self.settings.timing.in_flight_window_ms();
+        let is_late = candidate.last_call_ms.is_none_or(|at| candidate.now_ms >= at + window_ms);
+        Ok(is_late.then_some(candidate))
+    }
+
+    async fn may_have_been_sent(&self, key: &Record) -> Result<bool, StoreError> {
+        if key.last_possible_send_ms().is_some() {
+            return Ok(true);
+        }
+        // An operator's release removes the time of the last call.
+        let released = Finding::NotBooked.said(Operation::Create);
+        let actions = operator_action::of_reference(self.keys.db(), &key.reference).await?;
+        Ok(actions.iter().any(|action| action.said == released))
+    }
+
+    async fn candidate_of_key(&self, key: Record) -> Result<Candidate, StoreError> {
+        let id = &key.reservation_id;
         let (details, extras) = representation::stored_creation(&key).ok().unzip();
-        Ok(Some(Candidate {
+        Ok(Candidate {
             reference: self.current_booking_reference(id).await?,
+            booking_id: None,
             details,
             extras: extras.unwrap_or_default(),
             last_call_ms: key.last_possible_send_ms(),
             now_ms: key.now_ms,
             account: key.account,
-        }))
+        })
     }
 
     /// Returns `None` within the in-flight window, while a search may still show the booking.
@@ -160,10 +221,16 @@ impl Operator {
         Ok(Some(Candidate {
             reference: cancelled.reference().to_owned(),
             account: cancelled.account,
+            booking_id: Some(cancelled.booking_id),
             details: Some(cancelled.details),
             extras: cancelled.extras,
             last_call_ms: Some(cancelled_at_ms),
             now_ms: history.now_ms,
         }))
     }
+}
+
+fn is_withdrawal(stored_refusal: &[u8]) -> bool {
+    let problem: Value = serde_json::from_slice(stored_refusal).unwrap_or_default();
+    problem["detail"].as_str().is_some_and(|detail| detail.starts_with(Refusal::WITHDRAWN_DETAIL))
 }

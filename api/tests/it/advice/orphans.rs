@@ -11,7 +11,14 @@ tests!(both [
     only_recent_cancellations_past_their_window_are_looked_up,
     a_falsely_released_key_ends_with_one_booking,
     only_unexpired_final_releases_are_looked_up_and_they_come_first,
+    a_falsely_released_key_is_still_reported_after_its_cancellation,
 ] sqlite [
+    a_key_that_an_operator_released_is_reported_after_its_cancellation,
+    unsent_and_refused_requests_are_not_looked_up,
+    a_withdrawn_pending_booking_is_reported_only_after_its_window,
+    stable_ids_tell_a_copy_from_the_cancelled_booking,
+    a_removed_item_is_counted_once,
+    a_removed_item_is_looked_up_if_the_search_does_not_need_it,
     a_caller_that_has_booked_again_keeps_that_booking,
     a_retry_during_the_lookup_is_no_finding,
     failed_lookups_end_the_pass_and_not_the_command,
@@ -192,6 +199,119 @@ async fn only_unexpired_final_releases_are_looked_up_and_they_come_first(case: &
         refresh(case.jobs(&upstream), 1).await;
         assert_eq!(lookups(), 1, "{values}");
     }
+}
+
+async fn a_falsely_released_key_is_still_reported_after_its_cancellation(case: &Case) {
+    let (upstream, service) = start(case).await;
+    let (_, id) = release_falsely(case, &upstream, &service, &case.body()).await;
+    service.delete(&id).await.expect_no_content();
+    let report = refresh(case.jobs(&upstream), 1).await;
+    let finding = format!("{id}  {}  differs: cancelled here", upstream.bookings()[0].booking_id);
+    assert!(report.stdout.starts_with(&finding), "{report:?}");
+
+    case.database.execute("UPDATE idempotency_key SET expires_at_ms = 1").await;
+    refresh(case.jobs(&upstream), 0).await;
+}
+
+async fn a_key_that_an_operator_released_is_reported_after_its_cancellation(case: &Case) {
+    let (upstream, service) = start(case).await;
+    let order = json!({"client_reference": "17"});
+    let body = changed(&case.body(), order.clone());
+    upstream.on_post(&body, [vec![Book, Status(504)]]);
+    upstream.on_lookup([vec![NO_ROUTE]]);
+    assert!(!service.request("POST", "/reservations/ensure").json(&body).await.is_final());
+    for words in ["keys park", "keys release 17 --force --reason checked"] {
+        run(case.jobs(&upstream), words).await.expect_success();
+    }
+    // `settle_all` would store a time of the last call again.
+    let is_final =
+        "UPDATE idempotency_key SET next_look_at_ms = NULL, expires_at_ms = created_at_ms * 2";
+    case.database.execute(is_final).await;
+    service.request("POST", "/reservations/cancel").json(&order).await.expect_no_content();
+    upstream.on_lookup([vec![Answer]]);
+    assert!(refresh(case.jobs(&upstream), 1).await.stdout.contains("cancelled here"));
+}
+
+async fn unsent_and_refused_requests_are_not_looked_up(case: &Case) {
+    let (upstream, service) = start(case).await;
+    let refused = case.body();
+    upstream.on_post(&refused, [vec![Refuse(422, "sold out")]]);
+    service.post(&case.key(), &refused).await.expect_problem(422, "booking-rejected");
+    case.end_in_flight_window("state = 'completed'").await;
+    upstream.close().await;
+    let unsent = service.post(&case.key(), &case.body()).prefer("respond-async").await.id();
+    service.delete(&unsent).until_final().await.expect_no_content();
+    upstream.open().await;
+    let_an_hour_pass(case).await;
+    let before = upstream.request_count();
+    refresh(case.jobs(&upstream), 0).await;
+    assert_eq!(upstream.request_count(), before);
+}
+
+async fn a_withdrawn_pending_booking_is_reported_only_after_its_window(case: &Case) {
+    let rooms = Rooms::start().await;
+    let service = rooms.program(case, "api").start().await;
+    let (key, body) = (case.key(), changed(&case.body(), json!({"item_code": "ROOM"})));
+    assert!(!service.post(&key, &body).await.is_final());
+    let id = rooms.state().rows[0]["reference"].as_str().unwrap().to_owned();
+    service.delete(&id).until_final().await.expect_no_content();
+    rooms.decide(0, "pending");
+    case.end_in_flight_window("maybe_sent_until_ms IS NOT NULL").await;
+    assert_eq!(refresh(rooms.program(case, "jobs"), 0).await.stderr, "");
+    let_an_hour_pass(case).await;
+    assert_eq!(reported(&refresh(rooms.program(case, "jobs"), 1).await), [id]);
+}
+
+fn write_mapping(case: &Case, text: &str) {
+    std::fs::write(case.folder().join("rooms.toml"), text).unwrap();
+}
+
+/// Starts a system with this mapping, in which two rooms were booked and cancelled an hour ago.
+async fn cancel_two_rooms(case: &Case, mapping: &str) -> (Rooms, Service) {
+    write_mapping(case, mapping);
+    let rooms = Rooms::start().await;
+    let service = rooms.program(case, "api").start().await;
+    for _ in 0..2 {
+        rooms.on("POST", ScriptedAction::Set(json!({"state": "booked"})));
+        book_and_cancel(case, &service, json!({"item_code": "ROOM"})).await;
+    }
+    let_an_hour_pass(case).await;
+    (rooms, service)
+}
+
+async fn stable_ids_tell_a_copy_from_the_cancelled_booking(case: &Case) {
+    let (rooms, _service) = cancel_two_rooms(case, &format!("stable_ids = true{MAPPING}")).await;
+    let copy = changed(&rooms.state().rows[0], json!({"id": 2, "state": "booked"}));
+    rooms.state().rows.push(copy);
+    assert_eq!(refresh(rooms.program(case, "jobs"), 0).await.stderr, "");
+    rooms.decide(0, "booked");
+    let said = refresh(rooms.program(case, "jobs"), 1).await.stdout;
+    assert!(said.contains("  0  differs: cancelled here, but its booking is active"), "{said}");
+}
+
+async fn a_removed_item_is_counted_once(case: &Case) {
+    let mapping = MAPPING
+        .replace("[items.ROOM]", "[items.ROOM]\nlist = \"bookings\"")
+        .replace("\"/bookings\"", "\"/{item.list}\"");
+    let (rooms, service) = cancel_two_rooms(case, &mapping).await;
+    write_mapping(case, &mapping.replace("items.ROOM", "items.HALL"));
+    let said = refresh(rooms.program(case, "jobs"), 0).await.stderr;
+    assert!(said.lines().count() == 1 && said.ends_with("items: 2 of ROOM\n"), "{said}");
+
+    // A confirmed reservation needs its item back, so the command fails.
+    rooms.on("POST", ScriptedAction::Set(json!({"state": "booked"})));
+    let body = changed(&case.body(), json!({"item_code": "ROOM"}));
+    service.settle(&case.key(), &body).await.expect_reserved();
+    let exit = run(rooms.program(case, "jobs"), "bookings refresh").await;
+    assert!(exit.expect_refusal().stderr.contains("items: 3 of ROOM\n"), "{exit:?}");
+    assert!(exit.stdout.ends_with(" 1 unanswered\n"), "{exit:?}");
+}
+
+async fn a_removed_item_is_looked_up_if_the_search_does_not_need_it(case: &Case) {
+    let (rooms, _service) = cancel_two_rooms(case, MAPPING).await;
+    write_mapping(case, &MAPPING.replace("items.ROOM", "items.HALL"));
+    rooms.decide(0, "booked");
+    assert_eq!(refresh(rooms.program(case, "jobs"), 1).await.stderr, "");
 }
 
 async fn a_caller_that_has_booked_again_keeps_that_booking(case: &Case) {

@@ -601,6 +601,11 @@ impl Adapter for RestBookingSystem {
         }
     }
 
+    fn can_look_up_item(&self, item_code: &str) -> bool {
+        let needs_item = self.mapping.find.iter().any(|find| find.sends.has("item"));
+        !needs_item || self.mapping.items.get(item_code).is_some()
+    }
+
     fn properties(&self) -> AdapterProperties {
         AdapterProperties {
             is_mapping: true,

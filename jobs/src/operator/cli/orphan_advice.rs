@@ -11,7 +11,7 @@ pub(super) fn format_finding(gone_as: GoneAs, id: &str, orphan: &Orphan) -> Stri
     };
     let (here, advice) = match gone_as {
         GoneAs::Released => ("released", advice_after_release(id, orphan)),
-        GoneAs::Cancelled => ("cancelled", advice_after_cancellation(orphan)),
+        GoneAs::Withdrawn | GoneAs::Cancelled => ("cancelled", advice_after_cancellation(orphan)),
     };
     format!("{id}  {booking_id}  differs: {here} here, but {there}\n    {}", advice.join("\n    "))
 }

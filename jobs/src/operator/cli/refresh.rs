@@ -1,5 +1,6 @@
 //! `reservation-ctl bookings refresh`
 
+use std::collections::BTreeMap;
 use std::error::Error;
 
 use entity::tables::reservation::{self, Reservation};
@@ -37,6 +38,28 @@ struct RefreshCounts {
     outage: OutageDetector,
 }
 
+/// The number of reservations per item that no lookup can find, because the mapping has lost it.
+#[derive(Debug, Default)]
+struct RemovedItems(BTreeMap<String, u64>);
+
+impl RemovedItems {
+    fn count(&mut self, item_code: &str) {
+        *self.0.entry(item_code.to_owned()).or_default() += 1;
+    }
+
+    fn warn(&self) {
+        let items: Vec<_> =
+            self.0.iter().map(|(code, count)| format!("{count} of {code}")).collect();
+        if !items.is_empty() {
+            print_warning(format_args!(
+                "some reservations were not looked up, because BOOKING_MAPPING no longer has their \
+                 items: {}",
+                items.join(", ")
+            ));
+        }
+    }
+}
+
 /// Asks about one reservation at a time: the concurrency limiter of this process does not see the
 /// calls of the servers.
 ///
@@ -49,7 +72,8 @@ pub(super) async fn run(
     operator: &Operator,
     &Refresh { dry_run, follow_changes }: &Refresh,
 ) -> Result<String, Box<dyn Error>> {
-    let refresher = Refresher::with_adapter(operator.keys.clone(), operator.adapter()?)
+    let system = operator.adapter()?;
+    let refresher = Refresher::with_adapter(operator.keys.clone(), system.clone())
         .with_timing(&operator.settings.timing);
     if !operator.settings.capabilities.lookup {
         return Err("the booking system answers no lookups (BOOKING_LOOKUP, or no [find] in \
@@ -63,12 +87,18 @@ pub(super) async fn run(
     let ask = async |one: &Reservation| refresher.run(one, options).await;
     let mut counts =
         RefreshCounts { changed: follow_changes.then_some(0), ..RefreshCounts::default() };
+    let mut removed_items = RemovedItems::default();
     let mut after = String::new();
     while !counts.outage.should_give_up() {
         let page = reservation::current(operator.keys.db(), &after, PAGE_SIZE).await?;
         let Some(last) = page.last() else { break };
         after.clone_from(&last.id);
         for one in &page {
+            if !system.can_look_up_item(&one.details.item_code) {
+                removed_items.count(&one.details.item_code);
+                counts.unanswered += 1;
+                continue;
+            }
             let mut found = ask(one).await?;
             for _ in 1..MAX_TRIES {
                 if found.result == RefreshOutcome::Unanswered(Unknown::Status(429)) {
@@ -86,9 +116,10 @@ pub(super) async fn run(
         }
     }
     if !counts.outage.should_give_up() {
-        counts.differ += report_orphans(operator).await?;
+        counts.differ += report_orphans(operator, &mut removed_items).await?;
     }
     show_progress("");
+    removed_items.warn();
     if counts.unanswered == 0 {
         return Ok(counts.summary(would));
     }
@@ -103,11 +134,14 @@ pub(super) async fn run(
 
 /// Prints each orphan, and returns their number. Failed lookups only give a warning, because a
 /// system may fail forever for a booking that is really gone.
-async fn report_orphans(operator: &Operator) -> Result<u64, OperatorError> {
+async fn report_orphans(
+    operator: &Operator,
+    removed_items: &mut RemovedItems,
+) -> Result<u64, OperatorError> {
     let (mut orphans, mut failures, mut last_failure) = (0, 0_u64, None);
     let mut outage = OutageDetector::default();
-    // Released keys come first, because they expire sooner.
-    'lookups: for gone_as in [GoneAs::Released, GoneAs::Cancelled] {
+    // The keys come first, because they expire sooner.
+    'lookups: for gone_as in [GoneAs::Released, GoneAs::Withdrawn, GoneAs::Cancelled] {
         let ids = operator.orphan_candidates(gone_as).await?;
         for (done, id) in ids.iter().enumerate() {
             show_progress(&format!("looking for orphaned bookings: {done} of {}", ids.len()));
@@ -120,6 +154,7 @@ async fn report_orphans(operator: &Operator) -> Result<u64, OperatorError> {
             show_progress("");
             match found {
                 OrphanLookup::Skipped => {}
+                OrphanLookup::RemovedItem(code) => removed_items.count(&code),
                 OrphanLookup::NoOrphan => outage.record(None),
                 OrphanLookup::Found(orphan) => {
                     outage.record(None);
