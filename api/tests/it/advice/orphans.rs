@@ -252,8 +252,8 @@ async fn a_withdrawn_pending_booking_is_reported_only_after_its_window(case: &Ca
     let rooms = Rooms::start().await;
     let service = rooms.program(case, "api").start().await;
     let (key, body) = (case.key(), changed(&case.body(), json!({"item_code": "ROOM"})));
-    assert!(!service.post(&key, &body).await.is_final());
-    let id = rooms.state().rows[0]["reference"].as_str().unwrap().to_owned();
+    let id = service.post(&key, &body).prefer("respond-async").await.id();
+    eventually("the booking is pending", async || rooms.states().pop()).await;
     service.delete(&id).until_final().await.expect_no_content();
     rooms.decide(0, "pending");
     case.end_in_flight_window("maybe_sent_until_ms IS NOT NULL").await;
