@@ -2,6 +2,7 @@
 
 use super::day::Story;
 use super::operator::Notices;
+use super::system::Staff;
 use crate::common::seeded_rng::SeededRng;
 use crate::support::client::Request;
 use crate::support::prelude::*;
@@ -22,6 +23,8 @@ pub struct Order {
     pub id: Option<String>,
     /// The id of an earlier request, which the caller has cancelled after its 202.
     pub replaced_id: Option<String>,
+    /// Without lookups, the service never learns of this booking again.
+    pub is_left_to_staff: bool,
     account: usize,
     takes_id: bool,
 }
@@ -36,6 +39,7 @@ impl Order {
             is_cancelled: false,
             id: None,
             replaced_id: None,
+            is_left_to_staff: false,
             story,
             rng,
             is_ensure,
@@ -132,10 +136,23 @@ impl Callers {
         }
     }
 
+    /// What "Limits" adds to the message without lookups.
+    pub async fn leave_forgotten_orders_to(&self, staff: &Staff<'_>, orders: &mut [Order]) {
+        for order in orders {
+            let Some(id) = &order.id else { continue };
+            order.is_left_to_staff = self.read(order).await["code"] == "not-found";
+            match (order.is_left_to_staff, order.is_cancelled) {
+                (true, true) => staff.cancel(id),
+                (true, false) => staff.change(id, &order.wanted),
+                (false, _) => {}
+            }
+        }
+    }
+
     /// Steps 9 and 10.
     pub async fn repair_and_resume(&self, orders: &mut [Order], notices: &Notices) {
-        let mut orders =
-            Vec::from_iter(orders.iter_mut().filter(|it| !notices.held.contains(&it.key)));
+        let goes_on = |it: &&mut Order| !notices.held.contains(&it.key) && !it.is_left_to_staff;
+        let mut orders = Vec::from_iter(orders.iter_mut().filter(goes_on));
         for order in &mut orders {
             order.id = order.id.take().or_else(|| notices.ids_by_key.get(&order.key).cloned());
         }

@@ -69,8 +69,8 @@ pub fn plan(system: &System) -> Vec<Order> {
         orders.push(Order::new(story, is_ensure, request, rng));
     };
     for (number, story) in stories.into_iter().enumerate() {
-        add(story, false, format!("Key {number}"));
-        add(story, true, format!("Ensure {number}"));
+        add(story, false, format!("O'Key {number}"));
+        add(story, true, format!("O'Ensure {number}"));
     }
     add(Story::Replaced, false, "Replaced".into());
     // The operator cannot tell which of these two has booked.
@@ -79,7 +79,7 @@ pub fn plan(system: &System) -> Vec<Order> {
     orders
 }
 
-pub const ERASED_GUEST: &str = "Erased";
+pub const ERASED_GUEST: &str = "O'Erased";
 
 /// Books the reservation that an operator cancels and erases after the backup, and returns its id.
 pub async fn book_for_operator(callers: &Callers, system: &System) -> String {

@@ -16,7 +16,8 @@ use system::{Protocol, System};
 use verdict::Verdict;
 
 tests!("slow":
-    both [with_our_protocol, with_a_search_by_period, with_hashed_references, with_octo_and_approvals]
+    both [with_our_protocol, with_a_search_by_period, with_hashed_references, with_octo_and_approvals,
+        without_lookups]
     sqlite [without_parking_it_books_twice, without_adoption_it_books_twice]
 );
 
@@ -34,6 +35,10 @@ async fn with_hashed_references(case: &Case) {
 
 async fn with_octo_and_approvals(case: &Case) {
     assert_eq!(drill(case, Protocol::Octo, None).await, Verdict::default());
+}
+
+async fn without_lookups(case: &Case) {
+    assert_eq!(drill(case, Protocol::WithoutLookups, None).await, Verdict::default());
 }
 
 async fn without_parking_it_books_twice(case: &Case) {
@@ -74,6 +79,9 @@ async fn drill(case: &Case, protocol: Protocol, skipped: Option<&'static str>) -
         (!terminal.has_keys_in_progress().await).then_some(())
     })
     .await;
+    if !system.staff().has_lookups() {
+        callers.leave_forgotten_orders_to(&system.staff(), &mut orders).await;
+    }
     callers.repair_and_resume(&mut orders, &notices).await;
 
     if !notices.held.is_empty() {

@@ -52,8 +52,10 @@ impl Operator<'_> {
     pub async fn adopt_and_settle(&self, records: &[Record]) -> Notices {
         let exported_at = jiff::Timestamp::now().to_string();
         let export = self.save_export();
-        for account in ACCOUNTS {
-            self.adopt_list(account, records).await;
+        if self.staff.has_lookups() {
+            for account in ACCOUNTS {
+                self.adopt_list(account, records).await;
+            }
         }
         let mut notices = Notices::default();
         let compared = self.terminal.run("bookings compare", &[]).await;
@@ -118,6 +120,9 @@ impl Operator<'_> {
             _ if booking.status == "PENDING" => {
                 notices.held.extend(alike.iter().map(|record| record.key.clone()));
             }
+            // "Limits": step 7 confirms a parked booking, and staff manage an answered one.
+            (Some(_), ..) | (_, Some(_), _) if !self.staff.has_lookups() => {}
+            (.., [_]) if !self.staff.has_lookups() => self.staff.cancel(&booking.id),
             (Some(account), ..) => _ = self.adopt(booking, account, "").await,
             (_, Some(record), _) => _ = adopt_for(record).await,
             (.., [record]) if record.is_ensure => _ = adopt_for(record).await,
@@ -144,9 +149,9 @@ impl Operator<'_> {
             ("REFERENCE", &*reference),
             ("BOOKING", id),
             ("ACCOUNT", account),
-            ("ORDER", number),
-            ("ITEM", "ROOM"),
-            ("GUEST", guest),
+            ("$order", number),
+            ("$item", "ROOM"),
+            ("$guest", guest),
             ("QUANTITY", &quantity),
             ("START", &start),
             ("END", &end),
@@ -183,8 +188,8 @@ impl Operator<'_> {
     }
 
     async fn check_unanswered_key(&self, record: &Record, notices: &mut Notices) {
-        let values = [("CALLERS_KEY", &*record.key), ("ACCOUNT", record.account)];
-        let shown = self.terminal.try_run("keys show 'CALLERS_KEY'", &values).await.stdout;
+        let values = [("$key", &*record.key), ("ACCOUNT", record.account)];
+        let shown = self.terminal.try_run("keys show --account", &values).await.stdout;
         let field =
             |name| shown.lines().find(|line| word(line, 0) == name).map(|line| word(line, 1));
         let found;
@@ -192,7 +197,7 @@ impl Operator<'_> {
             Some("confirmed") => field("reservation"),
             None if shown.is_empty() && record.is_from_before_backup => {
                 let guest = cell(&record.request["reserved_by"]);
-                found = self.terminal.run("reservations list", &[("GUEST", &guest)]).await;
+                found = self.terminal.run("reservations list", &[("$guest", &guest)]).await;
                 let has = |row: &str, text: &str| row.split("  ").any(|cell| cell.trim() == text);
                 let rows = found.lines().filter(|row| has(row, &guest) && has(row, record.account));
                 rows.flat_map(str::split_whitespace)
@@ -212,6 +217,9 @@ impl Operator<'_> {
 
     /// Step 8. Returns [`Notices::moved`].
     pub async fn refresh(&self) -> BTreeMap<String, Value> {
+        if !self.staff.has_lookups() {
+            return BTreeMap::new();
+        }
         let printed = self.terminal.run("bookings refresh", &[]).await;
         let not_found = Vec::from_iter(printed.lines().filter(|line| line.ends_with("not found")));
         let mut moved = self.staff.export();
@@ -226,7 +234,7 @@ impl Operator<'_> {
     pub async fn cancel_and_erase(&self, id: &str, guest: &str) {
         let exit = self.terminal.try_run("reservations cancel", &[("ID", id)]).await;
         assert!(exit.status == Some(0) || exit.stderr.contains("cancelled already"), "{exit:?}");
-        self.terminal.run("person erase", &[("GUEST", guest)]).await;
+        self.terminal.run("person erase", &[("$guest", guest)]).await;
     }
 
     /// Step 11. Returns the lines that need attention.

@@ -23,6 +23,13 @@ fn find_command(text: &str, beginning: &str) -> String {
     found.unwrap_or_else(|| panic!("the page lacks `{beginning}`")).to_owned()
 }
 
+/// Finds the `read` block before this command, and returns it with the variables that it reads.
+fn find_prompts(command: &str) -> (&'static str, Vec<&'static str>) {
+    let before = steps().split(command).next().unwrap();
+    let line = before.lines().rfind(|line| line.contains("IFS= read -r ")).unwrap();
+    (line, line.split(';').filter_map(|part| part.trim().strip_prefix("IFS= read -r ")).collect())
+}
+
 pub struct Terminal<'a> {
     case: &'a Case,
     system: &'a System,
@@ -75,22 +82,34 @@ impl<'a> Terminal<'a> {
     }
 
     /// Runs the step's command that begins with these words. It fills in the placeholders, and leaves
-    /// out a flag whose value is empty.
+    /// out a flag whose value is empty. It types the value of a `$variable` at the page's prompt.
     pub async fn try_run(&self, beginning: &str, values: &[(&str, &str)]) -> Exit {
         if self.skipped.is_some_and(|word| beginning.contains(word)) {
             return Exit { status: Some(0), stdout: String::new(), stderr: String::new() };
         }
+        let command = format!("reservation-ctl {beginning}");
         let mut words = Vec::new();
-        for word in
-            find_command(steps(), &format!("reservation-ctl {beginning}")).split_whitespace()
-        {
+        for word in find_command(steps(), &command).split_whitespace() {
             match values.iter().find(|(placeholder, _)| word.contains(placeholder)) {
+                Some((variable, value)) if variable.starts_with('$') => {
+                    words.extend((!value.is_empty()).then(|| word.to_owned()));
+                }
                 Some((_, "")) => drop(words.pop()),
                 Some((placeholder, value)) => words.push(word.replace(placeholder, value)),
                 None => words.push(word.to_owned()),
             }
         }
-        self.shell(&words.join(" ")).await
+        let line = words.join(" ");
+        if !line.contains('$') {
+            return self.shell(&line).await;
+        }
+        let (prompts, variables) = find_prompts(&command);
+        let typed = |variable| {
+            let given = values.iter().find(|(name, _)| name.strip_prefix('$') == Some(variable));
+            given.map_or("", |(_, value)| value).to_owned()
+        };
+        self.save("typed", &Vec::from_iter(variables.into_iter().map(typed)));
+        self.shell(&format!("{{ {prompts}; }} <typed >/dev/null; {line}")).await
     }
 
     /// Returns the output. After a skipped step, any later command may fail.

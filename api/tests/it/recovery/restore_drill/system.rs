@@ -22,6 +22,8 @@ pub const IN_FLIGHT_WINDOW_MS: u64 = 6000;
 pub enum Protocol {
     #[default]
     Own,
+    /// Our protocol, with deduplication alone.
+    WithoutLookups,
     /// A mapping whose system deletes cancelled bookings, and reuses their ids.
     ByPeriod,
     Hashed,
@@ -84,8 +86,16 @@ impl Staff<'_> {
         self.0.state().bookings.clone()
     }
 
+    pub fn has_lookups(&self) -> bool {
+        self.0.state().protocol != Protocol::WithoutLookups
+    }
+
     pub fn cancel(&self, id: &str) {
         self.0.state().write(id, "cancel", &Value::Null);
+    }
+
+    pub fn change(&self, id: &str, values: &Value) {
+        self.0.state().write(id, "change", values);
     }
 }
 
@@ -133,6 +143,7 @@ impl System {
             .replace("[create]", "[create]\njson.reserved_by = '= reserved_by'");
         let mapping = match self.state().protocol {
             Protocol::Own => return setup,
+            Protocol::WithoutLookups => return setup.set("BOOKING_LOOKUP", false),
             Protocol::Octo => {
                 let items = "items.ROOM = { product = 'room', option = 'DEFAULT', unit = 'adult' }";
                 return setup.set("BOOKING_PROTOCOL", "octo").set("OCTO_ITEMS", file(items));
@@ -189,6 +200,7 @@ impl State {
         match (method, &Vec::from_iter(path.split('/'))[1..]) {
             (_, ["products"]) => (200, json!([product])),
             (_, ["availability"]) => (200, json!(STARTS.map(slot))),
+            ("GET", _) if self.protocol == Protocol::WithoutLookups => self.gone(),
             ("GET", ["bookings"]) => self.search(query),
             ("GET", ["bookings", uuid]) if self.fails_lookup(uuid) => (500, json!({})),
             ("GET", ["bookings", uuid]) => match self.position(uuid) {
@@ -232,7 +244,7 @@ impl State {
         if let Some(failure) = self.fault_before(&guest) {
             return failure;
         }
-        let deduplicates = matches!(self.protocol, Protocol::Own | Protocol::Octo);
+        let deduplicates = !matches!(self.protocol, Protocol::ByPeriod | Protocol::Hashed);
         if let Some(at) = self.position(&uuid).filter(|_| deduplicates) {
             return self.respond(&self.bookings[at].clone());
         }
@@ -306,7 +318,7 @@ impl State {
             ["quantity", "starts_at", "ends_at", "note"].map(|name| &values[name]);
         let unit = |number| json!({"uuid": format!("unit-{number}"), "unitId": "adult"});
         match self.protocol {
-            Protocol::Own => json!({
+            Protocol::Own | Protocol::WithoutLookups => json!({
                 "booking_id": id, "reference": reference, "status": status, "item_code": "ROOM",
                 "reserved_by": guest, "quantity": quantity, "starts_at": start, "ends_at": end,
                 "note": note

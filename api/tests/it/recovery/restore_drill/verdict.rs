@@ -19,14 +19,20 @@ pub async fn judge(
     orders: &[Order],
     callers: &Callers,
     system: &System,
-    differences: Vec<String>,
+    mut differences: Vec<String>,
 ) -> Verdict {
     let wanted = || orders.iter().filter(|order| !order.is_cancelled);
     let is_lost = |guest: &String| {
         system.active_bookings(guest).len() < wanted().filter(|it| it.guest() == *guest).count()
     };
     let lost_orders = wanted().map(Order::guest).filter(is_lost).collect();
-    let answers = together(orders.iter().map(async |order| {
+    let (with_staff, with_service): (Vec<_>, Vec<_>) =
+        orders.iter().partition(|order| order.is_left_to_staff);
+    for id in with_staff.iter().flat_map(|order| &order.id) {
+        differences.retain(|line| !line.starts_with(&format!("missing  {id}")));
+        system.staff().cancel(id);
+    }
+    let answers = together(with_service.iter().map(async |order| {
         let checked = match order.is_cancelled {
             true => check_cancelled(order, callers, system).await,
             false => check_wanted(order, callers, system).await,
@@ -38,7 +44,7 @@ pub async fn judge(
         Value::Null => send(callers.cancellation(order)),
         _ => send(callers.cancellation_by_number(order)),
     };
-    together(wanted().map(cancel)).await;
+    together(wanted().filter(|order| !order.is_left_to_staff).map(cancel)).await;
     let state = system.state();
     let active = state.bookings.iter().filter(|booking| booking.is_active());
     let orphans = active.map(|booking| booking.guest.clone()).collect();
