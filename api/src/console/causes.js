@@ -1,7 +1,7 @@
 // Says in the reader's language why something cannot be done. The server sends a code beside each of its sentences.
 import { fill, t, time } from "./page.js";
 
-/** @typedef {{ code: string, value?: string | null }} Cause */
+/** @typedef {{ code: string, subcode?: string, value?: string | null }} Cause */
 /** @typedef {{ cause?: Cause | null, sentence: string }} Reason */
 
 /** @type {Record<string, string[]>} */
@@ -18,6 +18,18 @@ export const CAUSES = {
     "a request for this key may still reach the booking system in the next {value} s. Wait that long, and then check the booking system again",
     "このキーのリクエストが、あと {value} 秒は予約システムに届く可能性があります。その時間が過ぎてから、もう一度予約システムを確認してください",
   ],
+  repeated_release_soon: [
+    "the release job repeats this request, and its last call may still take effect. Wait {value} s, check the booking system again, and record the result within 30 s, before the next repetition",
+    "解放ジョブがこのリクエストを再送しており、直前の呼び出しがまだ反映される可能性があります。{value} 秒待ってから予約システムをもう一度確認し、次の再送までの 30 秒以内に結果を記録してください",
+  ],
+  repeated_release_later: [
+    "the release job repeats this request, and each call may still take effect. Its pauses grow, so wait about {value} s, check the booking system again, and then record the result",
+    "解放ジョブがこのリクエストを再送しており、どの呼び出しもまだ反映される可能性があります。再送の間隔は次第に長くなるので、約 {value} 秒待ってから予約システムをもう一度確認し、結果を記録してください",
+  ],
+  repeated_stop_job: [
+    "the release job repeats this request too often to rule out a late call. First stop that job everywhere, and wait {value} s. Then check the booking system again, record the result, and start the job again",
+    "解放ジョブの再送間隔が短いため、呼び出しが遅れて反映される可能性を否定できません。まずすべての解放ジョブを止め、{value} 秒待ってください。その後、予約システムをもう一度確認して結果を記録し、ジョブを再開してください",
+  ],
   booking_id_taken: ["the confirmed reservation {value} has this booking id already", "この「予約システムの ID」は、確定済みの予約 {value} ですでに使われています"],
   booking_id_repeated: ["the list has this booking id for the reservation {value} too", "一覧では、予約 {value} にも同じ「予約システムの ID」が付いています"],
   no_booking_system: ["BOOKING_URL is not set, so the booking system cannot be asked", "BOOKING_URL が未設定のため、予約システムに照会できません"],
@@ -25,6 +37,10 @@ export const CAUSES = {
 
   // A reservation stays as it is.
   reservation_busy: ["a change or a cancellation is not settled yet", "変更またはキャンセルが未確定です"],
+  blocked_by_change: [
+    "the change {value} has an unknown outcome, and blocks every cancellation. If it always fails, open it on the page Keys, and record what the booking system shows",
+    "変更 {value} の結果が不明のため、この予約はキャンセルできません。毎回失敗する場合は、「キー」ページでその変更を開き、予約システムの状態を記録してください",
+  ],
   reservation_changed: ["the reservation has changed meanwhile", "その間に予約が変更されました"],
   cancelled_already: ["the reservation is cancelled already", "すでにキャンセルされています"],
   never_confirmed: ["no booking of this reservation is confirmed", "確定した予約はありません"],
@@ -162,7 +178,8 @@ export function explain(cause, sentence) {
   // A list that is made in this very second would still be too early.
   if (cause.code === "needs_later_list") value = time(Math.ceil(Date.parse(value) / 1000) * 1000);
   if (cause.code === "key_not_unknown") value = t(value);
-  return fill(cause.code, { value }, CAUSES);
+  if (cause.subcode && !Object.hasOwn(CAUSES, cause.subcode)) return sentence;
+  return fill(cause.subcode ?? cause.code, { value }, CAUSES);
 }
 
 /**
@@ -188,7 +205,7 @@ export function stays(reasons) {
   /** @param {Reason} reason */
   const size = ({ cause }) => Number(cause?.value) || Date.parse(cause?.value ?? "");
   for (const reason of reasons) {
-    const name = reason.cause && GROWING.includes(reason.cause.code) ? reason.cause.code : explain(reason.cause, reason.sentence);
+    const name = reason.cause && GROWING.includes(reason.cause.code) ? (reason.cause.subcode ?? reason.cause.code) : explain(reason.cause, reason.sentence);
     const line = lines.get(name) ?? { reason, n: 0 };
     lines.set(name, { reason: size(reason) > size(line.reason) ? reason : line.reason, n: line.n + 1 });
   }

@@ -526,10 +526,12 @@ fn problem(error: impl Into<DeclinedAction>) -> Problem {
         OperatorError::Contradicted(what) => invalid_request(format!(
             "The booking system does not confirm this: {what}. Nothing was done."
         )),
-        OperatorError::MayStillArrive { seconds } => invalid_request(format!(
-            "A request for this key may still reach the booking system in the next {seconds} s. \
+        OperatorError::MayStillArrive { seconds } if cause.subcode.is_none() => {
+            invalid_request(format!(
+                "A request for this key may still reach the booking system in the next {seconds} s. \
              Nothing was done. Wait that long, and then check the booking system again."
-        )),
+            ))
+        }
         OperatorError::Changed => invalid_request(
             "The key has changed, or the release job is working on it. Read it again, and check \
              the booking system again.",

@@ -20,13 +20,17 @@ use serde_json::Value;
 pub struct CauseBody {
     /// Such as `key_changed`. Show the sentence for a code that you do not know.
     code: String,
+    /// A special case of the `code` that needs other advice, such as `repeated_stop_job`.
+    #[oai(skip_serializing_if_is_none)]
+    subcode: Option<String>,
     /// The part of the sentence that varies, such as a booking id or a time.
     value: Option<String>,
 }
 
 impl From<&Cause> for CauseBody {
     fn from(cause: &Cause) -> Self {
-        Self { code: cause.code.into(), value: cause.value.clone() }
+        let subcode = cause.subcode.map(Into::into);
+        Self { code: cause.code.into(), subcode, value: cause.value.clone() }
     }
 }
 
@@ -337,7 +341,8 @@ fn parse_unknown_cause(words: &str) -> Option<CauseBody> {
     ];
     known.into_iter().find_map(|(why, code)| {
         let details = words.strip_prefix(&why.to_string())?.trim_start_matches([':', ' ']);
-        Some(CauseBody { code: code.into(), value: (!details.is_empty()).then(|| details.into()) })
+        let value = (!details.is_empty()).then(|| details.into());
+        Some(CauseBody { code: code.into(), subcode: None, value })
     })
 }
 

@@ -146,7 +146,11 @@ impl Problem {
     /// Sets the code by which the console translates the detail.
     #[must_use]
     pub(crate) fn cause(mut self, cause: &jobs::operator::Cause) -> Self {
-        self.0.cause = Some(serde_json::json!({"code": cause.code, "value": cause.value}));
+        let mut fields = serde_json::json!({"code": cause.code, "value": cause.value});
+        if let Some(subcode) = cause.subcode {
+            fields["subcode"] = subcode.into();
+        }
+        self.0.cause = Some(fields);
         self
     }
 

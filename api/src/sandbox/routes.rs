@@ -25,7 +25,8 @@ use crate::server::middleware::{add_security_headers, check_is_local};
 
 const OPENAPI: &str = include_str!("openapi.json");
 const LIST_LIMIT: usize = 100;
-const BODY_LIMIT_BYTES: usize = 64 * 1024;
+/// Above every call that the service makes. The largest has about 200 KB, mostly of `metadata`.
+const BODY_LIMIT_BYTES: usize = 1024 * 1024;
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 /// "Never" ends after this time, so that a caller without a timeout does not hold its connection
 /// forever.

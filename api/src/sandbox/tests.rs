@@ -231,7 +231,7 @@ async fn errors_are_json() {
     let backwards = json!({"reference": "r", "item_code": "I", "quantity": 1, "reserved_by": "M",
         "starts_at": "2026-01-02T00:00:00Z", "ends_at": "2026-01-02T01:00:00+02:00"})
     .to_string();
-    let large = body("r", &"x".repeat(70_000));
+    let large = body("r", &"x".repeat(1024 * 1024));
     for (head, body, status) in [
         ("GET /nowhere HTTP/1.1", "", 404),
         ("PUT /bookings HTTP/1.1", "", 405),

@@ -54,15 +54,7 @@ pub struct AttentionEntry {
 }
 
 impl AttentionEntry {
-    fn of_booking(listed: UncancelledBooking) -> Self {
-        let cause = match listed.last_failure {
-            Some(failure) => cancellation_failure_cause(&failure),
-            None if listed.is_refused => Cause::new(
-                "reason_not_stored",
-                "no reason is stored: the cancellation was refused, or the booking came later",
-            ),
-            None => Cause::new("no_result_yet", "the cancellation has no result yet"),
-        };
+    fn of_booking(listed: UncancelledBooking, cause: Cause) -> Self {
         Self {
             kind: if listed.is_refused { "not_cancelled" } else { "cancellation_failing" }.into(),
             since: Timestamp::from_millis(listed.listed_at_ms).into(),
@@ -120,10 +112,10 @@ impl AttentionEntry {
             (None, State::OutcomeUnknown { next_check_at_ms: None }) => {
                 Cause::new("cannot_find_out", "the service cannot find out what happened")
             }
-            (None, _) => Cause::new(
-                "unknown_for_long",
-                "the outcome has been unknown for more than ten minutes; the service keeps asking",
-            ),
+            (None, _) if key.operation == Operation::Change => {
+                unknown_for_long().blocked_by_change(&key.reference)
+            }
+            (None, _) => unknown_for_long(),
         };
         Self {
             kind: if cause.code == "waits_for_approval" { "waiting" } else { "outcome_unknown" }
@@ -140,6 +132,13 @@ impl AttentionEntry {
     }
 }
 
+fn unknown_for_long() -> Cause {
+    Cause::new(
+        "unknown_for_long",
+        "the outcome has been unknown for more than ten minutes; the service keeps asking",
+    )
+}
+
 #[doc(hidden)]
 impl Operator {
     pub async fn attention_list(&self) -> Result<AttentionList, StoreError> {
@@ -153,8 +152,11 @@ impl Operator {
             if accepted_requests.len() > shown { broken_promise::count(db).await? } else { 0 };
         let more_given_up_requests =
             Some(all_accepted_requests - i64::from(MAX_ENTRIES)).filter(|more| *more > 0);
-        let mut items =
-            Vec::from_iter(bookings.into_iter().take(shown).map(AttentionEntry::of_booking));
+        let mut items = Vec::new();
+        for listed in bookings.into_iter().take(shown) {
+            let cause = self.why_not_cancelled(&listed).await?;
+            items.push(AttentionEntry::of_booking(listed, cause));
+        }
         for broken in accepted_requests.into_iter().take(shown) {
             let operation = broken.operation;
             let cause = self.advice_for(&broken).await?;
@@ -173,6 +175,23 @@ impl Operator {
             );
         }
         Ok(AttentionList { items, more, more_broken_promises: more_given_up_requests })
+    }
+
+    async fn why_not_cancelled(&self, listed: &UncancelledBooking) -> Result<Cause, StoreError> {
+        let cause = match &listed.last_failure {
+            Some(failure) => cancellation_failure_cause(failure),
+            None if listed.is_refused => Cause::new(
+                "reason_not_stored",
+                "no reason is stored: the cancellation was refused, or the booking came later",
+            ),
+            None => Cause::new("no_result_yet", "the cancellation has no result yet"),
+        };
+        match cause.code {
+            "reservation_busy" | "no_result_yet" => {
+                self.name_blocking_change(cause, &listed.reservation_id).await
+            }
+            _ => Ok(cause),
+        }
     }
 
     /// The request of a change or a cancellation names neither its order nor its item.

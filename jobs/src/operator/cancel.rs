@@ -113,7 +113,7 @@ impl Operator {
             None => false,
         };
         if seen.busy_for_ms.is_some() || is_changing {
-            return Err(CancelError::busy());
+            return Err(self.name_blocking_change(busy(), &seen.id).await?.into());
         }
         let booking = self.adapter().map_err(|error| Cause::from(&error))?;
         if here_only && self.settings.capabilities.lookup {

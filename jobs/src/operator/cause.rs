@@ -9,6 +9,10 @@ use super::OperatorError;
 pub struct Cause {
     /// Stays the same when the sentence changes.
     pub code: &'static str,
+    /// Names a special case of the `code` that needs other advice. Programs that know only the
+    /// code keep working.
+    #[doc(hidden)]
+    pub subcode: Option<&'static str>,
     /// The part of the sentence that varies, such as a booking id or a time.
     pub value: Option<String>,
     /// In English.
@@ -17,7 +21,7 @@ pub struct Cause {
 
 impl Cause {
     pub(super) fn new(code: &'static str, text: impl Into<String>) -> Self {
-        Self { code, value: None, text: text.into() }
+        Self { code, subcode: None, value: None, text: text.into() }
     }
 
     pub(super) fn parked() -> Self {
@@ -33,7 +37,7 @@ impl Cause {
         value: &(impl ToString + ?Sized),
         text: impl Into<String>,
     ) -> Self {
-        Self { code, value: Some(value.to_string()), text: text.into() }
+        Self { code, subcode: None, value: Some(value.to_string()), text: text.into() }
     }
 }
 
@@ -136,7 +140,7 @@ impl Cause {
             | OperatorError::Unsettled(_)
             | OperatorError::Unreadable(_) => ("other", None),
         };
-        Self { code, value, text: error.cause() }
+        Self { code, subcode: None, value, text: error.cause() }
     }
 }
 

@@ -26,6 +26,7 @@ pub mod refresh;
 #[doc(hidden)]
 pub mod refusal;
 mod release_warning;
+mod repeated_change;
 #[doc(hidden)]
 pub mod reservation_detail;
 mod resolve;

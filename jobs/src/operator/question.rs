@@ -44,10 +44,17 @@ pub(super) fn format_question(key: &Record, reservation: Option<&Reservation>) -
         Operation::Cancel => ("is the booking cancelled there?", "cancelled", "still active"),
     };
     let reference = &key.reference;
+    let partly = match key.operation {
+        Operation::Change => {
+            "if partly changed use --booking-id too; the reservation and its 200 then also show \
+             the unsaved values\n"
+        }
+        Operation::Create | Operation::Cancel => "",
+    };
     format!(
         "to check          {question}\n{}\
          if {yes:<15}keys resolve {reference} --booking-id ID --reason TEXT\n\
-         if {no:<15}keys resolve {reference} --not-booked --reason TEXT\n",
+         if {no:<15}keys resolve {reference} --not-booked --reason TEXT\n{partly}",
         format_changed_fields(key, reservation)
     )
 }
@@ -81,7 +88,8 @@ pub(super) fn format_meaning(
             "the booking is still active; the reservation stays confirmed, so cancel it again"
         }
         (Operation::Change, Finding::NotBooked) => {
-            "the booking is unchanged; its caller must send the change again, under a new key"
+            "the booking is unchanged; its caller must send the change again, under a new key, and \
+             first correct a value that always fails, or the reservation is blocked again"
         }
     };
     let records = if is_dry_run { "would record" } else { "records" };

@@ -124,13 +124,17 @@ pub struct ReservationEvent {
 pub struct FailureCause {
     /// Such as `no_connection`. Show the sentence for a code that you do not know.
     pub code: String,
+    /// A special case of the `code` that needs other advice, such as `blocked_by_change`.
+    #[oai(skip_serializing_if_is_none)]
+    pub subcode: Option<String>,
     /// The part of the sentence that varies, such as the words of a refusal.
     pub value: Option<String>,
 }
 
 impl From<&Cause> for FailureCause {
     fn from(cause: &Cause) -> Self {
-        Self { code: cause.code.into(), value: cause.value.clone() }
+        let subcode = cause.subcode.map(Into::into);
+        Self { code: cause.code.into(), subcode, value: cause.value.clone() }
     }
 }
 

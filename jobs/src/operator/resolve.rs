@@ -113,7 +113,15 @@ impl Operator {
     /// - [`OperatorError::MayStillArrive`]: it is too early to tell.
     /// - [`OperatorError::Contradicted`]: the booking system says otherwise, or says nothing.
     async fn verify_finding(&self, key: &Record, finding: &Finding) -> Result<(), DeclinedAction> {
-        self.ensure_no_conflicting_call(key, *finding != Finding::NotBooked).await?;
+        match self.ensure_no_conflicting_call(key, *finding != Finding::NotBooked).await {
+            Err(error @ OperatorError::MayStillArrive { seconds }) => {
+                return Err(match self.advise_on_repetition(key, seconds).await? {
+                    Some(advice) => DeclinedAction::with_cause(error, advice),
+                    None => error.into(),
+                });
+            }
+            checked => checked?,
+        }
         let answers_lookups = self.settings.capabilities.lookup;
         if self.booking.is_none() && !answers_lookups {
             return Ok(());

@@ -4,6 +4,7 @@
 mod callers;
 mod causes;
 mod databases;
+mod failing_change;
 mod given_up;
 mod operators;
 mod orphans;

@@ -11,6 +11,7 @@ tests!(both [
 ] sqlite [
     a_separate_sandbox_serves_another_process,
     sandbox_bookings_survive_a_restart,
+    the_largest_reservation_is_booked_changed_and_cancelled,
     a_sandbox_file_that_cannot_be_written_stops_the_start,
 ]);
 
@@ -71,6 +72,29 @@ async fn a_separate_sandbox_serves_another_process(case: &Case) {
     let bookings = service.get("/bookings").via_port(port).unchecked();
     assert_eq!(bookings.clone().await.status, 200);
     assert_eq!(bookings.header("Host", "attacker.example").await.status, 403);
+}
+
+async fn the_largest_reservation_is_booked_changed_and_cancelled(case: &Case) {
+    // JSON escapes this character with six bytes, and none needs more.
+    let longest = |length| "\u{1}".repeat(length);
+    let name = |number| format!("{number:02}{}", "😀".repeat(38));
+    let metadata = Value::from_iter((0..50).map(|number| (name(number), longest(500))));
+    for (protocol, quantity) in [("http", i32::MAX), ("octo", 1000)] {
+        let setup = case.program("api").set("SANDBOX_LISTEN", format!("127.0.0.1:{}", free_port()));
+        let database = format!("sqlite://{}/{protocol}.db?mode=rwc", case.folder().display());
+        let setup = setup.set("DATABASE_URL", database).set("BOOKING_PROTOCOL", protocol);
+        let service = setup.set("BODY_LIMIT", "1MiB").start().await;
+        let body = json!({
+            "item_code": "ROOM-101", "quantity": quantity - 1, "reserved_by": "😀".repeat(128),
+            "note": longest(1000), "client_reference": "😀".repeat(255), "metadata": metadata
+        });
+        let booked = service.post(&case.key(), &body).unchecked().await;
+        assert_eq!(booked.status, 201, "{protocol}: {}", booked.json()["detail"]);
+        let change = json!({"quantity": quantity, "note": "😀".repeat(1000)});
+        let changed = service.patch(&booked.id(), &case.key(), "*", &change).unchecked().await;
+        assert_eq!(changed.status, 200, "{protocol}: {}", changed.json()["detail"]);
+        service.delete(&booked.id()).unchecked().await.expect_no_content();
+    }
 }
 
 async fn sandbox_bookings_survive_a_restart(case: &Case) {

@@ -6,7 +6,7 @@ mod adopt_mapped;
 mod attention;
 mod command_line;
 mod compare;
-mod desk;
+pub(crate) mod desk;
 mod erase_ended;
 mod erase_files;
 mod erase_person;

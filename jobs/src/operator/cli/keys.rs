@@ -345,7 +345,7 @@ async fn resolve(
             let harm = "with a wrong id, --force lets a DELETE cancel another guest's booking";
             return Err(format!("{why}; check the id; {harm}").into());
         }
-        Err(why) => return Err(why.error.into()),
+        Err(why) => return Err(why.into()),
     };
     if let Some(warning) = warning {
         print_warning(format_args!("warning: {warning}"));

@@ -1,0 +1,153 @@
+//! Leads an operator to a change that always fails, and to the moment at which it can be released.
+//!
+//! The release job repeats a change or a cancellation until it has an outcome. Giving up could lose
+//! a change that took effect, so only a person ends that. Until then, the reservation is busy.
+
+use entity::database::StoreError;
+use entity::key::{KeyState, Operation, Record, State};
+
+use super::{Cause, Operator};
+use crate::engine::settle::policy::backoff_ms;
+
+/// A pause helps only if it leaves a person this long to check the booking system and release.
+const TIME_TO_ACT_MS: i64 = 30_000;
+
+/// When the in-flight window of a repeated request ends before its next repetition.
+#[derive(Debug, PartialEq, Eq)]
+enum ChanceToRelease {
+    InThisPause,
+    /// Jitter and the job's schedule lengthen the pauses, so this time is rather too early. An
+    /// operator who comes too early is told to wait again, and misses nothing.
+    InLaterPause {
+        in_ms: i64,
+    },
+    OnlyWithoutJob,
+}
+
+impl ChanceToRelease {
+    fn of(window_ms: i64, window_left_ms: i64, repeats_in_ms: i64, recheck_count: i64) -> Self {
+        if window_left_ms + TIME_TO_ACT_MS <= repeats_in_ms {
+            return Self::InThisPause;
+        }
+        let is_too_short = |pause_ms: &i64| *pause_ms < window_ms + TIME_TO_ACT_MS;
+        if is_too_short(&backoff_ms(i64::MAX)) {
+            return Self::OnlyWithoutJob;
+        }
+        let short_pauses_ms: i64 = (recheck_count..).map(backoff_ms).take_while(is_too_short).sum();
+        Self::InLaterPause { in_ms: repeats_in_ms + short_pauses_ms + window_ms }
+    }
+}
+
+impl Cause {
+    /// Adds that the change with this `reference` blocks the cancellation, and how to settle it.
+    pub(super) fn blocked_by_change(self, reference: &str) -> Self {
+        let text = format!(
+            "{self}; the change {reference} blocks every cancellation until it is settled; if it \
+             always fails, `keys show {reference}` says how to settle it"
+        );
+        Self { subcode: Some("blocked_by_change"), value: Some(reference.into()), text, ..self }
+    }
+}
+
+impl Operator {
+    /// Adds the change to the cause of a busy reservation, if that change has an unknown outcome.
+    pub(super) async fn name_blocking_change(
+        &self,
+        busy: Cause,
+        reservation_id: &str,
+    ) -> Result<Cause, StoreError> {
+        let Some(key) = self.keys.find_unsettled_change(reservation_id).await? else {
+            return Ok(busy);
+        };
+        // A cancellation withdraws a change that waits for approval.
+        let blocks = (key.operation, key.key_state())
+            == (Operation::Change, KeyState::OutcomeUnknown)
+            && !self.keys.is_waiting(&key).await?;
+        Ok(if blocks { busy.blocked_by_change(&key.reference) } else { busy })
+    }
+
+    /// Replaces the advice to wait for the end of the in-flight window, if the release job repeats
+    /// this key and so restarts that window. Returns `None` otherwise.
+    pub(super) async fn advise_on_repetition(
+        &self,
+        key: &Record,
+        window_left_s: i64,
+    ) -> Result<Option<Cause>, StoreError> {
+        let what = match key.operation {
+            Operation::Create => return Ok(None),
+            Operation::Change => "change",
+            Operation::Cancel => "cancellation",
+        };
+        let State::OutcomeUnknown { next_check_at_ms: Some(repeats_at_ms) } = key.state else {
+            return Ok(None);
+        };
+        if self.keys.is_waiting(key).await? {
+            return Ok(None);
+        }
+        let window_ms = self.settings.timing.in_flight_window_ms();
+        let repeats_in_ms = (repeats_at_ms - key.now_ms).max(0);
+        let chance =
+            ChanceToRelease::of(window_ms, window_left_s * 1000, repeats_in_ms, key.recheck_count);
+        let (subcode, wait_s, advice) = match chance {
+            ChanceToRelease::InThisPause => (
+                "repeated_release_soon",
+                window_left_s,
+                format!(
+                    "a release can succeed in {window_left_s} s, until the next repetition in {} s; \
+                     wait that long, check the booking system again, and then release the key",
+                    repeats_in_ms / 1000
+                ),
+            ),
+            ChanceToRelease::InLaterPause { in_ms } => (
+                "repeated_release_later",
+                in_ms / 1000,
+                format!(
+                    "its pauses grow, so a release can succeed in about {} s; wait that long, check \
+                     the booking system again, and then release the key",
+                    in_ms / 1000
+                ),
+            ),
+            ChanceToRelease::OnlyWithoutJob => (
+                "repeated_stop_job",
+                window_ms / 1000,
+                format!(
+                    "no pause of the job is long enough for a release, so first stop the release \
+                     job everywhere (SCHEDULER=off for `api`, and no `jobs` or cron); wait {} s, \
+                     check the booking system again, release the key, and start the job again",
+                    window_ms / 1000
+                ),
+            ),
+        };
+        let text = format!(
+            "the release job repeats this {what}, and each call may still reach the booking system \
+             for {} s; {advice}",
+            window_ms / 1000
+        );
+        let cause = Cause::with_value("may_still_arrive", &wait_s, text);
+        Ok(Some(Cause { subcode: Some(subcode), ..cause }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ChanceToRelease::{InLaterPause, InThisPause, OnlyWithoutJob};
+    use super::*;
+
+    const DEFAULT_WINDOW_MS: i64 = 70_000;
+
+    #[test]
+    fn a_release_needs_a_pause_that_leaves_time_to_act() {
+        let chance = |repeats_in_ms, recheck_count| {
+            ChanceToRelease::of(DEFAULT_WINDOW_MS, 60_000, repeats_in_ms, recheck_count)
+        };
+        assert_eq!(chance(90_000, 8), InThisPause);
+        assert_eq!(chance(89_000, 8), InLaterPause { in_ms: 89_000 + 70_000 });
+        assert_eq!(chance(6000, 5), InLaterPause { in_ms: 6000 + 32_000 + 64_000 + 70_000 });
+    }
+
+    #[test]
+    fn a_window_that_outlasts_every_pause_needs_a_stopped_job() {
+        assert_eq!(ChanceToRelease::of(270_000, 270_000, 0, 30), InLaterPause { in_ms: 270_000 });
+        assert_eq!(ChanceToRelease::of(271_000, 271_000, 300_000, 30), OnlyWithoutJob);
+    }
+}
