@@ -3,7 +3,7 @@
 # outside the checkout, and pass it with --env-file: docs/operate/containers.md#compose.
 # The containers see the folder MAPPINGS as /mappings:
 #   MAPPINGS=/srv/mappings BOOKING_PROTOCOL=rest BOOKING_MAPPING=/mappings/pretix.toml
-# No other variable reaches them. Add a line for each further setting, and for each secret of your mapping.
+# No other variable reaches them. Add a line without a value for each secret of your mapping.
 x-always: &always
   # After a reboot, too.
   restart: unless-stopped
@@ -20,14 +20,73 @@ services:
       BOOKING_URL: ${BOOKING_URL:-http://sandbox:8001}
       # A real database refuses this URL, so a start without your variables fails instead of faking bookings.
       BOOKING_SANDBOX_URL: http://sandbox:8001
-      BOOKING_TOKEN:
-      BOOKING_PROTOCOL:
-      BOOKING_MAPPING:
-      BOOKING_RATE:
-      OCTO_ITEMS:
       API_TOKENS: demo:${TOKEN:?}
       SCHEDULER: "off"
       DRAIN_DELAY: 5s
+      # A name without a value gets yours, or else stays unset. docs/reference/settings.md explains them.
+      # Database
+      DATABASE_POOL:
+      DATABASE_ACQUIRE_TIMEOUT:
+      # Booking system
+      BOOKING_TOKEN:
+      BOOKING_CLIENT_CERTIFICATE:
+      BOOKING_PROXY:
+      WEBHOOK_PROXY:
+      BOOKING_PROTOCOL:
+      BOOKING_MAPPING:
+      OCTO_ITEMS:
+      OCTO_CAPABILITIES:
+      OCTO_ENV:
+      BOOKING_TIMEOUT:
+      BOOKING_CONNECT_TIMEOUT:
+      BOOKING_CONCURRENCY:
+      BOOKING_RATE:
+      BOOKING_IDEMPOTENT:
+      BOOKING_LOOKUP:
+      BOOKING_KEY_RETENTION:
+      ABSENT_AFTER:
+      ANSWER_WITHIN:
+      RETRY_ACCEPTED_FOR:
+      RECOVERY_CALLS:
+      ON_ABSENT:
+      SSL_CERT_FILE:
+      SSL_CERT_DIR:
+      # Keys
+      LEASE:
+      KEY_RETENTION:
+      PUBLIC_URL:
+      # Jobs
+      RELEASE_SCHEDULE:
+      CLEANUP_SCHEDULE:
+      SHUTDOWN_GRACE:
+      # API
+      ON_DUPLICATE:
+      WAIT_LIMIT:
+      KEY_SYNTAX:
+      ANSWER_CACHE:
+      BODY_LIMIT:
+      BODY_TIMEOUT:
+      IDLE_TIMEOUT:
+      REQUEST_MEMORY:
+      RATE_LIMIT:
+      CORS_ORIGINS:
+      # Log and traces
+      LOG_FORMAT:
+      RUST_LOG:
+      OTEL_EXPORTER_OTLP_ENDPOINT:
+      OTEL_EXPORTER_OTLP_HEADERS:
+      OTEL_EXPORTER_OTLP_TIMEOUT:
+      OTEL_EXPORTER_OTLP_TRACES_ENDPOINT:
+      OTEL_EXPORTER_OTLP_TRACES_HEADERS:
+      OTEL_EXPORTER_OTLP_TRACES_TIMEOUT:
+      OTEL_SERVICE_NAME:
+      OTEL_RESOURCE_ATTRIBUTES:
+      OTEL_TRACES_SAMPLER:
+      OTEL_TRACES_SAMPLER_ARG:
+      OTEL_BSP_SCHEDULE_DELAY:
+      OTEL_BSP_MAX_QUEUE_SIZE:
+      OTEL_BSP_MAX_EXPORT_BATCH_SIZE:
+      OTEL_SDK_DISABLED:
     volumes: &mappings ["${MAPPINGS:-../../mappings}:/mappings:ro"]
     ports: ["127.0.0.1:8000:8000"]
     read_only: true

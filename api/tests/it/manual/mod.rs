@@ -1,4 +1,5 @@
 //! The OpenAPI document and the pages agree with the programs.
 
+mod compose;
 mod documents;
 mod named_tests;
