@@ -16,6 +16,7 @@ use sea_orm_migration::sea_orm::sqlx::{self, ConnectOptions as _, Connection as 
 use crate::connect::{self, ConnectError, DatabaseLocation};
 use crate::retired::notice_text;
 use crate::sqlite_files::{any_lock_pids, identity, side_file, with_temporary_folder};
+use crate::sqlite_path::refuse_new_unexpanded;
 
 /// Why there is no backup, or why the database is as it was before the restore.
 #[derive(Debug, thiserror::Error)]
@@ -101,6 +102,7 @@ pub async fn backup(database_url: &str, to: &Path) -> Result<(), BackupError> {
 /// [`BackupError`]; the database is as it was.
 pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>, BackupError> {
     let database = sqlite_file(database_url)?;
+    refuse_new_unexpanded(&database)?;
     let at = |file: &Path| {
         let file = file.to_owned();
         move |error| BackupError::File(file, error)

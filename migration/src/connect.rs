@@ -16,6 +16,7 @@ use crate::retired::notice_text;
 use crate::session::Sessions;
 pub use crate::sqlite_files::{Identity as FileIdentity, identity};
 use crate::sqlite_files::{OpenedFile, find_unusable_file, with_temporary_folder};
+use crate::sqlite_path::refuse_new_unexpanded;
 use crate::{postgres_advice, postgres_url, server};
 
 /// Why a database was not opened. The messages never contain the URL, because it may contain a
@@ -178,6 +179,7 @@ pub async fn open(
         if let Some(reason) = notice_text(file) {
             return Err(ConnectError::Unreachable { place: file.display().to_string(), reason });
         }
+        refuse_new_unexpanded(file)?;
         if !url.contains("mode=rwc") && !file.exists() {
             return Err(ConnectError::NoFile(file.clone()));
         }

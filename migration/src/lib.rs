@@ -22,6 +22,8 @@ use crate::session::Sessions;
 pub mod backup;
 pub mod command;
 pub mod connect;
+#[doc(hidden)]
+pub mod durability;
 mod event_trigger;
 #[doc(hidden)]
 pub mod late_indexes;
@@ -41,6 +43,8 @@ pub mod retired;
 mod server;
 pub mod session;
 mod sqlite_files;
+#[doc(hidden)]
+pub mod sqlite_path;
 pub mod start;
 #[doc(hidden)]
 pub mod tls_advice;

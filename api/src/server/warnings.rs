@@ -1,5 +1,5 @@
-//! Warns at the start about a setup that works, but lets strangers read or write, or is probably a
-//! slip. Jobs and commands do not, because cron would mail it every minute.
+//! Warns at the start about a setup that works, but can lose keys, lets strangers read or write,
+//! or is probably a slip. Jobs and commands do not, because cron would mail it every minute.
 
 use std::convert::Infallible;
 
@@ -7,6 +7,7 @@ use entity::database::Database;
 use jobs::config::{ExtraArgs, months_warning, retention_warning};
 use jobs::process::telemetry::protocol_warning;
 use migration::postgres_advice::unchecked_certificate_warning;
+use migration::sqlite_path::{mounted_file_warning, unexpanded_path_warning};
 
 use crate::config::Settings;
 
@@ -17,6 +18,11 @@ pub(crate) async fn log(
 ) -> Result<(), Infallible> {
     for warning in settings_warnings(settings, extra).into_iter().chain(protocol_warning()) {
         tracing::warn!("{warning}");
+    }
+    match db.durability_warning().await {
+        Ok(None) => {}
+        Ok(Some(warning)) => tracing::warn!("{warning}"),
+        Err(error) => tracing::warn!(%error, "cannot check synchronous_commit"),
     }
     match db.other_token_writers().await {
         Ok(roles) if roles.is_empty() => {}
@@ -37,6 +43,10 @@ fn settings_warnings(
 ) -> Vec<String> {
     let unprotected =
         [booking.clear_text_warning(), unchecked_certificate_warning(&database.database_url)];
+    let of_path = [
+        unexpanded_path_warning(&database.database_url),
+        mounted_file_warning(&database.database_url),
+    ];
     let short_durations = [
         ("ABSENT_AFTER", booking.absent_after),
         ("ANSWER_WITHIN", booking.answer_within),
@@ -55,5 +65,6 @@ fn settings_warnings(
     let months =
         months.chain(retention_warning("BOOKING_KEY_RETENTION", booking.booking_key_retention));
     let of_mapping = booking.rest.mapping().into_iter().flat_map(|mapping| mapping.warnings());
-    unprotected.into_iter().flatten().map(str::to_owned).chain(months).chain(of_mapping).collect()
+    let unprotected = unprotected.into_iter().flatten().map(str::to_owned);
+    unprotected.chain(of_path.into_iter().flatten()).chain(months).chain(of_mapping).collect()
 }

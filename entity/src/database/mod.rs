@@ -166,6 +166,12 @@ impl Database {
         Ok(migration::other_writers::find(&self.0.pool, self.0.sessions).await?)
     }
 
+    /// Returns a warning if the server may lose commits that it has acknowledged.
+    #[doc(hidden)]
+    pub async fn durability_warning(&self) -> Result<Option<String>, StoreError> {
+        Ok(migration::durability::warning(&self.0.pool, self.0.sessions).await?)
+    }
+
     /// Names this database in a message, without its password.
     #[doc(hidden)]
     #[must_use]

@@ -28,9 +28,13 @@ const RESULT_LIFETIME: Duration = Duration::from_secs(1);
 const MAX_RELIABLE_PROBE_TIME: Duration = Duration::from_millis(500);
 /// After so many unclear probes in a row, the connection is given up.
 const MAX_UNCLEAR_PROBES: u32 = 3;
+/// While the standby is away, every probe sees that. The log says it only this often.
+const STANDBY_WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The first characters of the statements that have been running for a second.
-const LONG_STATEMENTS: &str = "SELECT left(query, 100) FROM pg_stat_activity \
+/// The first characters of the statements that have been running for a second, and whether each
+/// waits for a standby. A role needs no privilege to see this of its own sessions.
+const LONG_STATEMENTS: &str = "SELECT left(query, 100), wait_event = 'SyncRep' \
+     FROM pg_stat_activity \
      WHERE datname = current_database() AND state = 'active' AND pid <> pg_backend_pid() \
      AND clock_timestamp() - query_start > interval '1 second'";
 
@@ -38,6 +42,7 @@ const LONG_STATEMENTS: &str = "SELECT left(query, 100) FROM pg_stat_activity \
 pub(super) struct ConnectionProbe {
     url: String,
     last: Mutex<Option<LongStatements>>,
+    standby_warned_at: Mutex<Option<Instant>>,
 }
 
 /// The result of a probe.
@@ -50,7 +55,7 @@ struct LongStatements {
 
 impl ConnectionProbe {
     pub(super) fn new(url: &str) -> Self {
-        Self { url: url.into(), last: Mutex::default() }
+        Self { url: url.into(), last: Mutex::default(), standby_warned_at: Mutex::default() }
     }
 
     /// Returns once a response to this statement can no longer be expected.
@@ -102,8 +107,22 @@ impl ConnectionProbe {
         // session.
         let rows = sqlx::raw_sql(LONG_STATEMENTS).fetch_all(&mut connection).await?;
         connection.close().await?;
+        if rows.iter().any(|row| matches!(row.try_get(1), Ok(Some(true)))) {
+            self.warn_of_absent_standby().await;
+        }
         rows.iter()
             .map(|row| Ok(row.try_get::<Option<String>, _>(0)?.unwrap_or_default()))
             .collect()
+    }
+
+    async fn warn_of_absent_standby(&self) {
+        let mut warned_at = self.standby_warned_at.lock().await;
+        if warned_at.is_none_or(|at| at.elapsed() >= STANDBY_WARNING_INTERVAL) {
+            *warned_at = Some(Instant::now());
+            tracing::warn!(
+                "commits wait for a synchronous standby that does not confirm them, so new \
+                 requests get 503; bring the standby back (docs/operate/postgresql.md#failover)"
+            );
+        }
     }
 }

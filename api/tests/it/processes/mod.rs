@@ -12,4 +12,4 @@ mod shutdown;
 mod starts;
 mod systemd;
 mod telemetry;
-mod warnings;
+pub(crate) mod warnings;

@@ -12,7 +12,7 @@ tests!(sqlite [
 ]);
 
 /// Returns the lines of the log with these words, once the server has stopped.
-async fn warnings(api: Setup, words: &str) -> Vec<String> {
+pub async fn warnings(api: Setup, words: &str) -> Vec<String> {
     let service = api.start().await;
     service.terminate();
     assert_eq!(service.wait_for_exit().await, Some(0), "{}", service.log());

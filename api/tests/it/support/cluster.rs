@@ -101,6 +101,11 @@ impl Cluster {
         self.database.url(Some(self.link.port()))
     }
 
+    /// The database on the first primary.
+    pub const fn database(&self) -> &Database {
+        &self.database
+    }
+
     /// The standby receives nothing until [`Self::resume_replication`].
     pub fn pause_replication(&self) {
         self.replication.hold();

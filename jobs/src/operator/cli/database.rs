@@ -4,6 +4,8 @@ use std::path::PathBuf;
 
 use migration::backup::{BackupError, backup, restore};
 use migration::retired::notice_text;
+use migration::sqlite_path::mounted_file_warning;
+use program::terminal::print_warning;
 
 #[derive(Debug, clap::Subcommand)]
 pub enum DatabaseCommand {
@@ -17,8 +19,16 @@ pub enum DatabaseCommand {
 pub async fn run(database_url: &str, command: &DatabaseCommand) -> Result<String, BackupError> {
     match command {
         DatabaseCommand::Backup { file } => {
+            // The warning comes first, because it may also explain why the backup fails.
+            let result = match mounted_file_warning(database_url) {
+                None => "is a complete backup",
+                Some(warning) => {
+                    print_warning(format_args!("warning: {warning}"));
+                    "is a backup, but it may lack the newest commits"
+                }
+            };
             backup(database_url, file).await?;
-            Ok(format!("{} is a complete backup", file.display()))
+            Ok(format!("{} {result}", file.display()))
         }
         DatabaseCommand::Restore { file } => {
             let replaced = restore(database_url, file).await?;
