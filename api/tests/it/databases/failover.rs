@@ -22,14 +22,14 @@ const RESPONSES: usize = 60;
 type FinishedRequest = (String, Value, Reply);
 
 /// Callers that send new requests, and retry them until they succeed, until [`Load::end`].
-struct Load {
+pub struct Load {
     stopped: Arc<AtomicBool>,
     responses: Arc<AtomicUsize>,
     callers: Vec<tokio::task::JoinHandle<Vec<FinishedRequest>>>,
 }
 
 impl Load {
-    fn start(case: &Case, upstream: &Upstream, services: &[Service]) -> Self {
+    pub fn start(case: &Case, upstream: &Upstream, services: &[Service]) -> Self {
         let (stopped, responses) =
             (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
         let callers = (0..CALLERS).map(|number| {
@@ -55,7 +55,7 @@ impl Load {
     }
 
     /// Waits for [`RESPONSES`] more responses.
-    async fn wait_for_more(&self) {
+    pub async fn wait_for_more(&self) {
         let until = self.responses.load(Ordering::SeqCst) + RESPONSES;
         eventually("the callers get more responses", async || {
             (self.responses.load(Ordering::SeqCst) >= until).then_some(())
@@ -63,7 +63,7 @@ impl Load {
         .await;
     }
 
-    async fn end(self) -> Vec<FinishedRequest> {
+    pub async fn end(self) -> Vec<FinishedRequest> {
         self.stopped.store(true, Ordering::SeqCst);
         together(self.callers)
             .await
@@ -73,12 +73,12 @@ impl Load {
     }
 }
 
-/// Starts two processes on the cluster, and a booking system that does not deduplicate.
-async fn start_services(case: &Case, cluster: &Cluster) -> (Upstream, Vec<Service>) {
+/// Starts two processes on the database, and a booking system that does not deduplicate.
+pub async fn start_services(case: &Case, url: &str) -> (Upstream, Vec<Service>) {
     let upstream = case.upstream_with(false, true).await;
     let setup = || {
         case.api(&upstream)
-            .set("DATABASE_URL", cluster.url())
+            .set("DATABASE_URL", url)
             .set("LEASE", "2s")
             .set("DATABASE_ACQUIRE_TIMEOUT", "6s")
     };
@@ -90,7 +90,7 @@ async fn start_services(case: &Case, cluster: &Cluster) -> (Upstream, Vec<Servic
 
 async fn a_synchronous_standby_has_every_acknowledged_commit(case: &Case) {
     let cluster = Cluster::start(Replication::Synchronous).await;
-    let (upstream, services) = start_services(case, &cluster).await;
+    let (upstream, services) = start_services(case, &cluster.url()).await;
 
     // Before the standby confirms a claim, the service sends nothing.
     let (key, body) = (case.key(), case.body());
@@ -125,7 +125,7 @@ async fn a_synchronous_standby_has_every_acknowledged_commit(case: &Case) {
 /// claim is lost may book again.
 async fn an_asynchronous_standby_may_miss_the_last_commits(case: &Case) {
     let cluster = Cluster::start(Replication::Asynchronous).await;
-    let (upstream, services) = start_services(case, &cluster).await;
+    let (upstream, services) = start_services(case, &cluster.url()).await;
     let service = &services[0];
     let (kept, missed) = ((case.key(), case.body()), (case.key(), case.body()));
     let kept_reply = service.post(&kept.0, &kept.1).await;
@@ -154,7 +154,7 @@ async fn an_asynchronous_standby_may_miss_the_last_commits(case: &Case) {
 /// For a while the address points to a server in recovery. Sessions opened in that time stay open.
 async fn sessions_with_a_standby_are_replaced_by_the_primary(case: &Case) {
     let cluster = Cluster::start(Replication::Asynchronous).await;
-    let (upstream, services) = start_services(case, &cluster).await;
+    let (upstream, services) = start_services(case, &cluster.url()).await;
     let (key, body) = (case.key(), case.body());
     let first = services[0].post(&key, &body).await;
     first.expect_created();

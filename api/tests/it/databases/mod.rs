@@ -5,6 +5,7 @@ mod backup;
 mod failover;
 mod forgotten_connections;
 mod full_volume;
+mod lost_disk;
 mod move_account;
 mod move_to_postgres;
 mod pooler;
