@@ -64,6 +64,20 @@ def test_a_missing_server_is_reported_at_once(caplog: pytest.LogCaptureFixture) 
     assert warning.levelname == "WARNING" and NO_SERVER in warning.message and "up to 1 s" in warning.message
 
 
+def test_no_password_is_logged_or_raised(caplog: pytest.LogCaptureFixture) -> None:
+    async def answer(request: httpx.Request) -> httpx.Response:
+        return reservation(request)
+
+    caplog.set_level("INFO")  # httpx then logs each URL
+    with Client(URL.replace("//", "//taro:secret@"), http=http(answer)) as client:
+        client.ensure("order", ROOM)
+    assert f"{URL}/reservations" in caplog.text and "secret" not in caplog.text
+    url: Any = "postgresql://taro:secret@127.0.0.1/shop"
+    for wrong in [{"base_url": url.encode()}, {"store": url}, {"http": url}]:
+        with pytest.raises(TypeError, match=r"postgresql://\*\*\*@127"):
+            Client(**{"base_url": URL} | wrong)
+
+
 def test_a_closed_client_refuses_calls() -> None:
     client = Client(NO_SERVER, MemoryStore())
     client.close()

@@ -136,8 +136,9 @@ fn describe_with_extras(outcome: Result<(Answer, Extras), Error>) -> Result<Valu
 
 fn change(body: &Value) -> reservation_client::ChangeReservation {
     let quantity = body["quantity"].as_i64().and_then(|quantity| quantity.try_into().ok());
-    let note = body.get("note").map(|note| note.as_str().map(str::to_owned));
-    reservation_client::ChangeReservation { quantity, note, ..Default::default() }
+    let [starts_at, ends_at, note] = ["starts_at", "ends_at", "note"]
+        .map(|name| body.get(name).map(|text| text.as_str().map(str::to_owned)));
+    reservation_client::ChangeReservation { quantity, starts_at, ends_at, note }
 }
 
 fn result_of(error: &Error) -> Option<&'static str> {

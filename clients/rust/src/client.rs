@@ -47,6 +47,8 @@ pub struct Client {
 
 pub(crate) struct Settings {
     pub base_url: String,
+    /// `base_url` without a user and a password, for messages.
+    pub shown_url: String,
     pub http: reqwest::Client,
     pub token: Option<String>,
     pub deadline: Duration,
@@ -66,24 +68,30 @@ impl Client {
         let url = reqwest::Url::parse(base_url)
             .ok()
             .filter(|url| matches!(url.scheme(), "http" | "https") && url.has_host());
-        if url.is_none() {
+        let Some(url) = url else {
+            let shown = hide_password(base_url);
             return Err(setting_error(
                 "base_url",
-                &format!("an http:// or https:// URL with a host, not {base_url:?}"),
+                &format!("an http:// or https:// URL with a host, not {shown:?}"),
             ));
-        }
+        };
         // A redirect would send the body to another address, or turn the POST into a GET.
         let builder = || reqwest::Client::builder().redirect(reqwest::redirect::Policy::none());
         let http = builder().build();
         // Plain HTTP works on a machine without CA certificates too.
         #[cfg(feature = "tls")]
-        let http = if url.is_some_and(|url| url.scheme() == "http") {
+        let http = if url.scheme() == "http" {
             http.or_else(|_| builder().tls_certs_only([]).build())
         } else {
             http
         };
         let settings = Settings {
             base_url: base_url.trim_end_matches('/').to_owned(),
+            shown_url: without_credentials(url)
+                .as_deref()
+                .unwrap_or(base_url)
+                .trim_end_matches('/')
+                .to_owned(),
             http: http?,
             token: None,
             deadline: Duration::from_secs(120),
@@ -414,7 +422,7 @@ impl Client {
         path: &str,
     ) -> Result<(Success, u32), Error> {
         let located =
-            |error: Error| error.with_location(&format!("{}{path}", self.settings.base_url));
+            |error: Error| error.with_location(&format!("{}{path}", self.settings.shown_url));
         let mut call = Call::new(&self.settings).map_err(located)?;
         loop {
             match call.send(&mut outgoing).await {
@@ -422,6 +430,25 @@ impl Client {
                 Err(failure) => call.pause(failure).await.map_err(located)?,
             }
         }
+    }
+}
+
+/// Returns `None` if the URL has neither a user nor a password.
+fn without_credentials(mut url: reqwest::Url) -> Option<String> {
+    if url.username().is_empty() && url.password().is_none() {
+        return None;
+    }
+    // Both fail only for a URL without a host.
+    let _ = (url.set_username(""), url.set_password(None));
+    Some(url.into())
+}
+
+/// Hides all that may be the password of an invalid URL, where it may have any character.
+fn hide_password(url: &str) -> String {
+    let Some((secret, rest)) = url.rsplit_once('@') else { return url.to_owned() };
+    match secret.split_once(':') {
+        Some((scheme, after)) if after.starts_with("//") => format!("{scheme}://***@{rest}"),
+        _ => format!("***@{rest}"),
     }
 }
 

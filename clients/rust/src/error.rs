@@ -95,7 +95,7 @@ pub enum Error {
     Setting {
         /// The setting, such as `pause`.
         name: &'static str,
-        /// The valid values, and the invalid one unless it is a token.
+        /// The valid values, and the invalid one without a token or a password.
         wanted: String,
     },
     /// The request could not be built, for instance because `if_match` is not a valid header value.

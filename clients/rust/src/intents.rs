@@ -12,7 +12,7 @@ use crate::outcome::{
     ask_for_key, find_by_reference, find_outcome, knows, path_to_look_at, read_outcome,
 };
 use crate::record::check;
-use crate::request::{is_same, reference, with_reference};
+use crate::request::{is_same, reference, respell, with_reference};
 use crate::response::{Failure, Inconclusive};
 use crate::server::{Facts, is_old};
 use crate::{Answer, Client, Error, IntentRecord, Record, SavedAnswer, SavedRequest, State};
@@ -83,7 +83,8 @@ impl Client {
         // The key must be durable before the first attempt, so that a retry after a crash uses the
         // same one.
         let record = self.checked(intent, self.store.begin_intent(&begun))?;
-        if (&record.method, &record.path) != (&begun.method, &begun.path) {
+        // The server reads an id in capitals as the same id.
+        if record.method != begun.method || !record.path.eq_ignore_ascii_case(&begun.path) {
             return Err(Error::IntentMismatch { intent: intent.to_owned() });
         }
         let ready = facts.filter(|_| record.key == begun.key);
@@ -260,6 +261,8 @@ impl Client {
         } else if is_unknown || !is_same(&record.intent, &record.request, wanted) {
             opened.replaced.push(record.request.clone());
             opened.request = with_reference(&record.intent, wanted.clone(), facts);
+        } else {
+            respell(&mut opened.request, wanted);
         }
         opened
     }
@@ -427,7 +430,7 @@ impl Client {
     }
 
     fn located(&self, error: Error, record: &Record) -> Error {
-        error.with_location(&format!("{}{}", self.settings.base_url, path_to_look_at(record)))
+        error.with_location(&format!("{}{}", self.settings.shown_url, path_to_look_at(record)))
     }
 }
 

@@ -12,6 +12,7 @@ mod record;
 mod request;
 mod response;
 mod server;
+mod spelling;
 mod store;
 
 pub use self::{

@@ -1,12 +1,12 @@
 //! Compares requests, and fills in their reference.
 
-use chrono::DateTime;
 use serde_json::{Map, Value};
 
-use crate::SavedRequest;
 use crate::server::Facts;
+use crate::{SavedRequest, spelling};
 
 const REFERENCE: &str = "client_reference";
+const TIMES: [&str; 2] = ["starts_at", "ends_at"];
 
 /// The `client_reference` of a create request.
 pub(crate) fn reference(request: &SavedRequest) -> Option<&str> {
@@ -50,21 +50,24 @@ pub(crate) fn is_same(intent: &str, one: &SavedRequest, other: &SavedRequest) ->
     one.if_match == other.if_match && ours.len() == theirs.len() && has(&ours, &theirs)
 }
 
-/// Whether the reservation has all these members. Times with different offsets can be the same
-/// instant.
+/// Takes the times from an equal request. An older server may have refused the request only for
+/// their spelling.
+pub(crate) fn respell(request: &mut SavedRequest, same: &SavedRequest) {
+    let times = same.body.iter().filter(|(name, _)| TIMES.contains(&name.as_str()));
+    request.body.extend(times.map(|(name, value)| (name.clone(), value.clone())));
+}
+
+/// Whether the reservation has all these members. Times are compared as instants.
 pub(crate) fn has(reservation: &Map<String, Value>, members: &Map<String, Value>) -> bool {
     members.iter().all(|(name, value)| {
-        let is_time = name == "starts_at" || name == "ends_at";
+        let is_time = TIMES.contains(&name.as_str());
         reservation
             .get(name)
             .is_some_and(|current| current == value || is_time && is_same_instant(current, value))
     })
 }
 
-/// Compares microseconds, as the server does.
 fn is_same_instant(one: &Value, other: &Value) -> bool {
-    let instant = |value: &Value| {
-        Some(DateTime::parse_from_rfc3339(value.as_str()?).ok()?.timestamp_micros())
-    };
+    let instant = |value: &Value| spelling::instant(value.as_str()?);
     instant(one).is_some() && instant(one) == instant(other)
 }

@@ -30,7 +30,7 @@ const task = JSON.parse(await text(stdin));
 function createClient(): Client | undefined {
   try {
     return new Client(task.base_url, ["ensure", "cancel-order"].includes(task.operation) ? null : new FileStore(task.store), {
-      token: task.token,
+      token: task.token ?? undefined,
       deadline: task.deadline * 1000,
       attemptTimeout: task.attempt_timeout * 1000,
       pause: task.pause * 1000,

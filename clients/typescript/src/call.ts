@@ -2,7 +2,7 @@
 import { DelegateBackoff, handleWhen, retry } from "cockatiel";
 
 import { OutcomeUnknown, refusal } from "./errors.js";
-import type { Problem } from "./models.js";
+import { isObject, type Problem } from "./models.js";
 import { Inconclusive, parse, read, type Check, type Received, type Success } from "./response.js";
 import type { Settings } from "./settings.js";
 
@@ -85,10 +85,10 @@ export class Call {
 
   /** Sends a request once and returns whatever responds. Throws `Inconclusive` without a complete response in time. */
   async exchange({ method, path, headers, body }: Pick<Outgoing<unknown>, "method" | "path" | "headers" | "body">): Promise<Received> {
-    const { attemptTimeout, baseUrl, token } = this.#settings;
+    const { attemptTimeout, authorization, baseUrl } = this.#settings;
     // A proxy that compresses a response makes its ETag weak.
     const sent = new Headers({ ...headers, "Accept-Encoding": "identity" });
-    if (token !== undefined) sent.set("Authorization", `Bearer ${token}`);
+    if (authorization !== undefined) sent.set("Authorization", authorization);
     if (body !== undefined) sent.set("Content-Type", "application/json");
     const timeout = Math.max(0, Math.min(attemptTimeout, this.#end - performance.now(), LONGEST_TIMER));
     const stop = new AbortController();
@@ -136,7 +136,7 @@ export class Call {
 
 /** The cause of a failed `fetch` says why. If there were several addresses, it has only a code. */
 function reasonOf(error: unknown): string {
-  const cause = error instanceof Error ? (error.cause ?? error) : error;
+  const cause = isObject(error) ? (error["cause"] ?? error) : error;
   const { message, code } = Object(cause) as { message?: string; code?: string };
   return message || code || String(cause);
 }

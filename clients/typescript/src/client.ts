@@ -5,7 +5,7 @@ import { OutcomeUnknown } from "./errors.js";
 import { Intents } from "./intents.js";
 import { isBooking, isReservation, type Booking, type ChangeReservation, type NewReservation, type Reservation } from "./models.js";
 import { reservationPath } from "./outcome.js";
-import { display, readSettings, type ClientOptions, type Settings } from "./settings.js";
+import { displayWithoutPassword, readSettings, type ClientOptions, type Settings } from "./settings.js";
 import type { AnyStore } from "./store.js";
 
 /**
@@ -36,7 +36,7 @@ export class Client {
     this.#settings = readSettings(baseUrl, options);
     if (store === null) return;
     if (![store.begin, store.save].every((method) => typeof method === "function")) {
-      throw new TypeError(`store must have the methods begin and save, not ${display(store)}`);
+      throw new TypeError(`store must have the methods begin and save, not ${displayWithoutPassword(store)}`);
     }
     this.#stored = new Intents(this.#settings, store);
   }

@@ -147,14 +147,15 @@ async function read({ path }: { path: string }, intent: string): Promise<IntentR
   } catch (cause) {
     if (codeOf(cause) === "ENOENT") throw cause;
     // For instance the file of another user.
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = String(isObject(cause) ? cause["message"] : cause);
     throw new DamagedRecord(`the record of intent ${JSON.stringify(intent)} in ${path} is damaged: ${reason}`, undefined, 0, { cause });
   }
   return check(intent, value, path);
 }
 
+/** Under Jest, the errors of Node.js come from another realm, so they are no `instanceof Error`. */
 function codeOf(error: unknown): string | undefined {
-  return error instanceof Error && "code" in error ? String(error.code) : undefined;
+  return isObject(error) && "code" in error ? String(error["code"]) : undefined;
 }
 
 function isMissing(error: unknown): true {

@@ -6,7 +6,7 @@ import { encode } from "./json.js";
 import { createKey, fingerprint } from "./key.js";
 import { isReservation, type Reservation } from "./models.js";
 import { askForKey, findByReference, findOutcome, knows, pathToLookAt, readOutcome } from "./outcome.js";
-import { isSame, referenceOf, withReference } from "./request.js";
+import { isSame, referenceOf, respelled, withReference } from "./request.js";
 import { Inconclusive, type Success } from "./response.js";
 import { isOld, isRecent, Server, type ServerFacts } from "./server.js";
 import type { Settings } from "./settings.js";
@@ -65,7 +65,8 @@ export class Intents {
       }
       // The key must be durable before the first attempt, so that a retry after a crash uses the same one.
       const record = check(intent, await this.#store.begin(intent, facts ? await this.#opened(unsent, wanted, facts) : unsent));
-      if (record.method !== method || record.path !== path) {
+      // The server reads an id in capitals as the same id.
+      if (record.method !== method || record.path.toLowerCase() !== path.toLowerCase()) {
         throw new IntentMismatch(`this intent was started with another operation, ${REPEAT_IT}`);
       }
       return this.#settle(asking ?? new Call(this.#settings), record, wanted, { ready: record.key === key ? facts : undefined, respondAsync });
@@ -197,7 +198,7 @@ export class Intents {
     if (isUnsent(record)) return { ...opened, request: withReference(intent, wanted, facts), created_at_ms: Math.floor(facts.now) };
     // The server may have gone back to a release that does not know the reference.
     const isUnknown = !facts.hasReferences && referenceOf(request) === intent;
-    if (!isUnknown && isSame(intent, request, wanted)) return opened;
+    if (!isUnknown && isSame(intent, request, wanted)) return { ...opened, request: respelled(request, wanted) };
     return { ...opened, request: withReference(intent, wanted, facts), replaced: [...replaced, request] };
   }
 

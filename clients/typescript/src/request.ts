@@ -3,6 +3,10 @@ import { isObject, type NewReservation } from "./models.js";
 import type { ServerFacts } from "./server.js";
 import type { SavedRequest } from "./store.js";
 
+const TIMES = ["starts_at", "ends_at"];
+/** The spellings that the server accepts (entity/src/spelling.rs). The offset decides, so a zone does not count. */
+const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?::(\d\d)(?:\.(\d+))?)? ?(?:Z|UTC|([+-]\d\d):?(\d\d))(?:\[[\w/+:.-]+\])?$/i;
+
 /** The `client_reference` of a create request. */
 export function referenceOf({ body }: SavedRequest): string | undefined {
   return "client_reference" in body ? (body.client_reference ?? undefined) : undefined;
@@ -27,6 +31,12 @@ function meaning(intent: string, request: SavedRequest): string {
   return canonical({ if_match: request.if_match, body: Object.fromEntries(members) });
 }
 
+/** Takes the times from an equal request. An older server may have refused the request only for their spelling. */
+export function respelled(request: SavedRequest, same: SavedRequest): SavedRequest {
+  const times = Object.entries(same.body).filter(([name]) => TIMES.includes(name));
+  return { ...request, body: { ...request.body, ...Object.fromEntries(times) } };
+}
+
 /** Whether the reservation has all values of the change. */
 export function has(reservation: object, change: object): boolean {
   const current = new Map(Object.entries(reservation));
@@ -35,9 +45,10 @@ export function has(reservation: object, change: object): boolean {
 
 /** Turns a time into its instant in microseconds, as the server does. */
 function comparable(name: string, value: unknown): unknown {
-  if (typeof value !== "string" || (name !== "starts_at" && name !== "ends_at")) return value;
-  const [, seconds, fraction = "", offset] = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d+))?(Z|[+-]\d\d:\d\d)$/i.exec(value) ?? [];
-  const instant = Date.parse(`${seconds}${offset}`);
+  const parts = typeof value === "string" && TIMES.includes(name) && TIME.exec(value.replace("\u2212", "-"));
+  if (!parts) return value;
+  const [, date, clock, seconds = "00", fraction = "", offsetHours = "+00", offsetMinutes = "00"] = parts;
+  const instant = Date.parse(`${date}T${clock}:${seconds}${offsetHours}:${offsetMinutes}`);
   return Number.isNaN(instant) ? value : instant * 1000 + Number(fraction.slice(0, 6).padEnd(6, "0"));
 }
 

@@ -4,7 +4,7 @@ const LARGEST_PAUSE_SETTING = 3_600_000;
 /**
  * All times are in milliseconds.
  *
- * An invalid setting throws. The message names the setting and its value, never a token.
+ * An invalid setting throws. The message names the setting and its value, never a token or a password.
  */
 export interface ClientOptions {
   /** Bearer token. */
@@ -33,19 +33,26 @@ export interface ClientOptions {
   fetch?: (request: Request) => Promise<Response>;
 }
 
-export type Settings = Required<Omit<ClientOptions, "token">> & { baseUrl: string; token: string | undefined };
+export type Settings = Required<Omit<ClientOptions, "token">> & {
+  /** Without a user and a password, because errors show it, and `fetch` refuses them. */
+  baseUrl: string;
+  token: string | undefined;
+  authorization: string | undefined;
+};
 
 export function readSettings(baseUrl: string, options: ClientOptions): Settings {
   if (typeof baseUrl !== "string" || !/^https?:$/.test(protocolOf(baseUrl))) {
-    throw new TypeError(`baseUrl must begin with http:// or https:// and name a host, not ${display(baseUrl)}`);
+    throw new TypeError(`baseUrl must begin with http:// or https:// and name a host, not ${displayWithoutPassword(baseUrl)}`);
   }
   if (options.fetch !== undefined && typeof options.fetch !== "function") {
-    throw new TypeError(`fetch must be a function, not ${display(options.fetch)}`);
+    throw new TypeError(`fetch must be a function, not ${displayWithoutPassword(options.fetch)}`);
   }
   checkToken(options.token);
+  const { url, basic } = splitCredentials(baseUrl);
   return {
-    baseUrl: baseUrl.replace(/\/+$/, ""),
+    baseUrl: url.replace(/\/+$/, ""),
     token: options.token,
+    authorization: basic ?? (options.token && `Bearer ${options.token}`),
     deadline: milliseconds("deadline", options.deadline ?? 120_000, { zero: true, most: Number.MAX_VALUE }),
     attemptTimeout: milliseconds("attemptTimeout", options.attemptTimeout ?? 40_000),
     pause: milliseconds("pause", options.pause ?? 1000, { zero: true, most: LARGEST_PAUSE_SETTING }),
@@ -56,6 +63,20 @@ export function readSettings(baseUrl: string, options: ClientOptions): Settings 
 
 export function display(value: unknown): string {
   return typeof value === "string" ? JSON.stringify(value) : String(value);
+}
+
+/** Hides all that may be the password of a URL. In an invalid URL, it may have any character. */
+export function displayWithoutPassword(value: unknown): string {
+  return display(value).replace(/^([^:@]*:\/\/|")?.*@/s, "$1***@");
+}
+
+/** Moves a user and a password from the URL into a header, as the HTTP clients of the other libraries do. */
+function splitCredentials(baseUrl: string): { url: string; basic?: string } {
+  const url = new URL(baseUrl);
+  if (!url.username && !url.password) return { url: baseUrl };
+  const bytes = `${url.username}:${url.password}`.replace(/%([0-9a-f]{2})/gi, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)));
+  url.username = url.password = "";
+  return { url: url.href, basic: `Basic ${btoa(bytes)}` };
 }
 
 function protocolOf(url: string): string {

@@ -26,6 +26,28 @@ test("a request that is not JSON is not stored", async () => {
   assert.deepEqual(await readdir(folder), []);
 });
 
+test("an invalid date is neither stored nor sent", async () => {
+  const server = new FakeServer();
+  const client = new Client(NO_SERVER, new FileStore(folder), server.options);
+  const likeLuxon = { toJSON: () => null, valueOf: () => NaN };
+  for (const date of [new Date("next Friday"), likeLuxon]) {
+    const times = { starts_at: date as unknown as string };
+    const refused = { name: "TypeError", message: "starts_at is an invalid date" };
+    await assert.rejects(client.change("change", MADE.id, times, '"e1"'), refused);
+    await assert.rejects(client.create("order", { ...ROOM, ...times }), refused);
+    await assert.rejects(client.ensure("order", { ...ROOM, ...times }), refused);
+  }
+  assert.deepEqual([server.seen, await readdir(folder)], [[], []]);
+});
+
+test("a valid date and null are sent", async () => {
+  const server = new FakeServer();
+  server.answers[`PATCH /reservations/${MADE.id}`] = [200, MADE];
+  const change = { starts_at: new Date(0) as unknown as string, ends_at: null };
+  await new Client(NO_SERVER, new MemoryStore(), server.options).change("change", MADE.id, change, '"e1"');
+  assert.equal(server.seen[0]?.body, '{"starts_at":"1970-01-01T00:00:00.000Z","ends_at":null}');
+});
+
 test("an order without a name is refused", async () => {
   for (const intent of ["", undefined, 17]) {
     await assert.rejects(new Client(NO_SERVER, new MemoryStore()).create(intent as string, ROOM), { name: "TypeError", message: /^intent must/ });

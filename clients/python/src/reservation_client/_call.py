@@ -135,7 +135,7 @@ class Call:
         if self._warned or not isinstance(error, Inconclusive) or error.problem or error.accepted:
             return
         self._warned = True
-        url = httpx.URL(self._settings.base)  # may contain a password
+        url = httpx.URL(self._settings.base)
         left = self._end - time.monotonic()
         _LOG.warning("%s://%s: %s; trying again for up to %.0f s", url.scheme, url.netloc.decode(), error, left)
 

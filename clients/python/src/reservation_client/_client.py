@@ -37,14 +37,15 @@ class _Client(Generic[AnyIo]):
         http: httpx.AsyncClient | None = None,
     ) -> None:
         settings = check_settings(base_url, store, http, token, deadline, attempt_timeout, pause, keep_for)
-        # `_Io` limits the connections. A limit of the pool would also count those that a cancelled attempt left half open.
-        limits = httpx.Limits(max_connections=None, max_keepalive_connections=20)
-        self._io: AnyIo = self._Io(http or httpx.AsyncClient(limits=limits))
+        self._io: AnyIo = self._Io(http)
         self._operations = _Operations(settings, store, self._io)
 
 
 class AsyncClient(_Client[AsyncIo]):
-    """The same as `Client`, for programs that use ``asyncio``. The methods of the store run in worker threads."""
+    """The same as `Client`, for programs that use ``asyncio``. The methods of the store run in worker threads.
+
+    Several event loops may share a client, unless you give it ``http``.
+    """
 
     _Io = AsyncIo
 
@@ -108,7 +109,7 @@ class Client(_Client[BlockingIo]):
     :param http: your own httpx client, for proxies, certificates or hooks. This client closes it.
 
     Raises `TypeError` or `ValueError` for an invalid setting.
-    The message names the setting and its value, never a token.
+    The message names the setting and its value, never a token or a password.
     """
 
     _Io = BlockingIo

@@ -17,7 +17,7 @@ from ._io import Io
 from ._json import decode, encode
 from ._lookup import CHECK_IT, find_out, is_old
 from ._models import Problem, Reservation
-from ._record import Record, SavedAnswer, SavedRequest, check, is_same, is_unsent, with_reference
+from ._record import Record, SavedAnswer, SavedRequest, check, is_same, is_unsent, respelled, with_reference
 from ._response import Inconclusive
 from ._settings import Settings
 from ._store import AnyStore
@@ -95,7 +95,8 @@ class Intents:
                 wanted = self._opened(wanted, given, server)
             # The key must be durable before the first attempt, so that a retry after a crash uses the same one.
             record = check(intent, await self._io.call(self._store.begin, intent, wanted))
-            if (record["method"], record["path"]) != (method, path):
+            # The server reads an id in capitals as the same id.
+            if (record["method"], record["path"].lower()) != (method, path.lower()):
                 raise IntentMismatch(f"this intent was started with another operation, {_REPEAT_IT}")
             if record["state"] != "correctable" and not is_same(intent, record["request"], given):
                 raise IntentMismatch(f"this intent was started with another request, {_REPEAT_IT}. {_REPLACE_IT}")
@@ -219,6 +220,8 @@ class Intents:
         if is_new or is_unknown or not is_same(intent, request, given):
             replaced = replaced if is_new else [*replaced, request]
             request = with_reference(intent, given, server.references)
+        else:
+            request = respelled(request, given)
         return record | {
             "state": "open",
             "created_at_ms": record["created_at_ms"] or server.now_ms,

@@ -2,24 +2,23 @@
 
 import asyncio
 import contextvars
+import ssl
 import threading
+import weakref
 from collections.abc import Callable, Coroutine
-from concurrent.futures import CancelledError
+from concurrent.futures import CancelledError, Future
 from dataclasses import dataclass
 from typing import Any, Protocol, TypeVar
 
 import httpx
 
+from ._pools import CLOSED, Pool, PoolPerLoop, new_http
 from ._response import Inconclusive
 
 T = TypeVar("T")
 _LARGEST_RESPONSE = 1 << 20
-# As many as an httpx client has by default. Further requests wait here, not in its pool: a request that is cancelled there can take
-# a slot with it, and then the pool fills up for good.
-_CONNECTIONS = 100
 # From these events to the next one, httpx must not be cancelled. It does not wait for the network there, so that is soon over.
 _FRAGILE = ("connect_tcp.complete", "connect_unix_socket.complete", "start_tls.complete", "response_closed.started")
-_CLOSED = "this client is closed, or was created before a fork; create one in each process"
 
 
 @dataclass(frozen=True)
@@ -54,12 +53,12 @@ class Io(Protocol):
 class AsyncIo:
     """For the caller's event loop. Methods of the store run in worker threads, because they may wait for a disk."""
 
-    def __init__(self, client: httpx.AsyncClient) -> None:
-        self._client = client
-        self._slots = asyncio.Semaphore(_CONNECTIONS)
+    def __init__(self, http: httpx.AsyncClient | None) -> None:
+        self._pools = PoolPerLoop() if http is None else Pool(http)
 
     async def send(self, request: Request, seconds: float) -> Response:
-        return await _send(self._client, self._slots, request, seconds)
+        pool = await self._pools.current()
+        return await _send(pool.http, pool.slots, request, seconds)
 
     async def call(self, function: Callable[..., T], *arguments: Any) -> T:
         return await asyncio.to_thread(function, *arguments)
@@ -68,7 +67,7 @@ class AsyncIo:
         await asyncio.sleep(seconds)
 
     async def close(self) -> None:
-        await self._client.aclose()
+        await self._pools.close()
 
 
 class BlockingIo:
@@ -78,24 +77,25 @@ class BlockingIo:
     caller forever. Asynchronous code can be cancelled at any point where it waits, so requests run on a loop in another thread.
     """
 
-    def __init__(self, client: httpx.AsyncClient) -> None:
-        self._client = client
-        self._slots = asyncio.Semaphore(_CONNECTIONS)
+    def __init__(self, http: httpx.AsyncClient | None) -> None:
+        self._pool = Pool(http or new_http())
         self._closed = threading.Event()
         self._lock = threading.Lock()
-        self._loop = asyncio.new_event_loop()
-        self._thread = threading.Thread(target=self._loop.run_forever, name="reservation-client", daemon=True)
+        self._thread = _LoopThread()
         self._thread.start()
+        # The caller may still use its own httpx client after it has dropped this one.
+        self._when_dropped = weakref.finalize(self, self._thread.abandon, None if http else self._pool)
+        self._when_dropped.atexit = False  # the caller's own exit handlers may still send
 
     async def send(self, request: Request, seconds: float) -> Response:
         with self._lock:  # `close` stops the loop only after everything that began before it
             if self._closed.is_set() or not self._thread.is_alive():
-                raise RuntimeError(_CLOSED)
-            sending = asyncio.run_coroutine_threadsafe(_send(self._client, self._slots, request, seconds), self._loop)
+                raise RuntimeError(CLOSED)
+            sending = asyncio.run_coroutine_threadsafe(_send(self._pool.http, self._pool.slots, request, seconds), self._thread.loop)
         try:
             return sending.result()
         except CancelledError:
-            raise RuntimeError(_CLOSED) from None
+            raise RuntimeError(CLOSED) from None
         finally:
             sending.cancel()
 
@@ -111,18 +111,41 @@ class BlockingIo:
             if self._closed.is_set() or not self._thread.is_alive():
                 return
             self._closed.set()
-            stopping = asyncio.run_coroutine_threadsafe(self._stop(), self._loop)
+            self._when_dropped.detach()
+            stopping = self._thread.stop(self._pool)
         stopping.result()
-        self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
-        self._loop.close()
 
-    async def _stop(self) -> None:
+
+class _LoopThread(threading.Thread):
+    """It must not refer to its `BlockingIo`, which could then never be collected."""
+
+    def __init__(self) -> None:
+        super().__init__(name="reservation-client", daemon=True)
+        self.loop = asyncio.new_event_loop()
+
+    def run(self) -> None:
+        self.loop.run_forever()
+        self.loop.close()
+
+    def abandon(self, pool: Pool | None) -> None:
+        """Must not wait, because the garbage collector may call it in this very thread."""
+        if self.is_alive():  # after a fork, the loop and the connections belong to the parent
+            self.stop(pool)
+
+    def stop(self, pool: Pool | None) -> Future[None]:
+        """Ends all requests, closes the pool, and then lets the thread end."""
+        stopping = asyncio.run_coroutine_threadsafe(self._end_requests(pool), self.loop)
+        stopping.add_done_callback(lambda _: self.loop.call_soon_threadsafe(self.loop.stop))
+        return stopping
+
+    async def _end_requests(self, pool: Pool | None) -> None:
         sending = asyncio.all_tasks() - {asyncio.current_task()}
         for task in sending:
             task.cancel()
         await asyncio.gather(*sending, return_exceptions=True)
-        await self._client.aclose()
+        if pool is not None:
+            await pool.close()
 
 
 def run(coroutine: Coroutine[Any, Any, T]) -> T:
@@ -143,7 +166,7 @@ async def _send(client: httpx.AsyncClient, slots: asyncio.Semaphore, request: Re
         raise Inconclusive("no complete response in time") from error
     except (httpx.UnsupportedProtocol, httpx.LocalProtocolError):
         raise  # the request itself is invalid, so a retry would fail too
-    except (httpx.TransportError, httpx.DecodingError) as error:
+    except (httpx.TransportError, httpx.DecodingError, ssl.SSLError) as error:  # httpx wraps errors of TLS only in the handshake
         raise Inconclusive(f"no response: {type(error).__name__}: {error}") from error
 
 

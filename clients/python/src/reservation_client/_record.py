@@ -9,6 +9,9 @@ from ._errors import DamagedRecord
 from ._models import is_problem, is_reservation
 
 _KEY = re.compile(r"[!#-\[\]-~]{1,255}")
+_TIMES = ("starts_at", "ends_at")
+_ZONE = re.compile(r"\[[A-Za-z0-9/_+:.-]+\]\Z")
+_OFFSET = re.compile(r" ?(Z|UTC|[-+][0-9:]+)\Z")
 
 
 class SavedRequest(TypedDict):
@@ -86,8 +89,14 @@ def with_reference(intent: str, request: SavedRequest, is_known: bool) -> SavedR
     return SavedRequest(if_match=None, body=body | ({"client_reference": intent} if is_known and is_reference(intent) else {}))
 
 
+def respelled(request: SavedRequest, same: SavedRequest) -> SavedRequest:
+    """Takes the times from an equal request. An older server may have refused the request only for their spelling."""
+    times = {name: value for name, value in same["body"].items() if name in _TIMES}
+    return SavedRequest(if_match=request["if_match"], body=request["body"] | times)
+
+
 def has(reservation: dict[str, Any], members: dict[str, Any]) -> bool:
-    """Whether the reservation has these members. Times with different offsets can be the same instant."""
+    """Whether the reservation has these members. Times are compared as instants."""
     return all(name in reservation and _value(name, reservation[name]) == _value(name, value) for name, value in members.items())
 
 
@@ -97,13 +106,17 @@ def is_reference(intent: str) -> bool:
 
 
 def _value(name: str, value: Any) -> Any:
-    if name in ("starts_at", "ends_at") and isinstance(value, str):
-        try:
-            instant = datetime.fromisoformat(value.upper())
-        except ValueError:
-            return value
-        return instant if instant.tzinfo else value
-    return value
+    return (_instant(value) or value) if name in _TIMES and isinstance(value, str) else value
+
+
+def _instant(text: str) -> datetime | None:
+    """Reads the spellings that the server accepts (entity/src/spelling.rs). The offset decides, so a zone does not count."""
+    text = _ZONE.sub("", text).upper().replace("\N{MINUS SIGN}", "-")
+    try:
+        instant = datetime.fromisoformat(_OFFSET.sub(r"\1", text).replace("UTC", "Z"))
+    except ValueError:
+        return None
+    return instant if instant.tzinfo else None
 
 
 def _fault(intent: str, value: Any) -> str | None:

@@ -3,6 +3,7 @@
 import math
 import re
 import sys
+from base64 import b64encode
 from dataclasses import dataclass
 from hashlib import sha256
 
@@ -14,6 +15,7 @@ _HEADER = re.compile("[!-~]([ -~]*[!-~])?")
 
 @dataclass(frozen=True)
 class Settings:
+    #: Without a user and a password, because errors and the log of httpx show it.
     base: str
     #: Sent with every request.
     headers: dict[str, str]
@@ -28,27 +30,29 @@ class Settings:
 def check_settings(
     base_url: str, store: object, http: object, token: str | None, deadline: float, attempt_timeout: float, pause: float, keep_for: float
 ) -> Settings:
-    """Raises `TypeError` or `ValueError` with the name of the setting and its value, never a token."""
+    """Raises `TypeError` or `ValueError` with the name of the setting and its value, never a token or a password."""
     if not isinstance(base_url, str):
-        raise TypeError(f"base_url must be a string, not {base_url!r}")
+        raise TypeError(f"base_url must be a string, not {_shown(base_url)}")
     try:
         url = httpx.URL(base_url)
     except httpx.InvalidURL:
         url = httpx.URL()
     if url.scheme not in ("http", "https") or not url.host or (url.port or 0) > 65535:
-        raise ValueError(f"base_url must begin with http:// or https:// and name a host, not {base_url!r}")
+        raise ValueError(f"base_url must begin with http:// or https:// and name a host, not {_shown(base_url)}")
     if store is not None and not all(callable(getattr(store, name, None)) for name in ("begin", "save")):
-        raise TypeError(f"store must have the methods begin and save, not {store!r}")
+        raise TypeError(f"store must have the methods begin and save, not {_shown(store)}")
     if token is not None and not isinstance(token, str):
         raise TypeError("token must be a string")
     if http is not None and not isinstance(http, httpx.AsyncClient):
-        raise TypeError(f"http must be an httpx.AsyncClient, not {http!r}")
+        raise TypeError(f"http must be an httpx.AsyncClient, not {_shown(http)}")
     # A proxy that compresses a response turns its ETag into a weak one, which `If-Match` does not accept.
     headers = {"Accept-Encoding": "identity"}
     if token is not None:
         headers["Authorization"] = "Bearer " + check_header("token", token)
+    if url.username or url.password:  # as httpx would do
+        headers["Authorization"] = "Basic " + b64encode(f"{url.username}:{url.password}".encode()).decode()
     return Settings(
-        base=base_url.rstrip("/"),
+        base=(str(url.copy_with(userinfo=b"")) if url.userinfo else base_url).rstrip("/"),
         headers=headers,
         token=None if token is None else sha256(token.encode()).hexdigest()[:8],
         deadline=_seconds("deadline", deadline, zero=True, most=sys.float_info.max),
@@ -62,6 +66,11 @@ def check_header(name: str, value: str) -> str:
     if _HEADER.fullmatch(value) is None:
         raise ValueError(f"{name} must be visible ASCII characters")
     return value
+
+
+def _shown(value: object) -> str:
+    """Hides all that may be the password of a URL. In an invalid URL, it may have any character."""
+    return re.sub(r"^([^:@]*://|['\"])?.*@", r"\1***@", repr(value), flags=re.DOTALL)
 
 
 def _seconds(name: str, value: float, *, zero: bool = False, most: float = math.inf) -> float:

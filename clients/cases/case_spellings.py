@@ -1,0 +1,69 @@
+"""Cases: the server reads several spellings of a time or an id as one value, and so must the helpers."""
+
+import json
+from typing import Any
+
+import proxy as p
+from case import INVALID, Case, faults
+
+INSTANT = "2031-05-01T01:00:00Z"
+SPELLINGS = [
+    "2031-05-01T10:00+09:00",
+    "2031-05-01t01:00z",
+    "2031-05-01 10:00:00+09:00",
+    "2031-05-01T06:30:00.000+0530",
+    "2031-05-01 10:00:00 +0900",
+    "2031-04-30 20:00:00.0000009 -05:00",
+    "2031-04-30T20:00:00\N{MINUS SIGN}05:00",
+    "2031-05-01 01:00:00 UTC",
+    "2031-05-01T10:00+09:00[Asia/Tokyo]",
+    "2031-05-01T10:00+09:00[America/Port-au-Prince]",
+]
+OTHER_TIMES = ["2031-05-01T10:00+08:00[Asia/Tokyo]", "2031-05-01 01:00:00.000001 UTC", "2031-05-01T06:30+0500", "2031-05-01 01:00"]
+
+
+def order(c: Case, starts_at: str) -> dict[str, Any]:
+    return {"item_code": "ROOM", "quantity": 1, "reserved_by": c.caller, "starts_at": starts_at}
+
+
+@faults()
+def every_spelling_of_a_time_is_the_same_request(c: Case) -> None:
+    c.check(c.call(body=order(c, INSTANT)), "done", requests=1)
+    for spelling in SPELLINGS:
+        outcome = c.call(body=order(c, spelling))
+        assert (outcome["result"], outcome["attempts"]) == ("done", 0), (spelling, outcome)
+        # The list above must not claim more than the server does.
+        body = json.dumps(order(c, spelling) | {"client_reference": "order/1"}).encode()
+        assert c.send("POST", "/reservations", body, **{"Idempotency-Key": c.record()["key"]}) == 201, spelling
+    for other in OTHER_TIMES:
+        c.check(c.call(body=order(c, other)), "intent-mismatch", requests=1)
+
+
+@faults(p.pass_through, p.cut_after, INVALID)
+def look_up_finds_a_change_in_another_spelling(c: Case) -> None:
+    made = c.call()
+    times = {"starts_at": "2031-05-01T10:00+09:00[Asia/Tokyo]", "ends_at": "2031-05-02 01:00:00 UTC"}
+    lost = c.call(operation="change", intent="change/1", id=made["id"], if_match=made["etag"], body=times)
+    assert lost["result"] == "needs-correction", lost
+    found = c.call(operation="look-up", intent="change/1")
+    assert found["result"] == "done" and found["etag"] != made["etag"], found
+
+
+@faults(INVALID)
+def spelling_that_an_older_server_refuses_can_be_corrected(c: Case) -> None:
+    c.check(c.call(body=order(c, SPELLINGS[0])), "needs-correction", requests=1, bookings=0)
+    c.check(c.call(body=order(c, INSTANT)), "done", requests=2)
+    refused, corrected = (json.loads(seen.body) for seen in c.proxy.seen)
+    assert corrected == refused | {"starts_at": INSTANT}, corrected
+
+
+@faults(p.pass_through, p.cut_after, INVALID)
+def id_in_capitals_is_the_same_change(c: Case) -> None:
+    made = c.call()
+    change = {"operation": "change", "intent": "change/1", "if_match": made["etag"], "body": {"quantity": 5}}
+    assert c.call(**change, id=made["id"].upper())["result"] == "needs-correction"
+    for same, attempts in [(made["id"], 1), (made["id"].upper(), 0)]:
+        changed = c.call(**change, id=same)
+        assert (changed["result"], changed["attempts"]) == ("done", attempts), changed
+    assert c.call(**change, id=c.call(intent="order/2")["id"])["result"] == "intent-mismatch"
+    assert len([e for e in c.service.events("changed") if e["reference"] == made["id"]]) == 1
