@@ -151,7 +151,7 @@ test("the line beside Execute describes only the latest click", async (t) => {
   const held = new Promise((resolve) => page.route("**/reservations", resolve, { times: 1 }));
   await clickShows("");
   await (await held).abort();
-  await lineIs("No response.*");
+  await lineIs("No response.*Do not reload.*");
   await page.click(`${CREATE} .new-key`);
   await setBody(page, { item_code: "ROOM-101" });
   await clickShows("201 · not a replay");
@@ -168,12 +168,57 @@ test("the line beside Execute describes only the latest click", async (t) => {
   await clickShows("200", KEY);
 });
 
+test("a key that the browser cannot send is reported as not sent", async (t) => {
+  const service = await startService();
+  t.after(() => service.stop());
+  const { page } = await open(`${service.url}/docs`);
+  const posted = [];
+  page.on("request", (request) => request.method() === "POST" && posted.push(request.headers()["idempotency-key"]));
+  await authorize(page);
+  await tryItOut(page);
+  await keyInput(page).fill("テスト");
+  await page.waitForTimeout(1000); // Swagger UI reads a field only after a pause in the typing
+  await page.click(`${CREATE} .btn.execute`);
+  const line = page.locator(`${CREATE} .result-line`, { hasText: /./ });
+  assert.equal(await line.innerText(), "This attempt was not sent. Use only ASCII characters in Idempotency-Key.");
+  await page.click(`${CREATE} .new-key`);
+  assert.equal((await execute(page)).status, 201);
+  assert.deepEqual(posted, [await keyInput(page).inputValue()]);
+});
+
+test("a replay fills in its ETag only if the page knows no newer one", async (t) => {
+  const service = await startService();
+  t.after(() => service.stop());
+  const { page } = await open(`${service.url}/docs`);
+  await authorize(page);
+  await tryItOut(page);
+  await execute(page);
+  await tryItOut(page, CHANGE);
+  assert.equal((await execute(page, CHANGE)).status, 200);
+  const prepareChange = async (quantity) => {
+    await page.click(`${CHANGE} .new-key`);
+    await setBody(page, { quantity }, CHANGE);
+  };
+
+  assert.match((await execute(page)).text, /idempotent-replayed: true/);
+  await prepareChange(7);
+  assert.equal((await execute(page, CHANGE)).status, 200, "the replayed POST has an older ETag");
+
+  await prepareChange(8);
+  await page.route("**/reservations/*", (route) => route.fetch().then(() => route.abort()), { times: 1 });
+  await page.click(`${CHANGE} .btn.execute`);
+  await page.waitForSelector(`${CHANGE} .result-line:has-text("No response")`);
+  assert.match((await execute(page, CHANGE)).text, /idempotent-replayed: true/);
+  await prepareChange(9);
+  assert.equal((await execute(page, CHANGE)).status, 200, "only the replay of the lost change has the newest ETag");
+});
+
 test("the steps suggested on the page work", async () => {
   const service = await startService({ SHUTDOWN_GRACE: "1s" }); // the sandbox still delays repeated calls
   try {
     const { page, faults } = await open(`${service.url}/docs`);
     await picture(page, "docs-light");
-    assert.match(await page.innerText(".try"), /^(?!.*really books).*SLOW-/s);
+    assert.match(await page.innerText(".try"), /^(?!.*really books).*A reload makes a new key, which books again.*SLOW-/s);
     await authorize(page);
     await tryItOut(page);
 

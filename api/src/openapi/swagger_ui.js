@@ -14,9 +14,19 @@ ui.addEventListener('click', ({ target }) => {
 const last = {};
 let lastOrder;
 const filledIn = new Set();
+const versions = new Map();
+
+// A replay repeats the ETag of its first response, although the reservation may have changed since.
+function newestEtag({ body, headers }) {
+  const [known, updatedAt] = [versions.get(body.id), Date.parse(body.updated_at)];
+  const isOutdated = String(headers['idempotent-replayed']) === 'true' && updatedAt < known?.updatedAt;
+  if (!isOutdated) versions.set(body.id, { etag: headers.etag, updatedAt });
+  return versions.get(body.id).etag;
+}
+
 function remember(response) {
   if (response.ok && response.body?.id && response.headers.etag) {
-    Object.assign(last, { id: response.body.id, 'If-Match': response.headers.etag });
+    Object.assign(last, { id: response.body.id, 'If-Match': newestEtag(response) });
     lastOrder = response.body.client_reference ?? lastOrder;
     [...Object.values(last), lastOrder].forEach((value) => value && filledIn.add(value));
     ui.dispatchEvent(new Event('reservation'));
@@ -24,10 +34,22 @@ function remember(response) {
   return response;
 }
 
+// A browser sends nothing if a header has a character outside Latin-1.
+function unsendableHeader(headers = {}) {
+  return Object.keys(headers).find((name) => {
+    try {
+      new Headers({ [name]: headers[name] });
+      return false;
+    } catch {
+      return true;
+    }
+  });
+}
+
 // The key comes from the request, so that its state can be read before the response arrives.
 function rememberKey(request) {
   const key = request.method === 'POST' && request.headers['Idempotency-Key'];
-  if (key) {
+  if (key && !unsendableHeader(request.headers)) {
     last.key = key.replace(/^"([\w-]+)"$/, '$1');
     filledIn.add(last.key);
     ui.dispatchEvent(new Event('reservation'));
@@ -96,9 +118,16 @@ function problemCode(response) {
   }
 }
 
-function describeResponse(response, hasKey) {
+function describeFailure(request, hasKey) {
+  const header = unsendableHeader(request?.toJS().headers);
+  if (header) return `This attempt was not sent. Use only ASCII characters in ${header}.`;
+  const reload = hasKey ? ' Do not reload, because that makes a new key.' : '';
+  return `No response. It may have taken effect, so send it again unchanged.${reload}`;
+}
+
+function describeResponse(response, request, hasKey) {
   const status = response?.get('status');
-  if (!status) return response?.get('error') ? 'No response. It may have taken effect, so send it again unchanged.' : '';
+  if (!status) return response?.get('error') ? describeFailure(request, hasKey) : '';
   const isReplay = String(response.getIn(['headers', 'idempotent-replayed'])) === 'true';
   const replay = isReplay ? 'a replay of the stored response' : hasKey && 'not a replay';
   return [status, status >= 400 && problemCode(response), replay].filter(Boolean).join(' · ');
@@ -121,7 +150,8 @@ const resultLine = () => ({
         return props.specActions.validateParams(...which);
       };
       const hasKey = props.operation.get('parameters')?.some((parameter) => parameter.get('name') === 'Idempotency-Key');
-      const text = response === outdated ? '' : describeResponse(response, hasKey);
+      const request = props.specSelectors.mutatedRequestFor(props.path, props.method);
+      const text = response === outdated ? '' : describeResponse(response, request, hasKey);
       return React.createElement(React.Fragment, null,
         React.createElement(Execute, { ...props, onExecute, specActions: { ...props.specActions, validateParams } }),
         React.createElement('output', { className: 'result-line', translate: 'no' }, text));
