@@ -1758,7 +1758,7 @@ paths:
       tags:
         - "Reservations"
     patch:
-      description: "Changes the quantity, the period or the note, in the booking system and here. `If-Match` names the version that\nyou want to change. It is not checked again for a replay.\n\n**Send only the fields that you want to change: null erases a value.** Some generated clients send null for every\nfield that you did not set, such as `ChangeReservation.from_dict` of openapi-generator's Python client."
+      description: "Changes the quantity, the period or the note, in the booking system and here. `If-Match` names the version that\nyou want to change. It is not checked again for a replay.\n\n**Send only the fields that you want to change: null erases a value.** Some generated clients send null for every\nfield that you did not set, so a change of the quantity erases the times and the note. Among those of\nopenapi-generator, the clients for Dart and PowerShell do so, and `ChangeReservation.from_dict` in Python."
       operationId: "changeReservation"
       parameters:
         -

@@ -140,11 +140,16 @@ def retries_after_a_gateways_404(loop: Loop) -> None:
 
 
 def retries_after_a_202(loop: Loop) -> None:
+    times: list[float] = []
+
     def accepted(x: p.Exchange) -> None:
+        times.append(time.monotonic())
         _, headers, content = x.forward()
+        headers["retry-after"] = str(RETRY_AFTER)  # the server writes the names of headers in lower case
         x.respond(202, headers, json.dumps(json.loads(content) | {"status": "pending"}).encode())
 
-    loop.expect_booked(accepted)
+    loop.expect_booked(accepted, accepted)
+    assert times[1] - times[0] >= RETRY_AFTER, "it did not wait"
 
 
 def reports_a_cancelled_order(loop: Loop) -> None:

@@ -58,7 +58,7 @@ def python(url: str, token: str) -> None:
     run("openapi-python-client", "generate", "--path", DOCUMENT, "--output-path", folder, "--overwrite", "--fail-on-warning")
     modules = [file.stem for file in folder.glob("reservation_api_client/api/*/*.py") if file.stem != "__init__"]
     compare(modules, [snake(name) for name in operations()])
-    os.environ["MYPYPATH"] = str(folder)
+    os.environ["MYPYPATH"] = os.pathsep.join([str(folder), str(CLIENTS / "cases")])
     run(
         sys.executable,
         "-m",
@@ -66,6 +66,7 @@ def python(url: str, token: str) -> None:
         "--strict",
         "--follow-imports=silent",
         f"--cache-dir={BUILD}/mypy",
+        HERE / "base64_keys.py",
         HERE / "check.py",
         HERE / "shop.py",
         HERE / "loops/python_client.py",

@@ -55,7 +55,10 @@ def ensure(order: EnsureReservation, deadline: float) -> Reservation:
                 if response.data.status == "cancelled":
                     raise Cancelled("the order is cancelled")
                 return response.data
-            wait = (response.headers or {}).get("Retry-After", "")
+            headers = urllib3.HTTPHeaderDict(
+                response.headers
+            )  # the SDK's plain dict has "retry-after"
+            wait = headers.get("Retry-After", "")
         except ApiException as error:
             with suppress(ValueError):  # not JSON
                 stop_if_final(error.body or "")
