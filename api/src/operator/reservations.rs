@@ -4,7 +4,7 @@ use entity::database::ScanQueue;
 use entity::tables::reservation::{Cursor, ListSelection};
 use entity::timestamp::Timestamp;
 use jobs::engine::representation::ReservationBody;
-use jobs::operator::attention::AttentionList;
+use jobs::operator::attention::{AttentionList, DismissibleKind};
 use jobs::operator::cancel::{CancelError, cancel};
 use jobs::operator::reservation_detail::{
     AccountReservation, ReservationDetail, SearchMatches, search_text,
@@ -94,6 +94,9 @@ struct CancelledBody {
 struct DismissBody {
     /// For the audit.
     reason: String,
+    /// The `kind` of the entry as you saw it, because a reservation can have several. Without it,
+    /// the cancellation goes, or else the broken promises.
+    kind: Option<DismissibleKind>,
     /// Only check that it can be dismissed.
     #[oai(default)]
     dry_run: bool,
@@ -273,11 +276,11 @@ impl ReservationsApi {
         body: DerivedJson<DismissBody>,
     ) -> Result<Json<DismissedBody>> {
         let (service, caller) = operator(request, &[])?;
-        let DismissBody { reason, dry_run } = body.0;
+        let DismissBody { reason, kind, dry_run } = body.0;
         check_reason(&reason)?;
         service
             .operator
-            .dismiss(&id, reason, caller.name, dry_run)
+            .dismiss(&id, kind, reason, caller.name, dry_run)
             .await
             .map_err(cancel_error_problem)?;
         Ok(Json(DismissedBody { done: !dry_run }))

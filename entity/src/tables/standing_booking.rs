@@ -148,7 +148,8 @@ statement!(
 
 statement!(
     DISMISS = "dismiss standing booking",
-    "UPDATE standing_booking SET listed_at_ms = NULL WHERE reservation_id = $1 AND {}",
+    "UPDATE standing_booking SET listed_at_ms = NULL WHERE reservation_id = $1 AND {} \
+     RETURNING is_refused",
     needs_attention_sql()
 );
 
@@ -246,10 +247,28 @@ pub async fn dismiss(
     reservation: &Reservation,
     action: Option<&OperatorAction>,
 ) -> Result<bool, StoreError> {
+    dismiss_as_seen(db, reservation, None, action).await
+}
+
+/// Like [`dismiss`], but leaves a cancellation whose [`UncancelledBooking::is_refused`] differs
+/// from `seen_as_refused`.
+#[doc(hidden)]
+pub async fn dismiss_as_seen(
+    db: &Database,
+    reservation: &Reservation,
+    seen_as_refused: Option<bool>,
+    action: Option<&OperatorAction>,
+) -> Result<bool, StoreError> {
     let reference = &reservation.id;
     let account = &reservation.account;
     let tx = db.begin().await?;
-    let is_listed = tx.execute(&DISMISS, vec![reference.clone().into()]).await? > 0;
+    let is_listed = match tx.query(&DISMISS, vec![reference.clone().into()]).await?.pop() {
+        Some(row) => {
+            let is_refused = row.try_get::<i64>("", "is_refused")? == 1;
+            seen_as_refused.is_none_or(|seen| seen == is_refused)
+        }
+        None => false,
+    };
     match action.filter(|_| is_listed) {
         Some(action) => {
             action.write(&tx, AuditSubject { reference, account, attempt: 0 }).await?;

@@ -1274,7 +1274,8 @@ UPDATE standing_booking
   WHERE reservation_id = $1
   AND listed_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (SELECT status FROM reservation
-  WHERE id COLLATE "C" = reservation_id) = 'confirmed';
+  WHERE id COLLATE "C" = reservation_id) = 'confirmed'
+  RETURNING is_refused;
 
 -- entity::tables::standing_booking::LIST
 SELECT reservation_id, listed_at_ms, is_refused, (SELECT account FROM reservation

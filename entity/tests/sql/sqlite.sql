@@ -1196,7 +1196,8 @@ UPDATE standing_booking
   WHERE reservation_id = $1
   AND listed_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND (SELECT status FROM reservation
-  WHERE id = reservation_id) = 'confirmed';
+  WHERE id = reservation_id) = 'confirmed'
+  RETURNING is_refused;
 
 -- entity::tables::standing_booking::LIST
 SELECT reservation_id, listed_at_ms, is_refused, (SELECT account FROM reservation

@@ -213,29 +213,53 @@ impl Operator {
         Ok(entry)
     }
 
-    /// Takes the cancellation of a reservation off the list, or else its given-up requests. Returns
-    /// what stays as it is. A cancellation that has not been refused is still tried.
+    /// Takes the entries of this `kind` off the list. Without a kind, it takes the cancellation of
+    /// the reservation, or else its given-up requests. Returns what stays as it is. A cancellation
+    /// that has not been refused is still tried.
     pub async fn dismiss(
         &self,
         id: &str,
+        kind: Option<DismissibleKind>,
         reason: String,
         operator: String,
         dry_run: bool,
     ) -> Result<&'static str, CancelError> {
         let db = self.keys.db();
-        let booked = self.find_booked_reservation(id).await;
+        let booked = match self.find_booked_reservation(id).await {
+            Err(CancelError::Store(error)) => return Err(error.into()),
+            booked => booked,
+        };
         let action =
             (!dry_run).then(|| OperatorAction { said: "dismissed".into(), reason, operator });
-        if let Ok(seen) = &booked
-            && standing_booking::dismiss(db, seen, action.as_ref()).await?
+        let is_refused = kind.map(|kind| kind == DismissibleKind::NotCancelled);
+        if kind != Some(DismissibleKind::BrokenPromise)
+            && let Ok(seen) = &booked
+            && standing_booking::dismiss_as_seen(db, seen, is_refused, action.as_ref()).await?
         {
             return Ok("the booking stands");
         }
-        if broken_promise::dismiss(db, &normalize_id(id), action.as_ref()).await? {
+        if matches!(kind, None | Some(DismissibleKind::BrokenPromise))
+            && broken_promise::dismiss(db, &normalize_id(id), action.as_ref()).await?
+        {
             return Ok("the request was not carried out");
+        }
+        if kind.is_some() {
+            let text = "the list has no entry of this kind for this reservation; read it again";
+            return Err(Cause::new("no_entry_of_kind", text).into());
         }
         booked?;
         let text = "the list has no cancellation and no broken promise of this reservation";
         Err(Cause::new("not_dismissible", text).into())
     }
+}
+
+/// The `kind` of an entry that can be dismissed.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, poem_openapi::Enum, clap::ValueEnum)]
+#[oai(rename_all = "snake_case")]
+#[value(rename_all = "snake_case")]
+pub enum DismissibleKind {
+    NotCancelled,
+    CancellationFailing,
+    BrokenPromise,
 }

@@ -8,6 +8,8 @@ use crate::support::real_systems::JsonServer;
 
 tests!(both [
     a_refusal_is_listed_until_it_is_dismissed_or_the_booking_is_cancelled,
+    a_dismissal_with_a_kind_takes_no_other_entry,
+    a_dismissal_without_a_kind_takes_the_cancellation_first,
     a_refusal_is_repeated_only_if_the_shop_asks_again,
     a_refusal_keeps_its_reason_when_an_operator_fails_otherwise,
     a_cancellation_that_keeps_failing_is_listed_and_goes_on_if_it_is_dismissed: "slow",
@@ -90,6 +92,63 @@ async fn a_refusal_is_listed_until_it_is_dismissed_or_the_booking_is_cancelled(c
     assert!(!desk.show(&id).await.to_string().contains("booking_stands"));
     clean_up(case, &upstream).await;
     assert_eq!(case.database.number("SELECT count(*) AS n FROM standing_booking").await, 0);
+}
+
+/// Returns the id of a reservation with a given-up change and a refused cancellation.
+async fn with_two_entries(case: &Case) -> (Upstream, Service, String) {
+    let upstream = case.upstream().await;
+    let setup = case.api(&upstream).set("SCHEDULER", "off").set("RETRY_ACCEPTED_FOR", "0s");
+    let service = setup.start().await;
+    let id = book(case, &service, "order-1").await;
+    upstream.on_change([vec![Status(401)], vec![Refuse(409, "Too late to cancel")]]);
+    let change = service.patch(&id, &case.key(), "*", &json!({"quantity": 2}));
+    assert_eq!(change.prefer("respond-async").unchecked().await.status, 202);
+    let given_up = "SELECT reference AS name FROM broken_promise";
+    eventually("it is given up", async || case.database.texts(given_up).await.pop()).await;
+    assert_eq!(cancel(&service, "order-1").await, 422);
+    assert_eq!(kinds(&service).await, ["not_cancelled", "broken_promise"]);
+    (upstream, service, id)
+}
+
+async fn kinds(service: &Service) -> Vec<Value> {
+    let list = OperatorClient::at(service).await.call("attention", "", None).await.json();
+    list["items"].as_array().unwrap().iter().map(|item| item["kind"].clone()).collect()
+}
+
+async fn a_dismissal_with_a_kind_takes_no_other_entry(case: &Case) {
+    let (_upstream, service, id) = with_two_entries(case).await;
+    let of_kind =
+        async |kind: &str| dismiss(&service, &id, json!({"reason": "r", "kind": kind})).await;
+    // The first is the same cancellation, as an operator saw it before the service gave up.
+    for kind in ["cancellation_failing", "outcome_unknown", ""] {
+        assert_eq!(of_kind(kind).await, 400, "{kind}");
+    }
+    assert_eq!(kinds(&service).await, ["not_cancelled", "broken_promise"]);
+
+    let set_refused = async |to: u8| {
+        case.database.execute(&format!("UPDATE standing_booking SET is_refused = {to}")).await;
+    };
+    let command = ["attention", "dismiss", &id, "--kind", "broken_promise", "--reason", "r"];
+    case.program("reservation-ctl").arguments(command).run().await.expect_success();
+    assert_eq!(kinds(&service).await, ["not_cancelled"]);
+    set_refused(0).await;
+    for (kind, status) in
+        [("broken_promise", 400), ("not_cancelled", 400), ("cancellation_failing", 200)]
+    {
+        let body = json!({"reason": "r", "kind": kind, "dry_run": true});
+        assert_eq!(dismiss(&service, &id, body).await, status, "{kind}");
+    }
+    set_refused(1).await;
+    assert_eq!(of_kind("not_cancelled").await, 200);
+    assert_eq!(kinds(&service).await, [""; 0]);
+}
+
+async fn a_dismissal_without_a_kind_takes_the_cancellation_first(case: &Case) {
+    let (_upstream, service, id) = with_two_entries(case).await;
+    for left in [&["broken_promise"][..], &[]] {
+        assert_eq!(dismiss(&service, &id, json!({"reason": "r"})).await, 200);
+        assert_eq!(kinds(&service).await, left);
+    }
 }
 
 async fn a_refusal_is_repeated_only_if_the_shop_asks_again(case: &Case) {

@@ -8,7 +8,7 @@ use program::terminal::print_error;
 use super::reservations::{align_columns, format_time};
 use super::{Action, operator_name};
 use crate::operator::Operator;
-use crate::operator::attention::{AttentionEntry, AttentionList};
+use crate::operator::attention::{AttentionEntry, AttentionList, DismissibleKind};
 
 #[derive(Debug, Subcommand)]
 pub enum AttentionCommand {
@@ -19,6 +19,9 @@ pub enum AttentionCommand {
     Dismiss {
         /// The ID that the list shows
         id: String,
+        /// The KIND that the list shows. Without it, a cancellation goes before a dropped request
+        #[arg(long)]
+        kind: Option<DismissibleKind>,
         #[command(flatten)]
         action: Action,
     },
@@ -41,9 +44,10 @@ pub(super) async fn run(
             }
             Ok(if items.is_empty() { "nothing needs a person\n".into() } else { table(items) })
         }
-        AttentionCommand::Dismiss { id, action } => {
+        AttentionCommand::Dismiss { id, kind, action } => {
             let reason = action.reason.clone();
-            let remains = operator.dismiss(id, reason, operator_name(), action.dry_run).await?;
+            let remains =
+                operator.dismiss(id, *kind, reason, operator_name(), action.dry_run).await?;
             Ok(format!("the entry {}; {remains}\n", action.done_or_dry_run("is dismissed")))
         }
     }
