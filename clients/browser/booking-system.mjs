@@ -2,7 +2,10 @@
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 
-/** `fault` is "before" or "after" for a 500 before or after the effect, and "hang" for an effect without a response. */
+/**
+ * `fault` is "before" or "after" for a 500 before or after the effect, "hang" for an effect without a response, or the
+ * status of a refusal.
+ */
 export async function startBookingSystem({ hasLookups }) {
     const system = { bookings: [], fault: undefined };
     let lastId = 0;
@@ -11,6 +14,7 @@ export async function startBookingSystem({ hasLookups }) {
         const respond = (status, body) => response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(body));
         let booking = system.bookings.find(({ reference }) => request.url.endsWith(reference));
         if (request.method === "GET") return hasLookups && booking ? respond(200, booking) : respond(404, {});
+        if (typeof system.fault === "number") return respond(system.fault, {});
         if (system.fault === "before") return respond(500, {});
         if (request.method === "POST") system.bookings.push(booking = { ...sent, booking_id: `BK-${lastId += 1}` });
         if (request.method === "PATCH") Object.assign(booking, sent);

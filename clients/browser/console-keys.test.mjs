@@ -86,7 +86,8 @@ for (const [options, words] of [
         }
         await page.locator("#many [name=reason]").fill("seen there");
         await page.locator("#many-no").click();
-        assert.match(await page.locator("#question:visible").textContent(), words.counts);
+        await page.locator("#yes:enabled").waitFor();
+        assert.match((await page.locator("#question p").allTextContents()).join("\n"), words.counts);
         await page.locator("#yes").click();
         await page.locator("#message", { hasText: words.cancelAgain }).filter({ hasText: words.changeAgain }).waitFor();
 

@@ -3,11 +3,9 @@ import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import { after, before, test } from "node:test";
 
-import axe from "axe-core";
-
 import { startBookingSystem } from "./booking-system.mjs";
 import { launch } from "./chromium.mjs";
-import { eventually, startConsole } from "./console-fixture.mjs";
+import { eventually, expectNoViolations, startConsole } from "./console-fixture.mjs";
 import { TOKEN } from "./service.mjs";
 
 const BODY = { item_code: "ROOM-101", quantity: 1, reserved_by: "Hanako Yamada" };
@@ -30,9 +28,7 @@ const countInSight = (locator) => locator.evaluateAll((all) => all.filter((one) 
 
 /** axe-core finds nothing, only the page scrolls, and no card cuts off its content. */
 async function expectAccessible(page) {
-    await page.evaluate(axe.source);
-    const { violations } = await page.evaluate(() => globalThis.axe.run({ resultTypes: ["violations"] }));
-    assert.deepEqual(violations.map(({ id, nodes }) => `${id}: ${nodes[0].html} ${nodes[0].failureSummary}`), []);
+    await expectNoViolations(page);
     const overflowing = await page.locator("html, main *").evaluateAll((all) => all.filter((one) => {
         const scrolls = /auto|scroll/.test(getComputedStyle(one).overflowY) && one.scrollHeight > one.clientHeight;
         return scrolls || (one.matches("html, .card, td.result") && one.scrollWidth > one.clientWidth);
@@ -52,7 +48,10 @@ test("an empty console has a command that books once", async (t) => {
     const { open, get } = await startConsole(t, browser);
     const page = await open(DESK);
     const command = await page.locator("#first-command:visible").textContent();
-    await page.getByText("No data yet").nth(3).waitFor();
+    // The charts know nothing about the time before the page opened.
+    await page.getByText("this process, while this page is open").waitFor();
+    await page.getByText("None seen by this page").nth(3).waitFor();
+    assert.match(await page.textContent("#states"), /0final check due/);
     await expectAccessible(page);
     await page.setViewportSize({ width: 1000, height: 800 });
     const tops = await page.locator(".plot").evaluateAll((plots) => plots.map((plot) => plot.getBoundingClientRect().top));
@@ -61,6 +60,7 @@ test("an empty console has a command that books once", async (t) => {
     execSync(`${command} && ${command}`, { env: { ...process.env, TOKEN }, stdio: "ignore" });
     await page.locator("#latest .badge", { hasText: "booked" }).waitFor();
     assert.equal((await get("/reservations")).items.length, 1);
+    await page.getByText("Only a hash of the caller's key is stored").waitFor();
     assert.equal(await page.locator("#first-booking").isVisible(), false);
 
     await page.getByRole("button", { name: "Filter" }).click();
@@ -156,12 +156,15 @@ test("in an outage, what needs a person is on top, and an update keeps the focus
         assert.ok(await countInSight(page.locator("#attention li")) > 0);
         await page.locator("#all").check();
         await expectAccessible(page);
-        await page.locator("#all-attention").click();
+        await page.getByRole("button", { name: /^(Show the first 50; there are more|最初の 50 件を表示)/ }).click();
         assert.equal(await page.locator("#attention li").count(), 50);
         await page.close();
     }
 
     const page = await open(DESK);
+    const { items } = await get("/operator/attention");
+    await page.route("**/attention", (route) => route.fulfill({ json: { items: items.slice(0, 5), more: false } }));
+    await page.getByRole("button", { name: "Show 2 more" }).waitFor();
     const [leaving, staying] = await get("/operator/keys?limit=2");
     for (const { reference } of [leaving, staying]) await page.getByRole("checkbox", { name: reference }).check();
     assert.equal(await countInSight(page.locator("#many-no")), 1);

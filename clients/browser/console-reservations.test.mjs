@@ -113,7 +113,7 @@ test("by a name alone, the desk finds a reservation, says what happened, and can
 
     const cancel = async (reason, button) => {
         await page.getByRole("button", { name: "Cancel…" }).click();
-        await page.locator("#question", { hasText: "3 × ROOM-101" }).waitFor();
+        await page.locator("#evidence", { hasText: "3 × ROOM-101" }).waitFor();
         await page.getByLabel("Reason, for the audit").fill(reason);
         await page.getByRole("button", { name: button }).click();
     };
@@ -167,18 +167,20 @@ test("the desk takes over what staff changed, and cancels here only what is gone
     await page.getByRole("button", { name: "Ask the booking system" }).click();
     await page.getByText("Quantity: 2 → 5").waitFor();
     await page.getByRole("button", { name: "Take over these values" }).click();
+    await page.locator("#yes").click();
     await page.locator("#history li", { hasText: "Taken over" }).getByText("Quantity: 5").waitFor();
 
     const cancelHere = async () => {
         await page.getByRole("button", { name: "Cancel…" }).click();
         await page.getByLabel("Reason, for the audit").fill("gone");
         await page.getByLabel("Cancel here only").check();
-        await page.locator("#yes").click();
     };
     await cancelHere();
     await page.getByText("The booking system still has this booking").waitFor();
+    await page.getByRole("button", { name: "Keep it" }).click();
     await asStaff("DELETE", id);
     await cancelHere();
+    await page.getByRole("button", { name: "Cancel here only" }).click();
     await page.getByText("An operator cancelled it here only").waitFor();
     assert.equal((await read(id)).status, "cancelled");
     assert.deepEqual(problems, []);
@@ -305,7 +307,8 @@ test("a refused cancellation needs a person, and its history says that the booki
 
         await page.goto(`${own.url}/console`);
         await page.getByRole("button", { name: "Dismiss…" }).click();
-        await page.locator("#dismissal input").fill("the shop pays the fee");
+        await page.locator("#yes:enabled").waitFor();
+        await page.keyboard.type("the shop pays the fee");
         await page.keyboard.press("Enter");
         await page.getByText("Nothing needs a person.").waitFor();
     } finally {
@@ -440,6 +443,7 @@ test("a revoked token says that the action was not done, and a clerk can sign ou
     const { page } = await open(DESK, `#${id}`, { ...service, operatorToken });
     await page.getByRole("button", { name: "Cancel…" }).click();
     await page.getByLabel("Reason, for the audit").fill("called");
+    await page.locator("#yes:enabled").waitFor();
     const fingerprint = createHash("sha256").update(operatorToken).digest("hex").slice(0, 8);
     service.run("token", "revoke", fingerprint);
     const headers = { Authorization: `Bearer ${operatorToken}` };

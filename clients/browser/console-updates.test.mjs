@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 
 import { startBookingSystem } from "./booking-system.mjs";
 import { launch } from "./chromium.mjs";
-import { eventually, startConsole } from "./console-fixture.mjs";
+import { eventually, holdNext, startConsole } from "./console-fixture.mjs";
 
 const BODY = { item_code: "ROOM-101", quantity: 1, reserved_by: "Hanako Yamada" };
 const DESK = { locale: "en-GB", viewport: { width: 1280, height: 800 } };
@@ -41,18 +41,7 @@ async function answerBooked(page, reference) {
     await page.click("#settle-yes");
 }
 
-/** Holds the next request for a key. The result ends it with "continue" or "abort", and lets the page react. */
-async function hold(page, path, cause) {
-    let held;
-    await page.route(`**/operator/keys/${path}`, (route) => (held ? route.continue() : void (held = route)));
-    await cause?.();
-    await eventually(() => held);
-    return async (how) => {
-        await held[how]();
-        await (await held.request().response())?.finished();
-        await page.waitForTimeout(300);
-    };
-}
+const hold = (page, path, cause) => holdNext(page, `keys/${path}`, cause);
 
 test("a late reply neither replaces a key that was opened later nor undoes Close", async (t) => {
     const { page, a, b } = await twoUnknownKeys(t);
@@ -73,12 +62,13 @@ test("a late preview or decision leaves the next key open", async (t) => {
     const { page, a, b } = await twoUnknownKeys(t);
     const answer = () => answerBooked(page, a);
     const endPreview = await hold(page, `${a}/resolve`, answer);
+    await page.click("#no");
     await openKey(page, b);
     await endPreview("continue");
     assert.equal(await page.isVisible("#confirm"), false);
 
     await answer();
-    await page.locator("#confirm").waitFor();
+    await page.locator("#yes:enabled").waitFor();
     const endDecision = await hold(page, `${a}/resolve`, () => page.click("#yes"));
     await openKey(page, b);
     await endDecision("continue");
@@ -86,72 +76,24 @@ test("a late preview or decision leaves the next key open", async (t) => {
     assert.equal(await page.textContent("#name"), b);
 });
 
-for (const order of [[0, 1], [1, 0]]) {
-    test(`only the latest decision asks and is sent, if the previews return as ${order}`, async (t) => {
-        const { page, get, a } = await twoUnknownKeys(t);
-        const previews = [];
-        const decisions = [];
-        await page.route(/\/operator\/(settle|keys\/.*\/resolve)$/, (route) => {
-            const body = route.request().postDataJSON();
-            if (body.dry_run) return void previews.push(route);
-            decisions.push(body.booking_id ?? body);
-            return route.continue();
-        });
-        await page.check("#all");
-        await page.fill("#many [name=reason]", "checked");
-        await page.click("#many-no");
-        await openKey(page, a);
-        await page.fill("#settle [name=reason]", "checked");
-        await page.fill("#settle [name=booking]", "BK-9");
-        await page.click("#settle [value=not-booked]");
-        await page.click("#settle-yes");
-        await eventually(() => previews.length === 3);
-
-        // The server allows "not booked" only after the in-flight window.
-        const released = { reference: a, state: "released" };
-        const replies = [
-            () => Promise.all([previews[0].fulfill({ json: [released] }), previews[1].fulfill({ json: released })]),
-            () => previews[2].continue(),
-        ];
-        for (const index of order) {
-            await replies[index]();
-            await page.waitForTimeout(300);
-        }
-        await page.locator("#confirm").waitFor();
-        assert.match(await page.textContent("#question"), /BK-9/);
-        await page.click("#yes");
-        await page.locator("#message.good").waitFor();
-        assert.deepEqual(decisions, ["BK-9"]);
-        assert.equal((await get(`/operator/keys/${a}`)).key.state, "completed");
-    });
-}
-
-test("the refusal of a corrected decision does not replace the result", async (t) => {
-    const { page, a } = await twoUnknownKeys(t);
-    await openKey(page, a);
-    await page.fill("#settle [name=reason]", "checked");
-    await page.fill("#settle [name=booking]", "BK-9");
-    const endFirst = await hold(page, `${a}/resolve`, () => page.click("#settle [value=not-booked]"));
-    await page.click("#settle-yes");
-    await page.click("#yes");
-    const result = await page.textContent("#message.good");
-    await endFirst("continue");
-    assert.equal(await page.textContent("#message"), result);
-});
-
-test("a late error names its key, and the next key closes the question about it", async (t) => {
+test("a late error names its key, and a key that is still loading stays away from a question", async (t) => {
     const { page, a, b } = await twoUnknownKeys(t);
-    const answer = () => answerBooked(page, a);
-    const failPreview = await hold(page, `${a}/resolve`, answer);
+    await answerBooked(page, a);
+    await page.locator("#yes:enabled").waitFor();
+    const failDecision = await hold(page, `${a}/resolve`, () => page.click("#yes"));
     await openKey(page, b);
-    await failPreview("abort");
+    await failDecision("abort");
     await page.locator("#message", { hasText: `${a}: ` }).waitFor();
 
-    const endPreview = await hold(page, `${a}/resolve`, answer);
-    const endLoading = await hold(page, b, () => rowOf(page, b).getByRole("button").click());
-    await endPreview("continue");
+    const endLoading = await hold(page, a, () => rowOf(page, a).getByRole("button").click());
+    await page.click("#settle-no");
     await endLoading("continue");
-    assert.equal(await page.isVisible("#confirm"), false);
+    assert.equal(await page.textContent("#name"), b);
+    assert.match(await page.textContent("#evidence"), new RegExp(b));
+
+    // A link changes the page behind the modal.
+    await page.evaluate((reference) => (location.hash = reference), a);
+    await page.locator("#confirm").waitFor({ state: "detached" });
 });
 
 test("a failed poll of one key does not blank the next", async (t) => {

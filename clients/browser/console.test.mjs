@@ -69,6 +69,7 @@ test("an operator finds the stuck keys and settles them", async () => {
   await page.locator("#settle").getByLabel("Booking id").fill("BK-1");
   await page.getByRole("button", { name: "It was booked" }).click();
   await page.getByText("The booking system does not confirm this").waitFor();
+  await page.getByRole("button", { name: "Cancel" }).click();
   const [id] = (await page.locator("#message").textContent()).match(/BK-\w+/);
   assert.equal(await page.getByRole("button", { name: "Ask the booking system" }).count(), 0);
   // The id must not get into another key.
@@ -81,8 +82,9 @@ test("an operator finds the stuck keys and settles them", async () => {
   await page.locator("#settle").getByLabel("Booking id").fill(id);
   await page.getByRole("button", { name: "It was booked" }).click();
   await page.getByText(`Record that this was booked as ${id}?`).waitFor();
+  await page.locator("#yes:enabled").waitFor();
   await picture(page, "console-resolve");
-  await page.getByRole("button", { name: "Do it" }).click();
+  await page.getByRole("button", { name: "Record as booked" }).click();
   await page.getByText("Done. The key is now: completed").waitFor();
   await page.locator("#history li", { hasText: `booked as ${id}: seen in the booking system` }).waitFor();
   await page.locator("#keys tbody tr").nth(2).waitFor({ state: "detached" });
@@ -114,7 +116,7 @@ for (const [name, options] of [["a desk", { viewport: { width: 1100, height: 100
     await form.getByLabel("Reason, for the audit").fill("the list of the booking system");
     await form.getByRole("button", { name: "Preview" }).click();
     await page.getByText("would become: completed").waitFor();
-    await page.getByRole("button", { name: "Do it" }).click();
+    await page.getByRole("button", { name: "Settle as the list says" }).click();
     await page.getByText(/Done: \d+ changed, 0 left as they are/).waitFor();
     const now = await (await fetch(`${service.url}/reservations?status=confirmed&limit=100`, { headers: { Authorization: `Bearer ${TOKEN}` } })).json();
     assert.ok(now.items.length >= Math.min(100, before.items.length + 30), `${before.items.length}, then ${now.items.length}`);
@@ -240,14 +242,15 @@ for (const [name, options, words] of [
     await form.locator("[name=reason]").fill("their list");
     await form.locator("[name=encoding]").fill("utf-16le");
     await preview();
-    await page.locator("#message", { hasText: words[0] }).waitFor();
+    await page.locator("#checked", { hasText: words[0] }).waitFor();
+    await page.locator("#no").click();
     for (const [field, value] of Object.entries({ reference_column: "照合", booking_id_column: "番号", status_column: "区分", confirmed_status: "成立" })) {
       await form.locator(`[name=${field}]`).fill(value);
     }
     await preview();
     const evidence = page.locator("#evidence");
     await evidence.locator(".skipped li", { hasText: words[1] }).waitFor();
-    assert.deepEqual((await evidence.locator("dd").allTextContents()).slice(0, 3), ["照合", "番号", "区分"]);
+    assert.deepEqual((await evidence.locator("dd").allTextContents()).slice(0, 5), ["bookings.csv", "their list", "照合", "番号", "区分"]);
     await evidence.locator("li", { hasText: booked }).getByText(words[2] + id).waitFor();
     await evidence.locator("li", { hasText: waiting }).getByText(words[3]).waitFor();
     await page.locator("#yes").click();

@@ -1,7 +1,8 @@
 // The list "Needs a person": what the service cannot finish by itself.
 import { explain } from "./causes.js";
-import { $, capitalized, element, fill, ROOT, t, time } from "./page.js";
-import { agreed, ask, say } from "./session.js";
+import { decide, DRY_RUN, valueList } from "./decision.js";
+import { $, capitalized, element, fill, group, ROOT, t, time } from "./page.js";
+import { ask, say } from "./session.js";
 import { setHidden, update } from "./update.js";
 
 /**
@@ -25,24 +26,43 @@ let showsAll = false;
 /** @param {Entry} entry */
 const nameOf = (entry) => entry.client_reference ?? entry.reservation_id;
 
-/** @type {(entry: Entry, changed: () => unknown) => Promise<void>} */
-async function dismiss(entry, changed) {
-    const form = /** @type {HTMLFormElement} */ ($("dismissal"));
-    form.reset();
+/**
+ * A process of 0.12.0 refuses `kind`. The page does not ask again without it, because another entry could go.
+ * @type {(entry: Entry, body: object, signal?: AbortSignal) => Promise<unknown>}
+ */
+const postDismissal = ({ reservation_id: id, kind }, body, signal) =>
+    ask(`reservations/${id}/dismiss`, { ...body, kind }, signal).catch((error) => {
+        const isBodyRefused = error.cause?.code === "request-invalid" && !error.cause.cause;
+        throw isBodyRefused ? new Error(t("olderServerDismiss")) : error;
+    });
+
+/**
+ * The given-up changes of one reservation go together, so the modal lists them all.
+ * @type {(entry: Entry, listed: Entry[], changed: () => unknown) => void}
+ */
+function dismiss(entry, listed, changed) {
     const of = entry.kind === "broken_promise" ? "Promise" : "";
-    $("dismiss-question").textContent = fill(`askDismiss${of}`, { order: nameOf(entry) });
-    if (!(await agreed("dismiss"))) return;
-    try {
-        await ask(`reservations/${entry.reservation_id}/dismiss`, { reason: form.reason.value });
-        await changed();
+    const { item_code, client_reference, account, reservation_id: reservation, kind } = entry;
+    const entries = listed.filter((other) => other.reservation_id === reservation && other.kind === kind).map(({ cause, text, since }) =>
+        group("p", "", [element("strong", t(`needs_${kind}`)), element("small", `${capitalized(explain(cause, text))} · ${time(since)}`)]));
+    /** @param {string} reason */
+    async function send(reason) {
+        await postDismissal(entry, { reason }).finally(changed);
         say(t(`dismissed${of}`), true);
-    } catch (error) {
-        say(/** @type {Error} */ (error).message);
     }
+    decide({
+        title: fill("askDismiss", { order: nameOf(entry) }),
+        subject: [valueList({ item_code, client_reference, account, reservation }), ...entries],
+        lines: [t(`afterDismiss${of}`)],
+        asksReason: true,
+        action: t("dismissNow"),
+        leave: t("keepListed"),
+        check: (signal) => postDismissal(entry, DRY_RUN, signal).then(() => ({ send })),
+    });
 }
 
-/** @type {(entry: Entry, changed: () => unknown) => HTMLElement} */
-function item(entry, changed) {
+/** @type {(entry: Entry, listed: Entry[], changed: () => unknown) => HTMLElement} */
+function item(entry, listed, changed) {
     // A request that was given up may have left nothing but the history of its key.
     const key = entry.key ?? (entry.kind === "broken_promise" ? entry.reservation_id : null);
     const href = key ? `#${key}` : `${ROOT}/console/reservations#${entry.reservation_id}`;
@@ -59,7 +79,7 @@ function item(entry, changed) {
     row.dataset.id = `${entry.kind} ${entry.key ?? entry.reservation_id}`;
     row.append(text);
     if (!entry.key) {
-        const onclick = () => dismiss(entry, changed);
+        const onclick = () => dismiss(entry, listed, changed);
         row.append(element("button", t("dismiss"), { type: "button", onclick }));
     }
     return row;
@@ -72,11 +92,12 @@ function item(entry, changed) {
 export function showAttention(list, changed) {
     const items = list?.items ?? [];
     const shown = showsAll ? items : items.slice(0, FIRST_ENTRIES);
-    update($("attention"), shown.map((entry) => item(entry, changed)));
+    update($("attention"), shown.map((entry) => item(entry, items, changed)));
     setHidden($("all-attention"), items.length <= FIRST_ENTRIES);
+    const more = list?.more ? fill("showFirst", { n: items.length }) : fill("showMore", { n: items.length - FIRST_ENTRIES });
     Object.assign($("all-attention"), {
         ariaExpanded: `${showsAll}`,
-        textContent: showsAll ? t("showFewer") : fill("showMore", { n: items.length - FIRST_ENTRIES }),
+        textContent: showsAll ? t("showFewer") : more,
         onclick: () => {
             showsAll = !showsAll;
             showAttention(list, changed);
@@ -88,5 +109,3 @@ export function showAttention(list, changed) {
     const n = list?.more_broken_promises;
     $("attention-note").textContent = n ? fill("needsMorePromises", { n }) : note;
 }
-
-$("keep-listed").addEventListener("click", () => /** @type {HTMLDialogElement} */ ($("dismiss")).close());

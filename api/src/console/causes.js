@@ -1,8 +1,9 @@
 // Says in the reader's language why something cannot be done. The server sends a code beside each of its sentences.
-import { fill, t, time } from "./page.js";
+import { capitalized, fill, t, time } from "./page.js";
 
 /** @typedef {{ code: string, subcode?: string, value?: string | null }} Cause */
 /** @typedef {{ cause?: Cause | null, sentence: string }} Reason */
+/** @typedef {{ code: string, text: string }} Warning `ReleaseWarning` of the operator API. */
 
 /** @type {Record<string, string[]>} */
 export const CAUSES = {
@@ -13,6 +14,10 @@ export const CAUSES = {
   key_expired: ["the key has expired", "キーは期限切れです"],
   several_accounts: ["several accounts sent this key; search by its reference", "複数のアカウントがこのキーを送っています。参照番号で検索してください"],
   several_reservations: ["several reservations have this order number; search by a reference", "この注文番号の予約が複数あります。参照番号で検索してください"],
+  several_unknown: [
+    "several requests with an unknown outcome have this key or order number: {value}; open each by its reference, and settle the right one",
+    "このキーまたは注文番号に該当する結果不明のリクエストが複数あります: {value}。それぞれを参照番号で開いて確認し、該当するものの結果を登録してください",
+  ],
   database_failed: ["the database failed", "データベースでエラーが発生しました"],
   may_still_arrive: [
     "a request for this key may still reach the booking system in the next {value} s. Wait that long, and then check the booking system again",
@@ -51,6 +56,13 @@ export const CAUSES = {
   cancellation_refused: ["the booking system refused the cancellation", "キャンセルを拒否されました"],
   refused_because: ["the booking system refused: “{value}”", "予約システムが拒否しました:「{value}」"],
   not_dismissible: ["the list has no cancellation and no broken promise of this reservation", "この予約には、一覧から外せる項目がありません"],
+  no_entry_of_kind: ["the entry has changed, or is no longer on the list", "この項目は内容が変わったか、すでに一覧にありません"],
+
+  // A release may be wrong.
+  parked_before_move: [
+    "the key was parked before a move, so only the old booking system knows its outcome; ask there, because a wrong release can book twice",
+    "移行前に保留にしたキーのため、結果は移行前の予約システムでしか分かりません。誤って解放すると二重予約になるおそれがあります。移行前の予約システムで確認してください",
+  ],
 
   // Something needs a person.
   reason_not_stored: [
@@ -178,9 +190,14 @@ export function explain(cause, sentence) {
   // A list that is made in this very second would still be too early.
   if (cause.code === "needs_later_list") value = time(Math.ceil(Date.parse(value) / 1000) * 1000);
   if (cause.code === "key_not_unknown") value = t(value);
-  if (cause.subcode && !Object.hasOwn(CAUSES, cause.subcode)) return sentence;
-  return fill(cause.subcode ?? cause.code, { value }, CAUSES);
+  if (cause.subcode) return Object.hasOwn(CAUSES, cause.subcode) ? fill(cause.subcode, { value }, CAUSES) : sentence;
+  // A name that fits several unknown outcomes keeps these released codes, and adds the references.
+  const isClash = value && ["several_accounts", "several_reservations"].includes(cause.code);
+  return fill(isClash ? "several_unknown" : cause.code, { value }, CAUSES);
 }
+
+/** @param {Warning} warning */
+export const explainWarning = (warning) => fill("warning", { why: capitalized(explain(warning, warning.text)) });
 
 /**
  * The message for a problem of the operator API.

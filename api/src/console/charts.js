@@ -60,6 +60,6 @@ function chart(name, points) {
   const hasLast = hasData && (name !== "latency" || points.at(-1) > 0);
   return group("figure", "", [
     group("figcaption", "", [t(name), element("strong", hasLast ? short(points.at(-1)) : "–")]),
-    group("div", "plot", points.some(Boolean) ? plot(points) : [element("small", t(hasData ? "noneSeen" : "noData"))]),
+    group("div", "plot", points.some(Boolean) ? plot(points) : [element("small", t(points.length > 0 ? "noneSeen" : "measuring"))]),
   ]);
 }

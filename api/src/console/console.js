@@ -1,16 +1,17 @@
 // The console. Everything that comes from the server is shown as text, never as HTML.
 import { showAttention } from "./attention.js";
-import { stays } from "./causes.js";
+import { explainWarning } from "./causes.js";
 import { chartMetrics } from "./charts.js";
+import { decide, dropDecision, valueList } from "./decision.js";
 import { showFirstBooking } from "./first-booking.js";
 import { READ_WITHIN_MS, showHealth } from "./health.js";
 import { closeKey, drawKey, drawUnreadKey, revealKey } from "./key-detail.js";
 import { showKeys } from "./key-table.js";
 import { ageInSeconds } from "./key.js";
-import { listPreview } from "./list-preview.js";
 import { $, duration, element, fill, group, t, time } from "./page.js";
-import { CREATION, describeLookup, repeatQuestion, wording } from "./question.js";
-import { agreed, ask, query, say, showSignedIn, start } from "./session.js";
+import { CREATION, describeLookup } from "./question.js";
+import { ask, query, say, showSignedIn, start } from "./session.js";
+import { settleByList, settleOne, settleSelected, sharedWording } from "./settle.js";
 import { showSummary } from "./summary.js";
 import { TEXTS } from "./texts.js";
 import { setHidden, update } from "./update.js";
@@ -18,6 +19,7 @@ import { setHidden, update } from "./update.js";
 const EVERY_MS = 3000;
 
 let shownDetail = null; // what the detail section shows
+let openedAs = ""; // the text by which the operator has found it
 
 /** For what the page reads again and again: without a limit, it would show the last values for as long as the server hangs. */
 const read = (path) => ask(path, undefined, AbortSignal.timeout(READ_WITHIN_MS));
@@ -111,11 +113,8 @@ function keepSelected(visible) {
   showSelection();
 }
 
-const selectedOperations = () => [...new Set([...selected.values()].map((key) => key.operation))];
-
 function showSelection() {
-  const operations = selectedOperations();
-  $("many-no").textContent = operations.length === 1 ? wording(operations[0], "no") : t("noneTookEffect");
+  $("many-no").textContent = sharedWording([...selected.values()], "no") ?? t("noneTookEffect");
   setHidden($("many"), selected.size === 0);
   $("selected").textContent = fill("selected", { n: selected.size });
 }
@@ -127,6 +126,7 @@ function showLatest(keys) {
   const isOldestFirst = keys?.length > 1 && keys[0].reference < keys[1].reference;
   const latest = !isOldestFirst ? keys : keys.length < LATEST ? keys.reverse() : [];
   showEmptiness("no-latest", latest, isOldestFirst ? "olderServer" : "noKeys");
+  $("why-reference").hidden = !latest?.length;
   showKeys("latest", latest ?? [], { open: show });
 }
 
@@ -168,50 +168,50 @@ async function sendAgain(which, body) {
   say(fill("sentAgain", { n: count }), true);
 }
 
-async function sendSince({ webhook, since }) {
-  const at = new Date(since.value);
-  if (!(await confirmed(beginDecision(), fill("askSince", { webhook: webhook.value, since: time(at) })))) return;
-  await sendAgain("send-again", { webhook: webhook.valueAsNumber, since_s: Math.max(0, Math.ceil((Date.now() - at) / 1000)) });
+function sendSince({ webhook, since }) {
+  const [number, at] = [webhook.valueAsNumber, new Date(since.value)];
+  const send = () => sendAgain("send-again", { webhook: number, since_s: Math.max(0, Math.ceil((Date.now() - at) / 1000)) });
+  // The server has no dry run for this.
+  const check = async () => ({ send });
+  decide({ title: t("sendSince"), subject: [valueList({ webhook: number, since: time(at) })], lines: [t("alsoDelivered")], action: t("sendAgain"), check });
 }
 
-/** Counts how often the operator has opened or closed a key. A reply that belongs to an earlier choice is dropped. */
-let choices = 0;
+/** Ends the readings of a key when the operator opens another or closes it. */
+let choice = new AbortController();
+
+function chooseAnew() {
+  choice.abort();
+  choice = new AbortController();
+  return choice.signal;
+}
 
 const isOpen = (reference) => !$("detail").hidden && shownDetail.reference === reference;
 
 async function show(name) {
-  const choice = ++choices;
+  const signal = chooseAnew();
   try {
     const detail = await ask(`keys/${encodeURIComponent(name)}`);
-    if (choice !== choices) return;
-    // Both would belong to the key that was shown before.
-    if (!isOpen(detail.reference)) {
-      $("settle").elements.booking.value = "";
-      $("confirm").close();
-    }
-    shownDetail = detail;
+    if (signal.aborted) return;
+    // The id would belong to the key that was shown before.
+    if (!isOpen(detail.reference)) $("settle").elements.booking.value = "";
+    [shownDetail, openedAs] = [detail, name];
     drawKey(detail);
     // A link to this key, for a colleague.
     window.history.replaceState(null, "", `#${encodeURIComponent(detail.reference)}`);
     say("");
     revealKey();
   } catch (error) {
-    if (choice !== choices) return;
+    if (signal.aborted) return;
     $("detail").hidden = true;
     say(error.message);
   }
 }
 
-/** Returns a test of whether this key is still open, and the operator has chosen none since. */
-function watchOpenKey(reference) {
-  const choice = choices;
-  return () => choice === choices && isOpen(reference);
-}
-
 async function readOpenKey() {
-  const isStillOpen = watchOpenKey(shownDetail.reference);
+  const [{ signal }, { reference }] = [choice, shownDetail];
+  const isStillOpen = () => !signal.aborted && isOpen(reference);
   try {
-    const detail = await read(`keys/${encodeURIComponent(shownDetail.reference)}`);
+    const detail = await read(`keys/${encodeURIComponent(reference)}`);
     if (!isStillOpen()) return;
     shownDetail = detail;
     drawKey(detail);
@@ -222,129 +222,46 @@ async function readOpenKey() {
   }
 }
 
-/** Counts the decisions that the operator has begun. */
-let decisionsBegun = 0;
+const aboutKey = (reference, text) => (isOpen(reference) ? text : `${reference}: ${text}`);
 
-/** Returns a test of whether this decision is still the latest. The operator may correct it while its preview is on the way. */
-function beginDecision() {
-  const decision = ++decisionsBegun;
-  return () => decision === decisionsBegun;
-}
-
-/** Only the latest decision asks. Two would share the dialog, and one click would confirm both. */
-async function confirmed(isLatest, question, evidence = []) {
-  if (!isLatest()) return false;
-  $("evidence").replaceChildren(...evidence);
-  $("question").textContent = question;
-  return agreed("confirm");
-}
-
-async function settle(action) {
-  const form = $("settle").elements;
-  const detail = shownDetail;
-  const { key } = detail;
-  const isLatest = beginDecision();
-  const aboutKey = (text) => (isOpen(key.reference) ? text : `${key.reference}: ${text}`);
+async function lookUp() {
+  const [{ reference, operation }, { booking }] = [shownDetail.key, $("settle").elements];
+  const typed = booking.value;
   try {
-    if (action === "ask") {
-      const found = await ask(`keys/${key.reference}/booking`);
-      // The answer must not appear beside another key that the operator has opened meanwhile.
-      if (!isOpen(key.reference)) return;
-      if (found.booking_id && key.operation === CREATION) form.booking.value = found.booking_id;
-      return say(t("says") + describeLookup(key.operation, found), true);
-    }
-    if (!form.reason.value.trim()) { form.reason.focus(); return say(t("needReason")); }
-    if (action === "booked" && !form.booking.value.trim()) { form.booking.focus(); return say(t("needBooking")); }
-    const path = `keys/${key.reference}/${action === "look-again" ? action : "resolve"}`;
-    const body = { reason: form.reason.value, attempt: key.attempt };
-    if (action === "booked") body.booking_id = form.booking.value.trim();
-    if (action === "not-booked") body.not_booked = true;
-    // The preview changes nothing. The attempt makes sure that the key is still as it was seen.
-    await ask(path, { ...body, dry_run: true }).catch((error) => { if (isLatest()) throw error; });
-    // The question would seem to be about the key that is open now.
-    if (!isOpen(key.reference)) return;
-    const answer = action === "booked" ? "yes" : "no";
-    const isAgreed = action === "look-again" ? confirmed(isLatest, t("askLook")) : confirmed(isLatest, wording(key.operation, `${answer}Confirm`, { id: body.booking_id }), repeatQuestion(detail, answer));
-    if (!(await isAgreed)) return;
-    const isStillOpen = watchOpenKey(key.reference);
-    const done = await ask(path, body);
-    if (isStillOpen()) {
-      form.booking.value = "";
-      await show(key.reference);
-    }
-    const result = action === "look-again" ? t("willLook") : fill("isNow", { state: t(done.state), advice: wording(key.operation, `${answer}Done`) });
-    say(aboutKey(result), true);
-    refresh();
+    const found = await ask(`keys/${reference}/booking`);
+    // The answer must not appear beside another key that the operator has opened meanwhile.
+    if (!isOpen(reference)) return;
+    if (found.booking_id && operation === CREATION && booking.value === typed) booking.value = found.booking_id;
+    const answer = t("says") + describeLookup(operation, found);
+    say(found.warning ? `${answer} · ${explainWarning(found.warning)}` : answer, !found.warning);
   } catch (error) {
-    say(aboutKey(error.message));
+    say(aboutKey(reference, error.message));
   }
 }
 
-/** Says for each operation and answer what is recorded. A state would not: an active booking completes its cancellation's key too. */
-function summarize(decisions, results, stage) {
-  const accepted = new Set(results.filter((one) => one.state).map((one) => one.reference));
-  const groups = new Map();
-  for (const { operation, booking_id } of decisions.filter((one) => accepted.has(one.reference) && !one.look_again)) {
-    const name = `${booking_id ? "yes" : "no"}${stage}`;
-    groups.set(operation + name, { operation, name, n: (groups.get(operation + name)?.n ?? 0) + 1 });
-  }
-  return [...groups.values()].map(({ operation, name, n }) => (stage === "Done" ? `${t(operation)}: ` : "") + wording(operation, name, { n }));
-}
-
-/** Shows what would happen, asks once, and does it. Each key is guarded by its attempt: one that has changed meanwhile stays as it is. */
-async function settleMany(isLatest, decisions, reason, question, evidence) {
-  const send = async (dry_run) => {
-    const results = [];
-    for (let from = 0; from < decisions.length; from += 500) {
-      const keys = decisions.slice(from, from + 500).map((decision) => ({ ...decision, operation: undefined }));
-      results.push(...await ask("settle", { keys, reason, dry_run }));
+function settle(finding) {
+  const { reason, booking } = $("settle").elements;
+  if (!$("settle").reportValidity()) return;
+  if (!reason.value.trim()) { reason.focus(); return say(t("needReason")); }
+  if (finding.booking_id === "") { booking.focus(); return say(t("needBooking")); }
+  const { reference } = shownDetail;
+  // A key that is still loading must not appear behind the question about this one.
+  const signal = chooseAnew();
+  settleOne({ ...shownDetail, openedAs }, finding, reason.value, async (message, isDone, isGood) => {
+    if (isDone && !signal.aborted) {
+      booking.value = "";
+      await show(reference);
     }
-    return results;
-  };
-  const would = await send(true);
-  if (!isLatest()) return undefined;
-  const lines = [
-    ...summarize(decisions, would, "Count"),
-    ...stays(would.filter((one) => one.left).map(({ cause, left }) => ({ cause, sentence: left }))),
-  ];
-  if (!would.some((one) => one.state)) return say([t("nothingToDo"), ...lines].join(" "));
-  if (!(await confirmed(isLatest, [question, ...lines].filter(Boolean).join("\n"), evidence))) return undefined;
-  const done = await send(false);
-  keepSelected([]);
-  $("list-preview").replaceChildren();
-  await refresh();
-  const left = done.filter((one) => one.left).length;
-  return say([fill("manyDone", { n: done.length - left, left }), ...summarize(decisions, done, "Done")].join(" "), true);
+    say(aboutKey(reference, message), isGood);
+    refresh();
+  });
 }
 
-async function settleSelected(action, reason) {
-  const decisions = [...selected.values()].map(({ reference, attempt, operation }) => ({ reference, attempt, operation, [action === "look-again" ? "look_again" : "not_booked"]: true }));
-  const questions = selectedOperations().map((operation) => `${t(operation)}: ${wording(operation, "noConfirm")}`);
-  await settleMany(beginDecision(), decisions, reason, action === "look-again" ? fill("askMany", { n: decisions.length }) : questions.join("\n"));
-}
-
-/** Asks what the booking system's own list says about every unknown key that matches the filter. */
-async function settleByList(form) {
-  const { list, complete, reason } = form;
-  const isLatest = beginDecision();
-  const format = Object.fromEntries(["reference_column", "booking_id_column", "status_column", "confirmed_status", "encoding"].map((name) => [name, form[name].value.trim()]));
-  say("");
+function showSent(references) {
+  for (const reference of references) selected.delete(reference);
+  showSelection();
   $("list-preview").replaceChildren();
-  const reading = await ask(`lists/preview?${query(format)}`, list.files[0]);
-  const { account, older } = $("filter").elements;
-  const proposals = [];
-  for (let after = "", page; !page || page.length === 500; after = page.at(-1)?.key.reference) {
-    const which = { ...format, account: account.value.trim(), older_than_s: older.value, after, limit: 500, complete_at: complete.value && new Date(complete.value).toISOString() };
-    page = await ask(`settle/preview?${query(which)}`, list.files[0]);
-    proposals.push(...page);
-  }
-  const clear = proposals.filter((one) => one.booking_id || one.not_booked);
-  const unclear = stays(proposals.filter((one) => one.unclear).map(({ cause, unclear }) => ({ cause, sentence: unclear })));
-  // It stays on the page, so that the operator can correct the list.
-  $("list-preview").replaceChildren(...listPreview(reading, proposals));
-  if (clear.length === 0) return say(t("nothingToDo"));
-  const decisions = clear.map(({ key, booking_id, not_booked }) => ({ reference: key.reference, attempt: key.attempt, operation: key.operation, ...(booking_id ? { booking_id } : { not_booked }) }));
-  return settleMany(isLatest, decisions, reason.value, unclear.join("\n"), listPreview(reading, proposals));
+  return refresh();
 }
 
 let complaint = ""; // of the last refresh
@@ -383,8 +300,10 @@ handle("search", ({ name }) => {
   name.value = "";
   return say(t("tokenInSearch"));
 });
-handle("many", ({ reason }, action) => settleSelected(action, reason.value));
-handle("by-list", settleByList);
+handle("many", ({ reason }, action) => {
+  settleSelected([...selected.values()], action === "look-again" ? { look_again: true } : { not_booked: true }, reason.value, showSent);
+});
+handle("by-list", () => settleByList(showSent));
 handle("since", sendSince);
 for (const [filter, table] of [["filter", "keys"], ["which", "deliveries"]]) {
   $(filter).addEventListener("change", () => { after[table] = ""; if (table === "keys") keepSelected([]); refresh(); });
@@ -398,20 +317,22 @@ $("toggle-tools").addEventListener("click", () => {
 });
 // The filters must not close under the operator's hands when the list becomes empty.
 for (const type of ["focusin", "input"]) $("tools").addEventListener(type, () => { wantsTools = true; });
-$("close").addEventListener("click", () => { choices += 1; closeKey(); });
+$("close").addEventListener("click", () => { chooseAnew(); closeKey(); });
 $("by-list").addEventListener("input", () => $("list-preview").replaceChildren());
 $("webhooks").addEventListener("toggle", refresh);
 $("all").addEventListener("change", (event) => {
   for (const box of $("keys").tBodies[0].querySelectorAll("input")) if (box.checked !== event.target.checked) box.click();
 });
-$("settle").addEventListener("submit", (event) => { event.preventDefault(); settle(event.submitter?.value); });
-$("ask").addEventListener("click", () => settle("ask"));
+$("ask").addEventListener("click", lookUp);
+$("look-again").addEventListener("click", () => settle({ look_again: true }));
+$("settle-yes").addEventListener("click", () => settle({ booking_id: $("settle").elements.booking.value.trim() }));
+$("settle-no").addEventListener("click", () => settle({ not_booked: true }));
 
 /** A link names a key. Whoever opens it may have to sign in first. */
 async function openLink() {
   if (location.hash) await show(decodeURIComponent(location.hash.slice(1)));
 }
-addEventListener("hashchange", openLink);
+addEventListener("hashchange", () => { dropDecision(); openLink(); });
 
 start(TEXTS, {
   signedIn: () => { refresh(); openLink(); },

@@ -41,7 +41,7 @@ export function requestResult(key) {
     if (key.state === "completed") return RESULT_OF_STATUS[key.response_status ?? 0] ?? "completed";
     if (key.stale_lease) return "lapsed";
     if (key.waits_for_approval) return "waits_for_approval";
-    return key.state === "released" ? "final" : key.state;
+    return key.state;
 }
 
 /** @param {Key} key */

@@ -1,8 +1,18 @@
-// Shows how the booking system's list was read, and what it says about each key.
+// Shows how the booking system's list was read, and what a decision means for each of many keys.
 import { explain } from "./causes.js";
-import { element, fill, t, time } from "./page.js";
+import { element, fill, group, t, time } from "./page.js";
 
 /** @typedef {import("./causes.js").Cause} Cause */
+/** @typedef {import("./key.js").Key} Key */
+/** @typedef {{ booking_id?: string, not_booked?: true, look_again?: true }} Finding What is sent for a key. */
+/**
+ * @typedef {object} Row A key in a decision. It has a finding, or else the reason why it stays as it is.
+ * @property {Key} key
+ * @property {string} verdict
+ * @property {Finding} [finding]
+ * @property {import("./causes.js").Reason} [why]
+ * @property {import("./causes.js").Warning} [warning]
+ */
 /**
  * @typedef {object} Reading `ListReading` of the operator API.
  * @property {string} reference_column
@@ -17,22 +27,27 @@ import { element, fill, t, time } from "./page.js";
  */
 /**
  * @typedef {object} Proposal `Proposal` of the operator API.
- * @property {{ reference: string, operation: string }} key
+ * @property {Key} key
  * @property {string | null} booking_id
  * @property {boolean} not_booked
  * @property {string | null} unclear
  * @property {Cause} [cause]
  */
 
-/** @param {Proposal} proposal */
-function verdict({ key, booking_id, not_booked, unclear, cause }) {
-  if (!booking_id && !not_booked) return fill("unclearBecause", { why: explain(cause, unclear ?? "") });
-  if (key.operation === "cancelReservation") return t(not_booked ? "notCancelled" : "cancelled");
-  return booking_id ? fill("bookedAs", { id: booking_id }) : t("not_booked");
+/** @type {(proposal: Proposal) => Row} */
+export function rowOfProposal({ key, booking_id, not_booked, unclear, cause }) {
+  if (!booking_id && !not_booked) {
+    const why = { cause, sentence: unclear ?? "" };
+    return { key, why, verdict: fill("unclearBecause", { why: explain(cause, why.sentence) }) };
+  }
+  /** @type {Finding} */
+  const finding = booking_id ? { booking_id } : { not_booked: true };
+  if (key.operation === "cancelReservation") return { key, finding, verdict: t(not_booked ? "notCancelled" : "cancelled") };
+  return { key, finding, verdict: booking_id ? fill("bookedAs", { id: booking_id }) : t("not_booked") };
 }
 
-/** @type {(reading: Reading, proposals: Proposal[]) => HTMLElement[]} */
-export function listPreview(reading, proposals) {
+/** @param {Reading} reading */
+export function listReading(reading) {
   const { oldest_at: oldest, newest_at: newest } = reading;
   const facts = element("dl");
   for (const [name, value] of Object.entries({
@@ -48,12 +63,20 @@ export function listPreview(reading, proposals) {
   for (const { line, object, why, cause } of reading.skipped_rows) {
     skipped.append(element("li", fill(line ? "skippedLine" : "skippedObject", { n: line ?? object ?? 0, why: explain(cause, why) })));
   }
-  const verdicts = element("ul", undefined, { className: "verdicts", tabIndex: 0, ariaLabel: t("verdicts") });
-  // The keys that would change come first.
-  for (const proposal of [...proposals.filter((one) => !one.unclear), ...proposals.filter((one) => one.unclear)]) {
-    const item = element("li", undefined, { className: proposal.unclear ? "unclear" : "" });
-    item.append(element("code", proposal.key.reference), " ", element("span", verdict(proposal)));
-    verdicts.append(item);
-  }
-  return [facts, skipped, verdicts].filter((part) => part.hasChildNodes());
+  return [facts, skipped].filter((part) => part.hasChildNodes());
+}
+
+/**
+ * The keys with a warning come first, and then the others that would change.
+ * @param {Row[]} rows
+ */
+export function keyList(rows) {
+  /** @param {Row} row */
+  const rank = ({ finding, warning }) => (warning ? 0 : finding ? 1 : 2);
+  const items = rows.toSorted((one, other) => rank(one) - rank(other)).map(({ key, verdict, finding, warning }) => {
+    const about = [key.item_code ?? `${t("reservation")} ${key.reservation_id}`, key.client_reference, key.account].filter(Boolean).join(" · ");
+    const said = element("span", warning ? fill("withWarning", { verdict }) : verdict);
+    return group("li", warning ? "warned" : finding ? "" : "unclear", [element("strong", about), " ", said, " ", element("code", key.reference)]);
+  });
+  return Object.assign(group("ul", "verdicts", items), { tabIndex: 0, ariaLabel: t("verdicts") });
 }

@@ -20,6 +20,8 @@ const QUESTIONS = {
         id: ["Booking id, if it was booked", "予約システムの ID（予約されていた場合）"],
         yes: ["It was booked", "予約されていた"],
         no: ["It was not booked", "予約されていなかった"],
+        yesAction: ["Record as booked", "予約ありとして登録"],
+        noAction: ["Release as not booked", "予約なしとして解放"],
         yesConfirm: [
             "Record that this was booked as {id}? Every retry then gets the confirmed response.",
             "{id} として予約されていたと登録しますか？ 以後の再送には、確定済みのレスポンスを返します。",
@@ -38,6 +40,8 @@ const QUESTIONS = {
         id: ["Booking id", "予約システムの ID"],
         yes: ["It was changed", "変更されていた"],
         no: ["It is unchanged", "変更されていない"],
+        yesAction: ["Record as changed", "変更済みとして登録"],
+        noAction: ["Record as unchanged", "変更なしとして登録"],
         yesConfirm: [
             "Record that the booking {id} was changed? The reservation gets the new values, and nothing is sent to the booking system. If that still has the old values, the two will differ.",
             "予約 {id} が変更されていたと登録しますか？ このシステムの記録を新しい内容にしますが、予約システムには何も送信しません。予約システムが変更前のままだと、内容が食い違います。",
@@ -56,6 +60,8 @@ const QUESTIONS = {
         id: ["Booking id", "予約システムの ID"],
         yes: ["It was cancelled", "キャンセルされていた"],
         no: ["It is still active", "予約が残っている"],
+        yesAction: ["Record as cancelled", "キャンセル済みとして登録"],
+        noAction: ["Record as still active", "未キャンセルとして登録"],
         yesConfirm: [
             "Record that the booking {id} was cancelled? The reservation is cancelled here, and nothing is sent to the booking system. If the booking is still active, it stays and may be charged.",
             "予約 {id} がキャンセルされていたと登録しますか？ このシステムの記録をキャンセル済みにしますが、予約システムには何も送信しません。予約が残っていると、料金が発生する場合があります。",
@@ -84,7 +90,7 @@ function formatValue(name, value) {
  * The values to compare for a change. A server of 0.10.0 does not send them.
  * @type {(detail: Detail) => HTMLElement[]}
  */
-function comparison({ key, changed_fields: fields }) {
+export function comparison({ key, changed_fields: fields }) {
     if (key.operation !== CHANGE) return [];
     if (!fields?.length) return [element("p", t("compareRequest"))];
     const table = /** @type {HTMLTableElement} */ (element("table", undefined, { className: "comparison" }));
@@ -94,17 +100,6 @@ function comparison({ key, changed_fields: fields }) {
         table.insertRow().append(element("th", t(name), { scope: "row" }), ...values);
     }
     return [table];
-}
-
-/**
- * The dialog covers the form, so it repeats the question and the answer, and names the key.
- * @type {(detail: Detail, answer: "yes" | "no") => HTMLElement[]}
- */
-export function repeatQuestion(detail, answer) {
-    const { operation, item_code: item, client_reference: order, reference } = detail.key;
-    const subject = element("p", [item, order, reference].filter(Boolean).join(" · "), { className: "note" });
-    const chosen = element("strong", fill("yourAnswer", { answer: wording(operation, answer) }));
-    return [element("h2", wording(operation, "question")), subject, ...comparison(detail), chosen];
 }
 
 /** @param {Detail} detail */

@@ -1,8 +1,10 @@
 // One reservation: its values, its history, and what an operator can do with it.
 import { explain } from "./causes.js";
+import { decide, dropDecision, DRY_RUN, valueList } from "./decision.js";
+import { READ_WITHIN_MS } from "./health.js";
 import { $, capitalized, element } from "./page.js";
 import { keptFor, when, word, WORDS } from "./reservation-texts.js";
-import { agreed, ask, say } from "./session.js";
+import { ask, say } from "./session.js";
 import { update } from "./update.js";
 
 /**
@@ -46,6 +48,12 @@ const AGAIN_MS = 5000;
 let wanted = "";
 /** @type {Detail | undefined} */
 let shown;
+/** @type {Detail | undefined} Unlike `shown`, it outlasts a reading that fails. */
+let lastRead;
+/** The message of the reading that failed last. */
+let complaint = "";
+/** @type {Set<string>} The ids of the reservations with an action on its way. */
+const busy = new Set();
 /** @type {Answer | undefined} What the booking system said about it. */
 let answer;
 /** @type {{ details?: Record<string, unknown> } | undefined} Its booking, with the ticket. */
@@ -122,22 +130,25 @@ function notice({ reservation: { status, client_reference }, history }) {
     return [text, " ", link];
 }
 
+/** @param {Answer} answer */
+function describeAnswer({ result, differences }) {
+    return word(`says_${result}`, { members: differences.map((member) => word(member)).join(", ") });
+}
+
+/** @type {(here: Reservation, there: Reservation) => HTMLElement[]} */
+const changeLines = (here, there) =>
+    FOLLOWED.filter((name) => here[name] !== there[name]).map((name) =>
+        element("p", `${word(name)}: ${valueOf(name, here[name])} → ${valueOf(name, there[name])}`),
+    );
+
 /** @type {(answer: Answer, here: Reservation) => HTMLElement[]} */
-function answerLines({ result, differences, there }, here) {
-    const members = differences.map((member) => word(member)).join(", ");
-    const says = element("p", word(`says_${result}`, { members }));
+function answerLines(answer, here) {
+    const { result, there } = answer;
+    const says = element("p", describeAnswer(answer));
     if (!there || result !== "differs") return [says];
-    const changes = FOLLOWED.filter((name) => here[name] !== there[name]).map((name) => {
-        return element(
-            "p",
-            `${word(name)}: ${valueOf(name, here[name])} → ${valueOf(name, there[name])}`,
-        );
-    });
-    const follow = element("button", word("follow"), {
-        type: "button",
-        onclick: () => refresh(true),
-    });
-    return [says, ...changes, follow];
+    const onclick = () => follow(here, there);
+    const button = element("button", `${word("follow")}…`, { type: "button", onclick });
+    return [says, ...changeLines(here, there), button];
 }
 
 /**
@@ -200,7 +211,7 @@ export function drawDetail() {
         ...pairs.flatMap(([dt, dd]) => [element("dt", dt), element("dd", dd)]),
     );
     $("actions").hidden = !waits && (one.status !== "confirmed" || history.some(isOpen));
-    $("here-only").hidden = waits;
+    for (const button of $("actions").querySelectorAll("button")) button.disabled = busy.has(id);
     for (const id of ["ticket", "ask"]) $(id).hidden = waits || shown.without_lookups === true;
     $("answer").replaceChildren(
         ...(answer ? answerLines(answer, one) : []),
@@ -214,27 +225,31 @@ export function drawDetail() {
 /** @param {Step} step */
 const isOpen = ({ result }) => result === "pending";
 
-/** What cannot be read is not shown, because it may be outdated. */
+/** What cannot be read is not shown, because it may be outdated. The page then tries again. */
 async function read() {
     const id = wanted;
-    const reading = id ? ask(`reservations/${encodeURIComponent(id)}`) : Promise.resolve();
+    const isAgain = lastRead?.reservation.id === id;
+    // A reply that never comes must not end the updates either.
+    const limit = isAgain ? AbortSignal.timeout(READ_WITHIN_MS) : undefined;
+    const path = `reservations/${encodeURIComponent(id)}`;
     /** @type {Detail | undefined} */
-    const detail = await reading.catch((error) => {
-        if (id === wanted) say(error.message);
+    const detail = await (id ? ask(path, undefined, limit) : Promise.resolve()).catch((error) => {
+        if (id === wanted) say((complaint = error.message));
     });
     const open = detail?.history.find(isOpen);
-    const request = open && (await ask(`keys/${open.key}`).catch(() => undefined));
+    const request = open && (await ask(`keys/${open.key}`, undefined, limit).catch(() => undefined));
     if (id !== wanted) return;
     const key = request?.key;
     waits = request?.waits_for_approval === true;
     needsPerson = key ? key.state === "outcome_unknown" && !key.next_at : undefined;
     /** @param {Detail} [one] */
     const state = (one) => `${one?.version} ${one?.reservation.status}`;
-    if (detail && shown?.reservation.id === id && state(detail) !== state(shown)) changed();
-    shown = detail;
+    if (detail && isAgain && state(detail) !== state(lastRead)) changed();
+    if (detail && $("message").textContent === complaint) say("");
+    [shown, lastRead] = [detail, detail ?? lastRead];
     drawDetail();
     clearTimeout(timer);
-    if (detail?.history.some(isOpen)) timer = setTimeout(read, AGAIN_MS);
+    if (detail ? open : isAgain) timer = setTimeout(read, AGAIN_MS);
 }
 
 /**
@@ -244,7 +259,7 @@ async function read() {
 export async function showDetail(id, onChange) {
     // No button may act on the reservation that was open before.
     [wanted, answer, booking, changed] = [id, undefined, undefined, onChange];
-    /** @type {HTMLDialogElement} */ ($("confirm")).close();
+    dropDecision();
     $("detail").inert = true;
     if (id) say("");
     await read();
@@ -254,52 +269,99 @@ export async function showDetail(id, onChange) {
     if (shown) $("name").focus({ preventScroll: true });
 }
 
+/** @type {(one: Reservation, action: string) => string} */
+const pathOf = ({ id }, action) => `reservations/${encodeURIComponent(id)}/${action}`;
+
 /**
- * Sends an action for the open reservation, and reads it again, whatever the outcome. `show` gets
- * the result if the reservation is still open. Without it, a message names the result's state.
- * @type {(action: string, body?: object, show?: (result: any) => void) => Promise<void>}
+ * Sends an action for a reservation, and reads it again, whatever the outcome. `show` gets the
+ * result if the reservation is still open. Without it, a message names the result.
+ * @type {(one: Reservation, action: string, body?: object, show?: (result: any) => void) => Promise<void>}
  */
-async function act(action, body, show) {
-    const [id, guest] = [wanted, shown?.reservation.reserved_by];
+async function act(one, action, body, show) {
+    const { id, reserved_by: guest } = one;
     /** @type {typeof say} */
     const tell = (text, good) => say(id === wanted ? text : `${guest}: ${text}`, good);
-    const buttons = $("detail").querySelectorAll("#actions button, #answer button");
-    for (const button of buttons) button.setAttribute("disabled", "");
-    say("");
+    busy.add(id);
     [answer, booking] = [undefined, undefined];
+    drawDetail();
     try {
-        const result = await ask(`reservations/${encodeURIComponent(id)}/${action}`, body);
-        if (!show) tell(word(`now_${result.state}`), result.state === "cancelled");
+        const result = await ask(pathOf(one, action), body);
+        if (!show && result.state) tell(word(`now_${result.state}`), result.state === "cancelled");
+        else if (!show) tell(describeAnswer(result), result.result === "changed");
         else if (id === wanted) show(result);
     } catch (error) {
         tell(/** @type {Error} */ (error).message);
     }
-    await read();
-    for (const button of buttons) button.removeAttribute("disabled");
+    // The list also shows a reservation that the operator has left meanwhile.
+    if (body) changed();
+    if (id === wanted) await read();
+    busy.delete(id);
+    if (id !== wanted) return;
+    drawDetail();
     // A button that was disabled or is gone has lost the focus.
-    if (id === wanted && document.activeElement === document.body) {
-        $("name").focus({ preventScroll: true });
-    }
+    if (document.activeElement === document.body) $("name").focus({ preventScroll: true });
 }
 
-/** @param {boolean} follow_changes */
-const refresh = (follow_changes) => act("refresh", { follow_changes }, (said) => (answer = said));
-
-async function cancel() {
-    if (!shown) return;
-    const { version, reservation: one } = shown;
-    const form = /** @type {HTMLFormElement} */ ($("cancellation"));
-    form.reset();
-    const what = [`${one.quantity} × ${one.item_code}`, one.starts_at && when(one.starts_at)];
-    const lines = [one.reserved_by, what.filter(Boolean).join(" · "), word("forGood")];
-    $("question").textContent = lines.join("\n");
-    if (!(await agreed("confirm"))) return;
-    // The version makes sure that the reservation is still as it was seen. One that waits has none.
-    const body = { reason: form.reason.value, here_only: form.here_only.checked };
-    await act("cancel", { ...body, version: version ?? 0 });
+/** @param {Reservation} one */
+function identify({ reserved_by, item_code, quantity, starts_at, client_reference, id }) {
+    const [item, start] = [`${quantity} × ${item_code}`, starts_at && when(starts_at)];
+    return valueList({ reserved_by, item, starts_at: start, client_reference, reservation: id });
 }
 
-$("ticket").addEventListener("click", () => act("booking", undefined, (it) => (booking = it)));
-$("ask").addEventListener("click", () => refresh(false));
-$("cancel").addEventListener("click", cancel);
-$("keep").addEventListener("click", () => /** @type {HTMLDialogElement} */ ($("confirm")).close());
+/**
+ * The values on the page may be old, so the preview asks the booking system again.
+ * @type {(here: Reservation, there: Reservation) => void}
+ */
+function follow(here, there) {
+    const send = () => act(here, "refresh", { follow_changes: true });
+    decide({
+        title: word("askFollow"),
+        subject: [identify(here), ...changeLines(here, there)],
+        action: word("follow"),
+        async check() {
+            // This cancels a reservation whose booking is cancelled, so it outlasts the modal.
+            /** @type {Answer} */
+            const said = await ask(pathOf(here, "refresh"), { follow_changes: false });
+            if (said.result === "cancelled") changed();
+            if (here.id === wanted) {
+                answer = said;
+                read();
+            }
+            if (!said.there) return { subject: [identify(here)], lines: [describeAnswer(said)] };
+            return { subject: [identify(here), ...changeLines(here, said.there)], send };
+        },
+    });
+}
+
+/** @param {Detail} detail */
+function cancel({ version, reservation: one }) {
+    decide({
+        title: word("askCancel"),
+        subject: [identify(one)],
+        lines: [word("forGood")],
+        asksReason: true,
+        option: waits ? undefined : { label: word("hereOnly"), help: word("hereOnlyHelp") },
+        action: word("cancelNow"),
+        leave: word("keepIt"),
+        isDangerous: true,
+        async check(signal, here_only) {
+            // The version makes sure that the reservation is still as it was seen. One that waits has none.
+            const body = { here_only, version: version ?? 0 };
+            await ask(pathOf(one, "cancel"), { ...body, ...DRY_RUN }, signal);
+            const action = word(here_only ? "hereOnly" : "cancelNow");
+            return { action, send: (reason) => act(one, "cancel", { ...body, reason }) };
+        },
+    });
+}
+
+/** @type {(button: string, then: (detail: Detail) => unknown) => void} */
+function onClick(button, then) {
+    $(button).addEventListener("click", () => {
+        say("");
+        if (shown) then(shown);
+    });
+}
+
+onClick("ticket", ({ reservation }) => act(reservation, "booking", undefined, (it) => (booking = it)));
+onClick("ask", ({ reservation }) => act(reservation, "refresh", { follow_changes: false }, (it) => (answer = it)));
+onClick("cancel", cancel);

@@ -222,6 +222,7 @@ export const WORDS = {
         "The booking system shows no ticket for this booking.",
         "予約システムに、この予約のチケットはありません。",
     ],
+    askFollow: ["Take over the values of the booking system?", "予約システムの内容を取り込みますか？"],
     follow: ["Take over these values", "この内容を取り込む"],
 
     cancelIt: ["Cancel…", "キャンセル…"],

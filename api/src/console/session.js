@@ -1,4 +1,4 @@
-// What both pages of the console do: sign in, call the operator API, report, and ask first.
+// What both pages of the console do: sign in, call the operator API, and report.
 import { explainProblem } from "./causes.js";
 import { $, element, language, ROOT, save, saved, switchLanguage, t } from "./page.js";
 
@@ -26,7 +26,8 @@ export function showSignedIn(yes) {
 }
 
 /**
- * Calls the operator API: with a body by POST. An error has a message for the reader.
+ * Calls the operator API: with a body by POST. An error has a message for the reader, and a
+ * problem as its cause.
  * @type {(path: string, body?: object, signal?: AbortSignal) => Promise<any>}
  */
 export async function ask(path, body, signal) {
@@ -47,7 +48,8 @@ export async function ask(path, body, signal) {
     }
     const missing = path.startsWith("deliveries") ? "noEvent" : "notFound";
     if (response.status === 404) throw new Error(t(missing));
-    throw new Error(answer?.detail ? explainProblem(answer) : `${t("away")} (${response.status})`);
+    const message = answer?.detail ? explainProblem(answer) : `${t("away")} (${response.status})`;
+    throw new Error(message, { cause: answer });
 }
 
 /**
@@ -57,22 +59,6 @@ export async function ask(path, body, signal) {
 export function query(values) {
     const given = Object.entries(values).filter(([, value]) => value !== "");
     return `${new URLSearchParams(given.map(([name, value]) => [name, `${value}`]))}`;
-}
-
-/**
- * Shows a dialog, and tells whether it was closed by its button `yes`.
- * @type {(id: string) => Promise<boolean>}
- */
-export function agreed(id) {
-    const dialog = /** @type {HTMLDialogElement} */ ($(id));
-    dialog.returnValue = "no";
-    dialog.showModal();
-    dialog.scrollTop = 0;
-    return new Promise((resolve) => {
-        dialog.addEventListener("close", () => resolve(dialog.returnValue === "yes"), {
-            once: true,
-        });
-    });
 }
 
 /** @param {Record<string, string[]>} texts */

@@ -15,10 +15,12 @@ export function showSummary(summary, list) {
     const names = ["in_progress", "lapsed", "outcome_unknown", "released"];
     const alarming = names.filter((name) => summary[name] > 0 && (name === "outcome_unknown" || oldest[name] > STALE_TOO_LONG_S));
     update($("states"), names.map((name) => {
+        const isNeverDue = name === "released" && summary.without_lookups;
+        const label = isNeverDue ? "noFinalCheck" : name === "released" ? "finalCheckDue" : name;
         const button = group("button", "", [
-            element("strong", `${summary[name] ?? t("notRead")}`, { className: name in summary ? "" : "unread" }),
-            element("span", t(name === "released" ? "finalCheckDue" : name)),
-            element("small", oldest[name] == null ? t(`then_${name}`) : `${t("oldest")}: ${duration(oldest[name])}`),
+            element("strong", isNeverDue ? "–" : `${summary[name] ?? t("notRead")}`, { className: name in summary ? "" : "unread" }),
+            element("span", t(label)),
+            element("small", oldest[name] == null ? t(`then_${label}`) : `${t("oldest")}: ${duration(oldest[name])}`),
         ]);
         button.onclick = () => list(name === "lapsed" ? "in_progress" : name);
         return group("li", alarming.includes(name) ? "bad" : summary[name] > 0 ? "busy" : "", [button]);

@@ -94,9 +94,8 @@ const logLine = (name, details) => `${text(name)}: ${details.filter(Boolean).joi
 function logLines(entry) {
     const took = entry.duration_ms && `${entry.duration_ms} ms`;
     if (entry.what !== "attempt") return [logLine(entry.what, [resultOf(entry), entry.status, took])];
-    /** @type {Record<string, string>} A released key may have had its final check since. */
-    const results = { released: t("final"), completed: text("stored") };
-    const end = logLine("end", [results[entry.result_code ?? ""] ?? resultOf(entry), took, text("process", { id: entry.by })]);
+    const result = entry.result_code === "completed" ? text("stored") : resultOf(entry);
+    const end = logLine("end", [result, took, text("process", { id: entry.by })]);
     // The call log merges a single successful call into its attempt, and keeps only its status.
     return entry.status ? [logLine("call", [t("done"), entry.status]), end] : [end];
 }

@@ -116,7 +116,8 @@ impl OperatorApi {
         let read =
             async move { Ok((keys.backlog().await?, entity::tables::job_run::all(&db).await?)) };
         let (backlog, runs) = service.storage(read).await?;
-        Ok(Json(SummaryBody::new(&backlog, runs)))
+        let has_lookups = service.operator.settings.capabilities.lookup;
+        Ok(Json(SummaryBody::new(&backlog, runs, has_lookups)))
     }
 
     /// List keys, oldest first

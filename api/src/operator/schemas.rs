@@ -67,6 +67,9 @@ pub struct SummaryBody {
     /// In seconds since it expired.
     oldest_expired_s: Option<i64>,
     jobs: Vec<JobBody>,
+    /// Present if the booking system has no lookups, so a released key gets no final check.
+    #[oai(skip_serializing_if_is_none)]
+    without_lookups: Option<bool>,
 }
 
 /// The last success of a scheduled job, in any process.
@@ -78,7 +81,7 @@ pub struct JobBody {
 }
 
 impl SummaryBody {
-    pub(super) fn new(backlog: &Backlog, runs: Vec<LastSuccess>) -> Self {
+    pub(super) fn new(backlog: &Backlog, runs: Vec<LastSuccess>, has_lookups: bool) -> Self {
         let seconds = |ms: Option<i64>| ms.map(|ms| ms / 1000);
         Self {
             in_progress: backlog.in_progress - backlog.lapsed,
@@ -92,6 +95,7 @@ impl SummaryBody {
                 .into_iter()
                 .map(|run| JobBody { job: run.job, last_success_s: run.age_ms / 1000 })
                 .collect(),
+            without_lookups: (!has_lookups).then_some(true),
         }
     }
 }
