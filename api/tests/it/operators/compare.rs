@@ -7,6 +7,8 @@ use crate::support::prelude::*;
 tests!(both [
     each_batch_shows_its_differences_in_the_order_of_the_list,
     only_a_uuid_is_the_same_in_capitals,
+] sqlite [
+    an_unclear_status_names_the_option_that_chooses_its_column,
 ] postgres [
     a_key_that_completes_during_the_comparison_is_not_missing,
 ]);
@@ -80,6 +82,22 @@ async fn only_a_uuid_is_the_same_in_capitals(case: &Case) {
         id(3)
     );
     assert_eq!(compare(case, &upstream, &list).await, expected);
+}
+
+/// In the export of pretix, `State` belongs to the invoice address.
+async fn an_unclear_status_names_the_option_that_chooses_its_column(case: &Case) {
+    let upstream = prepare(case, 1).await;
+    let list = format!("reference,booking_id,Status,State\n{},OLD-0,paid,TX", id(0));
+    std::fs::write(case.folder().join("list.csv"), list).unwrap();
+    let compare = async |flags: &[&str]| {
+        let arguments = [&["bookings", "compare", "list.csv"], flags].concat();
+        case.jobs(&upstream).arguments(arguments).run().await
+    };
+    let unclear = compare(&[]).await;
+    assert!(unclear.expect_success().stdout.starts_with("unclear"), "{unclear:?}");
+    assert!(unclear.stderr.contains("`Status` or `State`; --status-column"), "{unclear:?}");
+    let clear = compare(&["--status-column", "Status"]).await;
+    assert_eq!((&*clear.stdout, &*clear.stderr), ("1 compared, 0 need attention\n", ""));
 }
 
 /// A lock stops the read of the keys, which joins `waiting_key`. Meanwhile the key goes, and its

@@ -5,13 +5,15 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 
 use clap::Subcommand;
-use program::terminal::printable;
+use program::terminal::{print_warning, printable};
 
 use super::read_booking_export;
 use crate::operator::booking_list::{Export, ExportFormat, RowError};
 use crate::operator::bookings::{Difference, ListedBooking, ListedStatus};
 use crate::operator::comparison::{BATCH_SIZE, StoredBatch};
 use crate::operator::{Operator, OperatorError};
+
+const UNCLEAR: &str = "unclear";
 
 #[derive(Debug, Subcommand)]
 pub enum BookingsCommand {
@@ -37,8 +39,16 @@ pub async fn run(
     operator: &Operator,
     BookingsCommand::Compare { file, format, complete }: &BookingsCommand,
 ) -> Result<String, Box<dyn Error>> {
-    let Export { list, skipped, unread, quantities, unread_quantities, forgotten, .. } =
-        read_booking_export(operator, file.as_deref(), format, *complete).await?;
+    let Export {
+        list,
+        skipped,
+        unread,
+        quantities,
+        unread_quantities,
+        forgotten,
+        status_columns,
+        ..
+    } = read_booking_export(operator, file.as_deref(), format, *complete).await?;
     // "Nothing is missing" must not mean "nothing was read". A total below the list hides no
     // booking.
     let may_hide_a_booking = |flaw: &RowError| {
@@ -82,6 +92,7 @@ pub async fn run(
         differences += 1;
         line("missing", reference, booking_id, "");
     }
+    let mut has_unclear_status = false;
     for batch in list.ours.chunks(BATCH_SIZE) {
         let ids: Vec<_> = batch.iter().map(|listed| listed.reference.as_str()).collect();
         let stored = StoredBatch::read(&operator.keys, &ids).await.map_err(OperatorError::from)?;
@@ -90,9 +101,17 @@ pub async fn run(
             let standing = list.standing(&listed.reference);
             if let Some((what, more)) = describe_difference(&stored, listed, standing, quantity) {
                 differences += 1;
+                has_unclear_status |= what == UNCLEAR;
                 line(what, &listed.reference, &listed.booking_id, &more);
             }
         }
+    }
+    if has_unclear_status {
+        print_warning(format_args!(
+            "warning: a status is unclear in `{}`; --status-column NAME chooses the right column, \
+             and --confirmed-status WORD names the status of an active booking",
+            status_columns.join("` or `")
+        ));
     }
     if *complete {
         for ListedBooking { reference, booking_id } in operator.not_listed(&list.ours).await? {
@@ -126,7 +145,7 @@ fn describe_difference(
         return Some(("changed", format!("  quantity {there}  here {here}")));
     };
     let (what, status) = match standing {
-        ListedStatus::Unclear(status) => ("unclear", format!("  status {status}")),
+        ListedStatus::Unclear(status) => (UNCLEAR, format!("  status {status}")),
         ListedStatus::Confirmed | ListedStatus::Cancelled => ("cancelled", String::new()),
     };
     Some(match difference {
