@@ -1,6 +1,7 @@
-//! Reads ids and times as ordinary programs spell them. All spellings of one value must give the
-//! same result, because it enters fingerprints and digests.
+//! Reads ids and times as ordinary programs spell them, and compares names. All spellings of an id
+//! or a time must give the same result, because it enters fingerprints and digests.
 
+use unicode_normalization::UnicodeNormalization as _;
 use uuid::fmt::Hyphenated;
 
 use crate::timestamp::{NotATimestamp, Timestamp};
@@ -10,6 +11,22 @@ use crate::timestamp::{NotATimestamp, Timestamp};
 #[must_use]
 pub fn reservation_id(text: &str) -> String {
     text.parse::<Hyphenated>().map_or_else(|_| text.to_owned(), |id| id.to_string())
+}
+
+/// Whether two names differ only as a list or a booking system may alter them: in white space, in
+/// Unicode's variant forms, in typographic punctuation, or by repetition. OCTO gets a single word as
+/// the first and as the last name, and a supplier may join the two.
+#[must_use]
+pub fn looks_the_same(one: &str, other: &str) -> bool {
+    let plain = |c| match c {
+        '‘' | '’' => '\'',
+        '“' | '”' => '"',
+        '\u{2010}'..='\u{2015}' => '-',
+        other => other,
+    };
+    let texts = [one, other].map(|text| String::from_iter(text.nfkc().map(plain)));
+    let [one, other] = texts.each_ref().map(|text| Vec::from_iter(text.split_whitespace()));
+    one == other || one.repeat(2) == other || other.repeat(2) == one
 }
 
 /// Reads RFC 3339, and these departures from it:

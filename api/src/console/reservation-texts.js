@@ -182,6 +182,7 @@ export const WORDS = {
     operator_erased: ["Personal data was erased", "個人データを消去しました"],
     operator_adopted: ["Adopted from the booking system", "予約システムから引き継ぎました"],
     "operator_order number added": ["The order number was added", "注文番号を追加しました"],
+    "operator_adoption corrected": ["The adoption was corrected", "引き継いだ内容を修正しました"],
     operatorSaid: ["An operator recorded: {said}", "担当者の記録: {said}"],
     historyNote: [
         "Refused changes and earlier notes are shown for {time}.",

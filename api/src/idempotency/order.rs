@@ -7,6 +7,7 @@
 
 use entity::key::{Record, State, StoredResponse};
 use entity::lifecycle::{ClaimResult, ERASED_NAME, KeyDisposition, OrderId, is_replaceable};
+use entity::spelling::looks_the_same;
 use entity::tables::change_history::{self, CHANGEABLE, ChangeHistory};
 use entity::tables::reservation::{self, Reservation, Status};
 use jobs::engine::representation;
@@ -140,14 +141,17 @@ fn is_difference_explained(
     let has_other_changes = unnoted > i64::from(is_erased && sent["reserved_by"] != ERASED_NAME);
     let name = field.split('/').nth(1).unwrap_or_default();
     // An adopted reservation may lack what the operator did not know, such as the end of an OCTO
-    // booking. It may also have a time that the booking system chose, and its note may be
-    // shortened or changed.
+    // booking. It may also have a time that the booking system chose, its note may be
+    // shortened or changed, and its guest is spelt as a list or the booking system has it.
     let details = &found.details;
     let is_unknown = match name {
         "contact" | "metadata" => found.extras.is_empty(),
         "note" => true,
         "starts_at" | "ends_at" if sent[name].is_null() => true,
-        "ends_at" => details.starts_at.is_some() && details.ends_at.is_none(),
+        "ends_at" => details.ends_at.is_none(),
+        "reserved_by" => {
+            sent[name].as_str().is_some_and(|guest| looks_the_same(guest, &details.reserved_by))
+        }
         _ => false,
     };
     history.has_changed(name)

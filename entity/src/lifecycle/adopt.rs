@@ -9,8 +9,9 @@ use crate::database::sql::{Sql, statement};
 use crate::key::{KeyState, Record, StoredResponse};
 use crate::tables::booking_reference;
 use crate::tables::operator_action::{AuditSubject, OperatorAction};
-use crate::tables::reservation::Reservation;
+use crate::tables::reservation::{Details, Reservation};
 use crate::tables::reservation_versions::KEEP_VERSION;
+use crate::timestamp::Timestamp;
 
 /// The released or parked key of an adopted booking, and the response that completes it.
 #[doc(hidden)]
@@ -30,9 +31,9 @@ pub struct FollowedChange<'a> {
 // The new version counts as a recorded change of no field. Otherwise `ensure` would assume that any
 // field may have changed, and stop comparing them. Like an erasure, this keeps `updated_at_ms`.
 statement!(
-    ADD_ORDER_NUMBER = "add order number",
-    "UPDATE reservation SET client_reference = $3, version = version + 1, \
-     noted_changes = coalesce(noted_changes, 0) + 1, {KEEP_VERSION} \
+    CORRECT = "correct adoption",
+    "UPDATE reservation SET client_reference = $3, starts_at_us = $4, ends_at_us = $5, \
+     version = version + 1, noted_changes = coalesce(noted_changes, 0) + 1, {KEEP_VERSION} \
      WHERE id{{by_bytes}} = $1 AND version = $2"
 );
 
@@ -90,20 +91,23 @@ impl Keys {
         commit_if(is_stored, tx).await
     }
 
-    /// Stores the order number of a reservation that had none when it was `seen`. Returns false if
-    /// it has another version by now, which may have a number. Also returns false during an unsettled
-    /// change, which could never store its outcome over the new version.
+    /// Stores the order number and the times of `corrected` in the reservation that was `seen`.
+    /// Returns false if it has another version by now, which may have a number. Also returns false
+    /// during an unsettled change, which could never store its outcome over the new version.
     #[doc(hidden)]
-    pub async fn add_order_number(
+    pub async fn correct_adoption(
         &self,
         seen: &Reservation,
-        number: &str,
+        corrected: &Details,
         action: &OperatorAction,
     ) -> Result<bool, StoreError> {
+        let values = vec![
+            corrected.client_reference.clone().into(),
+            corrected.starts_at.map(Timestamp::micros).into(),
+            corrected.ends_at.map(Timestamp::micros).into(),
+        ];
         let tx = self.db.begin().await?;
-        let is_stored =
-            update_unless_changed(&tx, seen, &ADD_ORDER_NUMBER, vec![number.into()], action)
-                .await?;
+        let is_stored = update_unless_changed(&tx, seen, &CORRECT, values, action).await?;
         commit_if(is_stored, tx).await
     }
 }

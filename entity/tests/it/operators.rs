@@ -216,8 +216,12 @@ async fn nothing_is_adopted_if_the_key_was_claimed_meanwhile(fresh: TestDatabase
 
 async fn of_two_operators_only_one_adds_an_order_number(fresh: TestDatabase) {
     let seen = confirmed(&fresh).await;
-    assert!(fresh.keys.add_order_number(&seen, "17", &action()).await.unwrap());
-    assert!(!fresh.keys.add_order_number(&seen, "18", &action()).await.unwrap());
+    for (number, is_stored) in [("17", true), ("18", false)] {
+        let mut corrected = seen.details.clone();
+        corrected.client_reference = Some(number.into());
+        let result = fresh.keys.correct_adoption(&seen, &corrected, &action()).await;
+        assert_eq!(result.unwrap(), is_stored);
+    }
     let stored = reservation::find_any(&fresh.db, &seen.id).await.unwrap().unwrap();
     assert_eq!((stored.details.client_reference.as_deref(), stored.version), (Some("17"), 2));
 }

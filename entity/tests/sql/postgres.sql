@@ -45,9 +45,9 @@ SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(unsent_f
   AND operation = 'createReservation'
   AND next_look_at_ms IS NOT NULL) AS unsettled;
 
--- entity::lifecycle::adopt::ADD_ORDER_NUMBER
+-- entity::lifecycle::adopt::CORRECT
 UPDATE reservation
-  SET client_reference = $3, version = version + 1, noted_changes = coalesce(noted_changes, 0) + 1, earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END
+  SET client_reference = $3, starts_at_us = $4, ends_at_us = $5, version = version + 1, noted_changes = coalesce(noted_changes, 0) + 1, earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END
   WHERE id COLLATE "C" = $1
   AND version = $2;
 

@@ -36,6 +36,18 @@ pub trait Adapter: std::fmt::Debug + Send + Sync {
         true
     }
 
+    /// Returns true if this item refuses every request that has this optional field.
+    #[doc(hidden)]
+    fn item_forbids(&self, _item_code: &str, _field: &str) -> bool {
+        false
+    }
+
+    /// Returns the other codes that book the same as this one. No booking shows which was used.
+    #[doc(hidden)]
+    fn item_aliases(&self, _item_code: &str) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Checks the settings against the booking system before the service starts.
     async fn check(&self) -> Result<(), CheckError> {
         Ok(())
@@ -129,6 +141,10 @@ pub struct AdapterProperties {
     pub(crate) has_unique_ids: bool,
     /// A lookup needs the start of the booking.
     pub(crate) searches_by_period: bool,
+    /// A booking always keeps its id, so one with our reference and another id is a copy.
+    pub(crate) has_stable_ids: bool,
+    /// The system may compose the name that it shows from the parts that we have sent.
+    pub(crate) composes_names: bool,
 }
 
 /// Result of a request that creates, changes or cancels a booking.

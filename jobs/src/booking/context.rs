@@ -25,9 +25,9 @@ pub struct Context<'a> {
     pub extras: &'a Extras,
     /// `None` until the booking is confirmed, or shown as pending.
     pub booking_id: Option<&'a str>,
-    /// The id that a cancelled reservation has stored. Unlike `booking_id`, it does not say that a
-    /// booking must exist.
-    pub(crate) cancelled_booking_id: Option<&'a str>,
+    /// The id that a cancelled reservation has stored, or that an adoption names. Unlike
+    /// `booking_id`, it does not say that a booking must exist.
+    pub(crate) known_booking_id: Option<&'a str>,
     /// The reservation was made or changed less than `BOOKING_TIMEOUT` + `ABSENT_AFTER` ago, so a
     /// search may not show its booking yet.
     pub is_recent: bool,
@@ -79,7 +79,7 @@ impl<'a> Context<'a> {
             changed_to: None,
             extras: &NO_EXTRAS,
             booking_id: None,
-            cancelled_booking_id: None,
+            known_booking_id: None,
             is_recent: false,
             was_sent: false,
             is_duplicate: false,

@@ -79,6 +79,14 @@ impl Adapter for LimitedAdapter {
         self.booking.can_look_up_item(item_code)
     }
 
+    fn item_forbids(&self, item_code: &str, field: &str) -> bool {
+        self.booking.item_forbids(item_code, field)
+    }
+
+    fn item_aliases(&self, item_code: &str) -> Vec<String> {
+        self.booking.item_aliases(item_code)
+    }
+
     /// The startup check needs no slot, because no other call runs yet.
     async fn check(&self) -> Result<(), CheckError> {
         self.booking.check().await

@@ -111,11 +111,8 @@ impl Operator {
         // Without the reservation, absence is no error, and every booking under the reference
         // counts. Only `stable_ids` tells a copy from our booking.
         let context = Context::of(&reference, details.as_ref(), None).or_extras(&extras);
-        let context = Context {
-            awaits_decision: true,
-            cancelled_booking_id: booking_id.as_deref(),
-            ..context
-        };
+        let context =
+            Context { awaits_decision: true, known_booking_id: booking_id.as_deref(), ..context };
         let (found, stamp) = lookups::look_up(&*system, &context, now_ms).await;
         let window_ms = self.settings.timing.in_flight_window_ms();
         let booking = match found {

@@ -15,12 +15,13 @@ tests!(
         other_uses_of_a_number_are_warnings,
         a_failed_lookup_is_no_answer_and_ten_end_the_run,
         a_list_needs_lookups_and_keeps_to_the_rate,
+        the_preview_of_one_booking_shows_its_guest_and_order,
     ]
 );
 
-const APPLY: &str = "--account local --apply --reason restored";
+pub(super) const APPLY: &str = "--account local --apply --reason restored";
 
-fn order(case: &Case, number: &str) -> Value {
+pub(super) fn order(case: &Case, number: &str) -> Value {
     changed(&case.body(), json!({"client_reference": number}))
 }
 
@@ -47,7 +48,7 @@ async fn ensure_all(service: &Service, orders: &[Value]) -> Vec<String> {
 }
 
 /// Books these orders, and forgets them. Returns their ids.
-async fn lose(case: &Case, service: &Service, orders: &[Value]) -> Vec<String> {
+pub(super) async fn lose(case: &Case, service: &Service, orders: &[Value]) -> Vec<String> {
     let ids = ensure_all(service, orders).await;
     forget_all(case).await;
     ids
@@ -55,11 +56,16 @@ async fn lose(case: &Case, service: &Service, orders: &[Value]) -> Vec<String> {
 
 /// `rest` continues the header after its two required columns.
 pub(super) fn command(case: &Case, setup: Setup, rest: &str, flags: &str) -> Setup {
-    std::fs::write(case.folder().join("list.csv"), format!("id,client_reference{rest}")).unwrap();
+    command_for_text(case, setup, &format!("id,client_reference{rest}"), flags)
+}
+
+/// The command tells CSV from JSON by the text.
+pub(super) fn command_for_text(case: &Case, setup: Setup, list: &str, flags: &str) -> Setup {
+    std::fs::write(case.folder().join("list.csv"), list).unwrap();
     setup.arguments(format!("bookings adopt list.csv {flags}").split(' '))
 }
 
-async fn adopt(case: &Case, upstream: &Upstream, rest: &str) -> Exit {
+pub(super) async fn adopt(case: &Case, upstream: &Upstream, rest: &str) -> Exit {
     command(case, case.jobs(upstream), rest, APPLY).run().await
 }
 
@@ -69,7 +75,7 @@ pub(super) fn expect(exit: &Exit, status: i32, parts: &[&str]) {
     assert!(exit.status == Some(status) && parts.iter().all(|it| text.contains(it)), "{exit:#?}");
 }
 
-async fn stored(case: &Case) -> i64 {
+pub(super) async fn stored(case: &Case) -> i64 {
     case.database.number("SELECT count(*) AS n FROM reservation").await
 }
 
@@ -88,7 +94,8 @@ async fn a_list_is_previewed_adopted_and_skipped(case: &Case) {
     let booking = upstream.bookings().remove(1).booking_id;
     let one =
         format!("keys adopt {id} --booking-id {booking} --account lokal --reason r --dry-run");
-    expect(&case.jobs(&upstream).arguments(one.split(' ')).run().await, 0, &["the account lokal"]);
+    let preview = case.jobs(&upstream).arguments(one.split(' ')).run().await;
+    expect(&preview, 0, &["the account lokal"]);
     assert_eq!(stored(case).await, 0);
     let applied = adopt(case, &upstream, &rows).await;
     expect(&applied, 0, &["1 adopted, 0 skipped, 1 no booking, 0 no answer, 0 refused"]);
@@ -98,6 +105,21 @@ async fn a_list_is_previewed_adopted_and_skipped(case: &Case) {
     let other_values = format!(",reserved_by,quantity\n{id},007,taro,9");
     expect(&adopt(case, &upstream, &other_values).await, 0, &["0 adopted, 1 skipped"]);
     assert_eq!((writes(), case.database.rows_with("restored").await), (writes_before, 1));
+}
+
+async fn the_preview_of_one_booking_shows_its_guest_and_order(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let id = lose(case, &service, &[order(case, "17")]).await.remove(0);
+    let booking = upstream.bookings().remove(0).booking_id;
+    for (flags, said) in [
+        ("--dry-run", "ITEM-0, for hanako, with no order number\n"),
+        ("--dry-run --client-reference 17", "ITEM-0, for hanako, with the order 17\n"),
+        ("--client-reference 17", "is a confirmed reservation of local: 1 ITEM-0\n"),
+    ] {
+        let line = format!("keys adopt {id} --booking-id {booking} --account local --reason r");
+        let arguments = line.split(' ').chain(flags.split(' '));
+        expect(&case.jobs(&upstream).arguments(arguments).run().await, 0, &[said]);
+    }
 }
 
 async fn a_repetition_adds_only_a_missing_order_number(case: &Case) {

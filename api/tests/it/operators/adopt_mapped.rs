@@ -12,51 +12,62 @@ tests!(sqlite [
     a_pending_booking_is_adopted_after_its_approval,
     a_reused_booking_id_is_adopted,
     a_hash_gets_a_new_id_and_its_booking_no_second_reservation,
+    each_row_that_is_not_adopted_shows_its_hash,
 ]);
 
-const START: &str = "2099-01-05T10:00:00Z";
+pub(super) const START: &str = "2099-01-05T10:00:00Z";
 const BY_PERIOD: (&str, &str) =
     ("query.reference", "query.from = '= window.start'\nquery.reference");
+const HASHED: (&str, &str) =
+    ("[create]", "[reference]\nalphabet = 'abcdefghijklmnop'\nlength = 16\n[create]");
 
-/// A booking that was made for [`order`].
-struct Booked<'a> {
+/// The booking of one order.
+pub(super) struct Booked<'a> {
     case: &'a Case,
-    rooms: Rooms,
-    service: Service,
-    id: String,
+    pub(super) rooms: Rooms,
+    pub(super) service: Service,
+    pub(super) id: String,
 }
 
-fn order() -> Value {
+pub(super) fn order() -> Value {
     json!({
         "item_code": "ROOM", "quantity": 2, "reserved_by": "taro", "client_reference": "17",
         "starts_at": START, "ends_at": "2099-01-05T11:00:00Z"
     })
 }
 
+/// Each edit replaces a part of the usual mapping.
+pub(super) fn write_mapping(case: &Case, edits: &[(&str, &str)]) {
+    let mapping = edits.iter().fold(MAPPING.to_owned(), |text, (old, new)| text.replace(old, new));
+    std::fs::write(case.folder().join("rooms.toml"), mapping).unwrap();
+}
+
 impl<'a> Booked<'a> {
     async fn with(case: &'a Case, edits: &[(&str, &str)]) -> Self {
-        let mapping =
-            edits.iter().fold(MAPPING.to_owned(), |text, (old, new)| text.replace(old, new));
-        std::fs::write(case.folder().join("rooms.toml"), mapping).unwrap();
+        Self::for_order(case, edits, &order()).await
+    }
+
+    pub(super) async fn for_order(case: &'a Case, edits: &[(&str, &str)], order: &Value) -> Self {
+        write_mapping(case, edits);
         let rooms = Rooms::start().await;
         rooms
             .on("POST", ScriptedAction::Set(json!({"state": "booked", "note": "made by the API"})));
         let service = rooms.program(case, "api").set("BOOKING_TIMEOUT", "20s").start().await;
-        let id = ensure(&service, &order()).await.id();
+        let id = ensure(&service, order).await.id();
         Self { case, rooms, service, id }
     }
 
-    async fn and_lost(case: &'a Case, edits: &[(&str, &str)]) -> Self {
+    pub(super) async fn and_lost(case: &'a Case, edits: &[(&str, &str)]) -> Self {
         let booked = Self::with(case, edits).await;
         forget_all(case).await;
         booked
     }
 
-    fn ctl(&self) -> Setup {
+    pub(super) fn ctl(&self) -> Setup {
         self.rooms.program(self.case, "reservation-ctl").set("BOOKING_TIMEOUT", "20s")
     }
 
-    async fn adopt(&self, reference_and_flags: &str) -> Exit {
+    pub(super) async fn adopt(&self, reference_and_flags: &str) -> Exit {
         let line = format!(
             "keys adopt {reference_and_flags} --booking-id 0 --account local --client-reference 17 \
              --item-code ROOM --quantity 2 --reserved-by taro --reason restored"
@@ -64,13 +75,13 @@ impl<'a> Booked<'a> {
         self.ctl().arguments(line.split(' ')).run().await
     }
 
-    async fn adopt_by_list(&self) -> Exit {
+    pub(super) async fn adopt_by_list(&self) -> Exit {
         let rest = format!(",item_code,reserved_by\n{},17,ROOM,taro", self.id);
         command(self.case, self.ctl(), &rest, "--account local --apply --reason r").run().await
     }
 
     /// Expects that the order gets its whole reservation, and books nothing.
-    async fn expect_restored(&self) {
+    pub(super) async fn expect_restored(&self) {
         let stored = ensure(&self.service, &order()).await.json();
         assert_eq!(changed(&stored, order()), stored);
         assert_eq!((&stored["note"], self.rooms.calls("POST")), (&Value::Null, 1));
@@ -114,6 +125,7 @@ async fn a_pending_booking_is_adopted_after_its_approval(case: &Case) {
     lost.rooms.decide(0, "pending");
     for refused in [lost.adopt(&lost.id).await, lost.adopt_by_list().await] {
         expect(&refused, 1, &["waits for approval", "not even a cancellation"]);
+        expect(&refused, 1, &["swapped its room", "pretix order is unpaid"]);
     }
     lost.rooms.decide(0, "booked");
     lost.adopt_by_list().await.expect_success();
@@ -132,8 +144,7 @@ async fn a_reused_booking_id_is_adopted(case: &Case) {
 }
 
 async fn a_hash_gets_a_new_id_and_its_booking_no_second_reservation(case: &Case) {
-    let hashed = ("[create]", "[reference]\nalphabet = 'abcdefghijklmnop'\nlength = 16\n[create]");
-    let lost = Booked::and_lost(case, &[hashed]).await;
+    let lost = Booked::and_lost(case, &[HASHED]).await;
     let hash = lost.rooms.state().rows[0]["reference"].as_str().unwrap().to_owned();
     let adopted = lost.adopt(&hash).await;
     expect(&adopted, 0, &["this reservation gets a new one"]);
@@ -143,4 +154,21 @@ async fn a_hash_gets_a_new_id_and_its_booking_no_second_reservation(case: &Case)
         &["another reservation has this booking", &adopted.stdout[..36]],
     );
     lost.expect_restored().await;
+}
+
+async fn each_row_that_is_not_adopted_shows_its_hash(case: &Case) {
+    let lost = Booked::and_lost(case, &[HASHED]).await;
+    let hash = lost.rooms.state().rows[0]["reference"].as_str().unwrap().to_owned();
+    for (state, number, result) in [
+        ("booked", "17.0", "line 2  refused"),
+        ("pending", "17", "refused"),
+        ("unreadable", "17", "no answer"),
+        ("cancelled", "17", "no booking"),
+    ] {
+        lost.rooms.decide(0, state);
+        let rest = format!(",item_code,reserved_by\n{},{number},ROOM,taro", lost.id);
+        let printed = command(case, lost.ctl(), &rest, "--account local").run().await.stdout;
+        let row = printed.lines().next().unwrap();
+        assert!(row.contains(result) && row.ends_with(&format!("reference is {hash}")), "{row}");
+    }
 }

@@ -1,8 +1,13 @@
 //! The commands and the API of operators.
 
 mod adopt;
+mod adopt_cells;
+mod adopt_copies;
 mod adopt_list;
 mod adopt_mapped;
+mod adopt_octo;
+mod adopt_property;
+mod adopt_times;
 mod attention;
 mod command_line;
 mod compare;

@@ -73,6 +73,18 @@ impl Items {
         })
     }
 
+    /// Returns the other codes that book the same unit.
+    pub(super) fn aliases(&self, item_code: &str) -> Vec<String> {
+        let Some(item) = self.0.get(item_code) else { return Vec::new() };
+        let is_alias = |(code, other): &(&String, &Item)| {
+            *code != item_code
+                && is_same_id(&other.product, &item.product)
+                && is_same_id(&other.option, &item.option)
+                && is_same_id(&other.unit, &item.unit)
+        };
+        self.0.iter().filter(is_alias).map(|(code, _)| code.clone()).collect()
+    }
+
     /// Every `item_code`.
     pub fn codes(&self) -> impl Iterator<Item = &str> {
         self.0.keys().map(String::as_str)

@@ -391,6 +391,10 @@ impl Adapter for OctoBookingSystem {
         }))
     }
 
+    fn item_aliases(&self, item_code: &str) -> Vec<String> {
+        self.items.aliases(item_code)
+    }
+
     fn properties(&self) -> AdapterProperties {
         let properties =
             AdapterProperties { holds: true, asks_first: true, ..AdapterProperties::default() };
@@ -399,6 +403,7 @@ impl Adapter for OctoBookingSystem {
             delays_lookups,
             repeats_changes: true,
             decides_later: true,
+            composes_names: true,
             ..properties
         }
     }

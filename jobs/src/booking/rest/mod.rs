@@ -606,6 +606,10 @@ impl Adapter for RestBookingSystem {
         !needs_item || self.mapping.items.get(item_code).is_some()
     }
 
+    fn item_forbids(&self, item_code: &str, field: &str) -> bool {
+        self.mapping.items.get(item_code).is_some_and(|item| item.forbids(field))
+    }
+
     fn properties(&self) -> AdapterProperties {
         AdapterProperties {
             is_mapping: true,
@@ -613,6 +617,8 @@ impl Adapter for RestBookingSystem {
             never_cancels: !self.mapping.has_cancel(),
             has_unique_ids: self.mapping.has_unique_ids,
             searches_by_period: self.mapping.find.iter().any(|find| find.sends.has("window")),
+            has_stable_ids: self.mapping.stable_ids,
+            composes_names: false,
             holds: false,
             asks_first: true,
             repeats_changes: true,

@@ -9,8 +9,7 @@ use crate::booking::{Context, is_same_id};
 
 impl RestBookingSystem {
     /// Whether the row certainly is another booking than the stored one. Without a stored id, any
-    /// row may be the result of a lost response. The id that an operator asks to adopt is not
-    /// stored.
+    /// row may be the result of a lost response.
     pub(super) fn has_other_id(
         &self,
         row: &Value,
@@ -18,7 +17,7 @@ impl RestBookingSystem {
         context: &Context<'_>,
     ) -> bool {
         let stored = context.booking_id.filter(|_| context.has_reservation || context.is_waiting);
-        let stored = stored.or(context.cancelled_booking_id);
+        let stored = stored.or(context.known_booking_id);
         stored.filter(|_| self.mapping.stable_ids).is_some_and(|stored| {
             self.mapping.booking.id_of(row, scope).is_ok_and(|id| !is_same_id(stored, &id))
         })

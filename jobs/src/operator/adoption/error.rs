@@ -13,11 +13,20 @@ pub(crate) enum AdoptionError {
     #[error("the booking system does not confirm this booking: it gave no clear answer ({0})")]
     NoAnswer(Fault),
     #[error(
-        "the booking waits for approval, with no decision yet; adopt it once staff have approved \
-         it; until it is adopted or declined, its caller must send nothing for it, not even a \
+        "the booking is pending: it waits for approval, staff have swapped its room, or its pretix \
+         order is unpaid; adopt it once staff have approved it, put the room back or marked it as \
+         paid; until it is adopted or declined, its caller must send nothing for it, not even a \
          cancellation"
     )]
     WaitsForApproval,
+    #[error(
+        "the booking {wanted} is not shown as active, but {}; if {wanted} is exactly the id that \
+         the caller got, that is probably a colleague's copy: do not adopt it, because a \
+         cancellation would delete that meeting; remove our reference from it, and repeat the \
+         command",
+        describe_copies(.other.as_deref())
+    )]
+    OnlyCopy { wanted: String, other: Option<String> },
     #[error(
         "BOOKING_MAPPING searches by period; add the booking's --starts-at, with --item-code, \
          --quantity and --reserved-by"
@@ -39,12 +48,19 @@ pub(crate) enum AdoptionError {
     )]
     Taken { by: String },
     #[error(
-        "the reservation is being changed or cancelled, so it has no order number yet; repeat this \
+        "the reservation is being changed or cancelled, so it is not corrected yet; repeat this \
          once that request is settled"
     )]
     BeingChanged,
     #[error(transparent)]
     Operator(#[from] OperatorError),
+}
+
+fn describe_copies(only_id: Option<&str>) -> String {
+    match only_id {
+        Some(id) => format!("the booking {id} has this reference"),
+        None => "several others have this reference".into(),
+    }
 }
 
 fn describe_stored_number(number: Option<&str>) -> String {

@@ -3,7 +3,7 @@
 use entity::key::Record;
 use entity::tables::reservation::Details;
 
-use super::{AdoptableKey, Adopter, Adoption, AdoptionError, values};
+use super::{AdoptableKey, Adopter, Adoption, AdoptionError, Source, values};
 use crate::booking::adapter::{Fault, Lookup};
 use crate::booking::freshness::LookupStamp;
 use crate::booking::shown::Shown;
@@ -36,16 +36,25 @@ impl Adopter<'_> {
         if properties.is_mapping && searched.is_none() {
             return Err(OperatorError::NotDescribed.into());
         }
+        let chosen_id = adoption.booking_id().filter(|_| properties.has_stable_ids);
+        let is_seen_by_operator = matches!(adoption.source, Source::Operator { .. });
         let context = Context {
-            booking_id: adoption.booking_id(),
+            booking_id: adoption.booking_id().filter(|_| is_seen_by_operator),
+            known_booking_id: chosen_id,
             awaits_decision: true,
             ..Context::of(reference, searched.as_ref(), None)
         };
         let key = key.map(|key| &key.record);
-        let now_ms = key.map_or(0, |key| key.now_ms);
-        let (found, stamp) = lookups::look_up(&*self.system, &context, now_ms).await;
-        self.ensure_lookup_is_fresh(stamp, key).await?;
-        let Booking { booking_id, shown } = active_booking(found)?;
+        let found = active_booking(self.look_up(&context, key).await?);
+        if let Some(wanted) = chosen_id
+            && let Err(
+                AdoptionError::NoBooking
+                | AdoptionError::NoAnswer(Fault::Missing | Fault::OtherBooking),
+            ) = found
+        {
+            self.ensure_no_copy(wanted, &context, key).await?;
+        }
+        let Booking { booking_id, shown } = found?;
         if adoption.booking_id().is_some_and(|given| !is_same_id(given, &booking_id)) {
             return Err(OperatorError::NoSuchBooking(format!("it has {booking_id}")).into());
         }
@@ -53,6 +62,7 @@ impl Adopter<'_> {
             // A mapping may have put our reference or the guest's data into the note.
             return Ok(FoundBooking { booking_id, shown: shown.without_note(), described: None });
         }
+        let now_ms = key.map_or(0, |key| key.now_ms);
         let (described, stamp) = lookups::describe(&*self.system, reference, now_ms).await;
         self.ensure_lookup_is_fresh(stamp, key).await?;
         let described = described.map_err(AdoptionError::NoAnswer)?;
@@ -64,6 +74,39 @@ impl Adopter<'_> {
             Some(_) | None => shown,
         };
         Ok(FoundBooking { booking_id, shown, described })
+    }
+
+    /// Looks for other bookings with the reference of one that is not shown. A plain "no booking"
+    /// would send the operator to the export, where a copy looks like the booking to adopt.
+    async fn ensure_no_copy(
+        &self,
+        wanted: &str,
+        context: &Context<'_>,
+        key: Option<&Record>,
+    ) -> Result<(), AdoptionError> {
+        let any_id = Context { booking_id: None, known_booking_id: None, ..*context };
+        let other = match self.look_up(&any_id, key).await? {
+            Lookup::Found(other) | Lookup::Pending(other) => Some(other.booking_id),
+            Lookup::Unknown(why) if why == Fault::SEVERAL_BOOKINGS => None,
+            Lookup::Unknown(why) => return Err(AdoptionError::NoAnswer(why)),
+            _ => return Ok(()),
+        };
+        // The first search has lagged.
+        if other.as_ref().is_some_and(|other| is_same_id(other, wanted)) {
+            return Err(AdoptionError::NoAnswer(Fault::NotListedYet));
+        }
+        Err(AdoptionError::OnlyCopy { wanted: wanted.to_owned(), other })
+    }
+
+    async fn look_up(
+        &self,
+        context: &Context<'_>,
+        key: Option<&Record>,
+    ) -> Result<Lookup, AdoptionError> {
+        let now_ms = key.map_or(0, |key| key.now_ms);
+        let (found, stamp) = lookups::look_up(&*self.system, context, now_ms).await;
+        self.ensure_lookup_is_fresh(stamp, key).await?;
+        Ok(found)
     }
 
     /// Refuses a lookup that may show a booking which has since been changed or cancelled.

@@ -1,9 +1,9 @@
 //! Adoption: makes the reservation of a booking that a restored database has forgotten. `keys adopt`
 //! and `bookings adopt` both run this code. It never writes to the booking system.
 
+mod correction;
 mod error;
 mod lookup;
-mod order_number;
 mod values;
 
 use std::collections::HashMap;
@@ -24,6 +24,7 @@ use crate::booking::{Booking, is_same_id};
 use crate::engine::representation;
 use crate::engine::settle::booking_response_and_effect;
 use crate::process::boot_clock::millis;
+pub(crate) use correction::Correction;
 pub(crate) use error::AdoptionError;
 pub(crate) use values::KnownValues;
 pub(super) use values::{parse_guest, parse_item_code, parse_note};
@@ -51,21 +52,24 @@ pub(crate) enum Source {
         booked_as: Option<String>,
     },
     /// A caller has recorded them. The booking may have changed since, and then counts.
-    Caller,
+    Caller {
+        /// Only if a booking always keeps its id. Otherwise a change may have replaced it.
+        booking_id: Option<String>,
+    },
 }
 
 impl Adoption {
     fn booking_id(&self) -> Option<&str> {
         match &self.source {
             Source::Operator { booking_id, .. } => Some(booking_id),
-            Source::Caller => None,
+            Source::Caller { booking_id } => booking_id.as_deref(),
         }
     }
 
     fn booked_as(&self) -> Option<&str> {
         match &self.source {
             Source::Operator { booked_as, .. } => booked_as.as_deref(),
-            Source::Caller => None,
+            Source::Caller { .. } => None,
         }
     }
 }
@@ -74,8 +78,8 @@ impl Adoption {
 #[derive(Debug)]
 pub(crate) struct Adopted {
     pub(crate) reservation: Reservation,
-    /// The reservation was adopted earlier, and has only got its order number.
-    pub(super) was_stored: bool,
+    /// What has changed in a reservation that was adopted earlier. `None`: the reservation is new.
+    pub(super) correction: Option<Correction>,
     pub(super) warnings: Vec<String>,
 }
 
@@ -136,14 +140,14 @@ impl<'a> Adopter<'a> {
         action: Option<&OperatorAction>,
     ) -> Result<Adopted, AdoptionError> {
         if let Some(stored) = reservation::find_any(self.operator.keys.db(), &adoption.id).await? {
-            return self.add_order_number(adoption, stored, action).await;
+            return self.correct(adoption, stored, action).await;
         }
         let key = self.find_adoptable_key(adoption).await?;
         let request = key.as_ref().map(|key| &key.request);
         let reference = self.booking_reference(adoption).await?;
         let found = self.find_booking(adoption, &reference, key.as_ref()).await?;
         self.ensure_booking_is_free(&reference, &found.booking_id)?;
-        let values = values::reconcile(adoption, request, &found)?;
+        let values = values::reconcile(&*self.system, adoption, request, &found)?;
 
         let created_at_ms = match &key {
             Some(key) => key.record.created_at_ms,
@@ -161,11 +165,11 @@ impl<'a> Adopter<'a> {
         };
         let current = Reservation { details: values.current, ..first.clone() };
         let mut warnings = self.order_warnings(&current).await?;
-        warnings.extend(values.warning.map(str::to_owned));
+        warnings.extend(values.warnings);
         if let Some(action) = action {
             self.store(adoption, &first, &current, key.as_ref(), action).await?;
         }
-        Ok(Adopted { reservation: current, was_stored: false, warnings })
+        Ok(Adopted { reservation: current, correction: None, warnings })
     }
 
     /// Stores a changed booking as two versions, as a refresh would. So the `ensure` that made it

@@ -1,12 +1,13 @@
 //! Decides the values of an adopted reservation (pure). They have three sources: what somebody has
 //! given, the request of a parked key, and the booking.
 
+use entity::spelling::looks_the_same;
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
-use unicode_normalization::UnicodeNormalization as _;
 
 use super::lookup::FoundBooking;
 use super::{Adoption, AdoptionError, Source};
+use crate::booking::adapter::Adapter;
 use crate::operator::OperatorError;
 
 const ONLY_DAYS: &str = "the booking system shows only the day, so the time of day may not be the \
@@ -97,38 +98,83 @@ pub(super) struct AdoptedValues {
     pub(super) first: Details,
     /// The same, with the quantity and the times that the booking has now.
     pub(super) current: Details,
-    pub(super) warning: Option<&'static str>,
+    pub(super) warnings: Vec<String>,
 }
 
+/// Asks `system` only for its settings, and makes no call.
 pub(super) fn reconcile(
+    system: &dyn Adapter,
     adoption: &Adoption,
     request: Option<&Details>,
     found: &FoundBooking,
 ) -> Result<AdoptedValues, AdoptionError> {
+    let given = &adoption.values;
     let mut known = combine(adoption, request, KnownValues::of_booking(found))
         .ok_or(OperatorError::NotDescribed)?;
-    let contradicted = contradicted_fields(adoption, &known, found);
+    let item_codes = possible_item_codes(system, found);
+    let contradicted = contradicted_fields(adoption, &known, found, &item_codes);
     if !contradicted.is_empty() {
         return Err(AdoptionError::OtherValues(contradicted));
     }
-    // `ensure` compares exactly, and a list may have other spaces or decomposed accents.
-    if let (None, Some(described)) = (request, &found.described) {
-        known.item_code.clone_from(&described.item_code);
-        known.reserved_by.clone_from(&described.reserved_by);
+    let mut warnings = Vec::new();
+    if let Some(request) = request {
+        // The system has chosen any further time, and the caller does not expect it.
+        known.starts_at = request.starts_at.and(known.starts_at);
+        known.ends_at = request.ends_at.and(known.ends_at);
+    } else if let Some(described) = &found.described {
+        // A list may have other spaces or decomposed accents than the request.
+        if let Some(code) = find_item_code(&item_codes, &known.item_code) {
+            known.item_code.clone_from(code);
+        }
+        if !system.properties().composes_names {
+            known.reserved_by.clone_from(&described.reserved_by);
+        }
+        if given.item_code.is_none() && item_codes.len() > 1 {
+            warnings.push(format!(
+                "the codes {} book the same, so `ensure` gets 422 unless its caller has used the \
+                 first; give the item before you adopt it",
+                item_codes.join(", ")
+            ));
+        }
     }
+    drop_unusable_times(system, &mut known);
     // Each `PATCH` of our protocol sends the note, so an older one would overwrite the booking's.
-    if adoption.values.note.is_none() && found.shown.differences(&known).contains(&"note") {
+    if given.note.is_none() && found.shown.differences(&known).contains(&"note") {
         known.note = found.shown.note().map(str::to_owned);
     }
-    let current = found.shown.merged_into(&known).filter(|it| it.quantity > 0);
-    let current = current.ok_or(AdoptionError::InvalidValues)?;
+    // The booking may have changed, so that its end is no longer after its start.
+    let without_end = || found.shown.merged_into(&Details { ends_at: None, ..known.clone() });
+    let current = found.shown.merged_into(&known).or_else(without_end);
+    let current = current.filter(|it| it.quantity > 0).ok_or(AdoptionError::InvalidValues)?;
+    let has_start = given.starts_at.is_some() || request.is_some();
+    if !has_start && found.shown.has_only_days() && known.starts_at.or(known.ends_at).is_some() {
+        warnings.push(ONLY_DAYS.into());
+    }
     let first = match request {
         Some(request) => Details { note: known.note, ..request.clone() },
         None => known,
     };
-    let has_start = adoption.values.starts_at.is_some() || request.is_some();
-    let warning = (!has_start && found.shown.has_only_days()).then_some(ONLY_DAYS);
-    Ok(AdoptedValues { first, current, warning })
+    Ok(AdoptedValues { first, current, warnings })
+}
+
+/// Drops the times that no request could have had, although the booking and its export may show
+/// them. A `PATCH` keeps the times that it does not name, and would be refused for these.
+pub(super) fn drop_unusable_times(system: &dyn Adapter, details: &mut Details) {
+    let Details { item_code, starts_at, ends_at, .. } = details;
+    starts_at.take_if(|_| system.item_forbids(item_code, "starts_at"));
+    ends_at.take_if(|_| system.item_forbids(item_code, "ends_at"));
+    ends_at.take_if(|end| starts_at.is_some_and(|start| *end <= start));
+}
+
+/// Returns the codes with which the booking may have been made, if it shows its item.
+fn possible_item_codes(system: &dyn Adapter, found: &FoundBooking) -> Vec<String> {
+    let Some(Details { item_code, .. }) = &found.described else { return Vec::new() };
+    [vec![item_code.clone()], system.item_aliases(item_code)].concat()
+}
+
+fn find_item_code<'a>(codes: &'a [String], given: &str) -> Option<&'a String> {
+    let exact = codes.iter().find(|code| *code == given);
+    exact.or_else(|| codes.iter().find(|code| looks_the_same(code, given)))
 }
 
 /// Returns the given fields that the booking shows with other values. Another item or guest may mean
@@ -137,16 +183,15 @@ fn contradicted_fields(
     Adoption { values: given, source, .. }: &Adoption,
     known: &Details,
     found: &FoundBooking,
+    item_codes: &[String],
 ) -> Vec<&'static str> {
     let mut fields = Vec::new();
-    if let Some(described) = &found.described {
-        for (name, given, shown) in [
-            ("item_code", &given.item_code, &described.item_code),
-            ("reserved_by", &given.reserved_by, &described.reserved_by),
-        ] {
-            if given.as_ref().is_some_and(|given| !looks_the_same(given, shown)) {
-                fields.push(name);
-            }
+    if let Some(Details { reserved_by: shown, .. }) = &found.described {
+        if given.item_code.as_ref().is_some_and(|code| find_item_code(item_codes, code).is_none()) {
+            fields.push("item_code");
+        }
+        if given.reserved_by.as_ref().is_some_and(|given| !looks_the_same(given, shown)) {
+            fields.push("reserved_by");
         }
     }
     if matches!(source, Source::Operator { .. }) {
@@ -160,11 +205,6 @@ fn contradicted_fields(
         fields.extend(found.shown.differences(known).into_iter().filter(is_given));
     }
     fields
-}
-
-fn looks_the_same(one: &str, other: &str) -> bool {
-    let [one, other] = [one, other].map(|text| String::from_iter(text.nfkc()));
-    one.split_whitespace().eq(other.split_whitespace())
 }
 
 pub(crate) fn parse_item_code(text: &str) -> Result<String, String> {
@@ -181,10 +221,9 @@ pub(crate) fn parse_note(text: &str) -> Result<String, String> {
 
 /// Accepts a text that a reservation can hold. The API has the same limits.
 fn parse_text(text: &str, longest: usize) -> Result<String, String> {
-    let fits = (1..=longest).contains(&text.chars().count()) && !text.contains(char::is_control);
-    if fits {
+    if (1..=longest).contains(&text.chars().count()) && !text.contains('\0') {
         Ok(text.to_owned())
     } else {
-        Err(format!("must have 1 to {longest} characters without control characters"))
+        Err(format!("must have 1 to {longest} characters, none of them U+0000"))
     }
 }

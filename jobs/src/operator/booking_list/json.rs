@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use super::cells::{extract_references, normalize_name};
 use super::columns::{has_reference_column, is_unconfirmed_status};
-use super::table::{Fields, Table};
+use super::table::{CellForm, Fields, Table};
 use super::{ExportError, ExportFormat, ListError};
 
 type Object = Map<String, Value>;
@@ -16,13 +16,14 @@ pub(super) fn read(
     text: &str,
     format: &ExportFormat,
     complete: bool,
+    form: CellForm,
 ) -> Result<Table, ExportError> {
     // Some systems write one object per line.
     let values =
         serde_json::Deserializer::from_str(text).into_iter().collect::<Result<Vec<Value>, _>>();
     let mut values = values.map_err(|error| ListError::Json(error.to_string()))?;
     let whole = if values.len() == 1 { values.remove(0) } else { Value::Array(values) };
-    let mut walk = JsonWalker { format, bookings: Vec::new(), beside: Vec::new() };
+    let mut walk = JsonWalker { format, form, bookings: Vec::new(), beside: Vec::new() };
     if walk.contains_bookings(&whole) {
         walk.visit(&whole, None);
     } else {
@@ -31,7 +32,7 @@ pub(super) fn read(
             if extract_references(text).is_empty() { ListError::Empty } else { ListError::Columns }
         };
         let first = first_element(&whole).ok_or_else(unnamed)?;
-        walk.bookings.push(Fields::new(cells(first), None));
+        walk.bookings.push(Fields::new(cells(first, form), None));
     }
     let JsonWalker { bookings, beside, .. } = walk;
     if complete
@@ -52,12 +53,16 @@ fn cell(value: &Value) -> String {
     }
 }
 
-fn cells(object: &Object) -> impl Iterator<Item = (String, String)> {
-    object.iter().map(|(name, value)| (name.clone(), cell(value)))
+fn cells(object: &Object, form: CellForm) -> impl Iterator<Item = (String, String)> {
+    object.iter().map(move |(name, value)| match form {
+        CellForm::Plain => (name.clone(), cell(value)),
+        CellForm::AsWritten => (name.clone(), value.to_string()),
+    })
 }
 
 struct JsonWalker<'a> {
     format: &'a ExportFormat,
+    form: CellForm,
     bookings: Vec<Fields>,
     /// The fields that appear beside the bookings, such as `has_more`.
     beside: Vec<(&'a str, &'a Value)>,
@@ -88,7 +93,7 @@ impl<'a> JsonWalker<'a> {
                 if has_reference_column(object.keys(), self.format)
                     || !self.contains_bookings(value) =>
             {
-                let fields = cells(object).chain(nested_unconfirmed_statuses(object));
+                let fields = cells(object, self.form).chain(nested_unconfirmed_statuses(object));
                 self.bookings.push(Fields::new(fields, around.cloned()));
             }
             Value::Object(object) => self.visit_envelope(object, around),

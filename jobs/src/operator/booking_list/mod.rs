@@ -22,7 +22,6 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use csv::Trim;
 use encoding_rs::{Encoding, UTF_8};
 use entity::timestamp::Timestamp;
 
@@ -32,8 +31,8 @@ use crate::process::text_file;
 use columns::{ColumnLayout, ParsedRow};
 pub use error::{ExportError, ListError, RowError, RowPosition};
 pub use forms::ReferenceForms;
-pub(super) use reservations::read_reservations;
-use table::Table;
+pub(super) use reservations::{ListContext, ListedReservation, read_reservations};
+use table::{CellForm, Table};
 
 // Programs written for earlier releases use these names.
 pub use self::{ReferenceForms as Forms, RowError as Flaw, RowPosition as Place};
@@ -154,7 +153,7 @@ pub fn examine_with(
     let text = decode(bytes, format.list.encoding.unwrap_or(UTF_8))?;
     let mut anywhere: BTreeSet<String> =
         text.lines().flat_map(|line| forms.extract_references(line)).collect();
-    let table = read_table(&text, format, complete, Trim::All)?;
+    let table = read_table(&text, format, complete, CellForm::Plain)?;
     let columns = ColumnLayout::find(&table, format)?;
     let mut export = columns.empty_export();
     let mut not_cancelled = BTreeSet::new();
@@ -260,12 +259,12 @@ fn read_table(
     text: &str,
     format: &ExportFormat,
     complete: bool,
-    trim: Trim,
+    form: CellForm,
 ) -> Result<Table, ExportError> {
     if text.trim_start().starts_with(['[', '{']) {
-        json::read(text, format, complete)
+        json::read(text, format, complete, form)
     } else {
-        Ok(rows::read(text, format, trim)?)
+        Ok(rows::read(text, format, form)?)
     }
 }
 

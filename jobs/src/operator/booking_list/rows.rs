@@ -4,7 +4,7 @@ use csv::{ReaderBuilder, Trim};
 
 use super::cells::{extract_references, unquoted};
 use super::columns::{has_booking_id_column, has_reference_column};
-use super::table::{Row, Table};
+use super::table::{CellForm, Row, Table};
 use super::{ExportFormat, ListError, RowPosition};
 use crate::operator::bookings::reference;
 
@@ -16,8 +16,12 @@ const TITLE_ROWS: usize = 20;
 /// The number of its first line, and its cells.
 type Line = (u64, Vec<String>);
 
-pub(super) fn read(text: &str, format: &ExportFormat, trim: Trim) -> Result<Table, ListError> {
-    let (names, mut lines) = parse_with_header(text, format, trim)
+pub(super) fn read(text: &str, format: &ExportFormat, form: CellForm) -> Result<Table, ListError> {
+    let trim = match form {
+        CellForm::Plain => Trim::All,
+        CellForm::AsWritten => Trim::None,
+    };
+    let SplitText { delimiter, names, mut lines } = parse_with_header(text, format, trim)
         .or_else(|| parse_without_header(text, format, trim))
         .or_else(|| guess_header(text))
         .ok_or(ListError::Columns)?;
@@ -42,29 +46,31 @@ pub(super) fn read(text: &str, format: &ExportFormat, trim: Trim) -> Result<Tabl
             .into_iter()
             .map(|(line, cells)| (RowPosition::Line(line), Row::Line(cells)))
             .collect(),
+        is_split_at_spaces: delimiter == b' ',
     })
 }
 
-type HeaderAndRows = (Option<Vec<String>>, Vec<Line>);
+struct SplitText {
+    delimiter: u8,
+    names: Option<Vec<String>>,
+    lines: Vec<Line>,
+}
 
-fn parse_with_header(text: &str, format: &ExportFormat, trim: Trim) -> Option<HeaderAndRows> {
+fn parse_with_header(text: &str, format: &ExportFormat, trim: Trim) -> Option<SplitText> {
     DELIMITERS.into_iter().find_map(|delimiter| {
         let is_header = |(_, cells): &Line| {
             has_reference_column(cells, format) && has_booking_id_column(cells, format)
         };
         let (header, names) = split(text, delimiter, trim).take(TITLE_ROWS).find(is_header)?;
-        Some((
-            Some(names),
-            split(text, delimiter, trim)
-                .filter(|line| line.0 > header || has_reference(line))
-                .collect(),
-        ))
+        let lines =
+            split(text, delimiter, trim).filter(|line| line.0 > header || has_reference(line));
+        Some(SplitText { delimiter, names: Some(names), lines: lines.collect() })
     })
 }
 
 /// Lines that begin with a reference. Those above the first one must be titles, or bookings of
 /// other sales channels, whose ids have digits.
-fn parse_without_header(text: &str, format: &ExportFormat, trim: Trim) -> Option<HeaderAndRows> {
+fn parse_without_header(text: &str, format: &ExportFormat, trim: Trim) -> Option<SplitText> {
     DELIMITERS.into_iter().find_map(|delimiter| {
         let lines: Vec<_> = split(text, delimiter, trim)
             .skip_while(|line| count_filled_cells(line) < 2 && !has_reference(line))
@@ -76,20 +82,23 @@ fn parse_without_header(text: &str, format: &ExportFormat, trim: Trim) -> Option
             !has_reference_column(cells, format)
                 && cells.get(1).is_some_and(|id| id.contains(|c: char| c.is_ascii_digit()))
         };
-        lines[..first].iter().all(is_booking).then_some((None, lines))
+        lines[..first].iter().all(is_booking).then_some(SplitText { delimiter, names: None, lines })
     })
 }
 
 /// The widest line above the first reference, so that the error can show the names that there are.
-fn guess_header(text: &str) -> Option<HeaderAndRows> {
+fn guess_header(text: &str) -> Option<SplitText> {
     let above = |delimiter| {
-        split(text, delimiter, Trim::All).take(TITLE_ROWS).take_while(|line| !has_reference(line))
+        split(text, delimiter, Trim::All)
+            .take(TITLE_ROWS)
+            .take_while(|line| !has_reference(line))
+            .map(move |line| (delimiter, line))
     };
     let lines = DELIMITERS.into_iter().filter(|delimiter| *delimiter != b' ').flat_map(above);
-    let (_, names) = lines
-        .filter(|line| count_filled_cells(line) > 1)
-        .min_by_key(|line| std::cmp::Reverse(count_filled_cells(line)))?;
-    Some((Some(names), Vec::new()))
+    let (delimiter, (_, names)) = lines
+        .filter(|(_, line)| count_filled_cells(line) > 1)
+        .min_by_key(|(_, line)| std::cmp::Reverse(count_filled_cells(line)))?;
+    Some(SplitText { delimiter, names: Some(names), lines: Vec::new() })
 }
 
 fn has_reference((_, cells): &Line) -> bool {

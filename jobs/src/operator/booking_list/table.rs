@@ -12,10 +12,21 @@ use super::RowPosition;
 /// booking id and no known status is this long.
 const SHARED_CELL_CHARS: usize = 300;
 
+/// What the cells of a table hold.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum CellForm {
+    /// Text alone.
+    Plain,
+    /// A cell of a line keeps its padding. A field of an object stays JSON, and so keeps its type.
+    AsWritten,
+}
+
 pub(super) struct Table {
     /// The names of the columns. `None`: there is no header.
     pub(super) names: Option<Vec<String>>,
     pub(super) rows: Vec<(RowPosition, Row)>,
+    /// Only white space separates the columns, so an empty cell leaves no trace.
+    pub(super) is_split_at_spaces: bool,
 }
 
 pub(super) enum Row {
@@ -96,7 +107,7 @@ impl Table {
         }
         let names = Some(names.into_iter().cloned().collect());
         let rows = (1..).map(RowPosition::Object).zip(objects.into_iter().map(Row::Object));
-        Self { names, rows: rows.collect() }
+        Self { names, rows: rows.collect(), is_split_at_spaces: false }
     }
 
     /// Calls `visit` with the column and the whole text of each cell, once for a shared cell.

@@ -3,11 +3,12 @@
 use std::error::Error;
 
 use entity::tables::api_token;
+use entity::tables::reservation::Details;
 use program::terminal::{print_warning, printable};
 
 use super::Action;
 use crate::operator::adoption::{
-    AUDIT_ADOPTED, Adopted, Adopter, Adoption, AdoptionError, KnownValues, Source,
+    AUDIT_ADOPTED, Adopted, Adopter, Adoption, AdoptionError, Correction, KnownValues, Source,
 };
 use crate::operator::{Operator, OperatorError, bookings};
 
@@ -44,7 +45,7 @@ pub(super) async fn run(
     let adoption = Adoption { id, order_number, values, source };
     let audit = (!action.dry_run).then(|| action.audit_action(AUDIT_ADOPTED));
     let adopter = Adopter::prepare(operator, account, &[&adoption]).await?;
-    let Adopted { reservation, was_stored, warnings } =
+    let Adopted { reservation, correction, warnings } =
         adopter.adopt(&adoption, audit.as_ref()).await.map_err(|error| match error {
             AdoptionError::OtherValues(_) => {
                 format!("{error}; check that it is the right one, and give the values that it has")
@@ -59,14 +60,21 @@ pub(super) async fn run(
     for warning in warnings {
         print_warning(format_args!("warning: {warning}"));
     }
-    let details = reservation.details;
-    let what = match details.client_reference.filter(|_| was_stored) {
-        Some(number) => format!("reservation of the order {number}"),
-        None => {
-            format!(
-                "confirmed reservation of {account}: {} {}",
-                details.quantity, details.item_code
-            )
+    let Details { client_reference, quantity, item_code, reserved_by, .. } = reservation.details;
+    let order = client_reference
+        .map_or_else(|| "no order number".into(), |number| format!("the order {number}"));
+    let what = match correction {
+        None if action.dry_run => format!(
+            "confirmed reservation of {account}: {quantity} {item_code}, for {reserved_by}, with \
+             {order}"
+        ),
+        None => format!("confirmed reservation of {account}: {quantity} {item_code}"),
+        Some(Correction::NumberAdded) if action.dry_run => {
+            format!("reservation of {order}, for {reserved_by}")
+        }
+        Some(Correction::NumberAdded) => format!("reservation of {order}"),
+        Some(Correction::TimeCleared | Correction::Both) => {
+            format!("reservation without its unusable time, for {reserved_by}, with {order}")
         }
     };
     Ok(format!("{} {} {}\n", reservation.id, action.done_or_dry_run("is a"), printable(&what)))

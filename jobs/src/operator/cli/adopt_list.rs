@@ -14,14 +14,17 @@ use super::adopt::warn_of_unknown_account;
 use super::outage::{MAX_TRIES, OutageDetector};
 use super::{list_file, operator_name};
 use crate::config::account;
-use crate::operator::adoption::{AUDIT_ADOPTED, Adopted, Adopter, Adoption, AdoptionError};
-use crate::operator::booking_list::{self, read_reservations};
+use crate::operator::adoption::{
+    AUDIT_ADOPTED, Adopted, Adopter, Adoption, AdoptionError, Correction,
+};
+use crate::operator::booking_list::{self, ListContext, ListedReservation, read_reservations};
 use crate::operator::{Operator, OperatorError};
 
 #[derive(Debug, clap::Args)]
 pub struct AdoptList {
     /// The caller's list, as CSV or JSON; `-` is standard input. Its columns are id and
-    /// client_reference, and if known item_code, reserved_by, quantity, starts_at and ends_at
+    /// client_reference, and if known item_code, reserved_by, quantity, starts_at, ends_at and
+    /// booking_id
     file: PathBuf,
     /// Account that made these reservations
     #[arg(long, value_parser = account)]
@@ -50,8 +53,13 @@ pub(super) async fn run(operator: &Operator, list: &AdoptList) -> Result<String,
             .into());
     }
     let (name, bytes) = list_file::read_named(Some(&list.file)).await?;
-    let rows = read_reservations(&bytes, list.encoding).map_err(|why| format!("{name}: {why}"))?;
-    let adoptions = Vec::from_iter(rows.iter().filter_map(|(_, row)| row.as_ref().ok()));
+    let context = ListContext {
+        encoding: list.encoding,
+        account: &list.account,
+        has_stable_ids: system.properties().has_stable_ids,
+    };
+    let rows = read_reservations(&bytes, context).map_err(|why| format!("{name}: {why}"))?;
+    let adoptions = Vec::from_iter(rows.iter().filter_map(|row| row.adoption.as_ref().ok()));
     warn_of_unknown_account(operator, &list.account).await?;
     warn_of_repeated_numbers(&adoptions);
     let adopter = Adopter::prepare(operator, &list.account, &adoptions).await?;
@@ -63,13 +71,14 @@ pub(super) async fn run(operator: &Operator, list: &AdoptList) -> Result<String,
 
     let mut outage = OutageDetector::default();
     let mut report = Report { is_preview: !list.apply, ..Report::default() };
-    for (done, (place, row)) in rows.iter().enumerate() {
+    for (done, ListedReservation { position, id, adoption }) in rows.iter().enumerate() {
         if outage.should_give_up() {
             report.not_tried = rows.len() - done;
             break;
         }
         show_progress(&format!("{done} of {} rows", rows.len()));
-        match row {
+        let reference = id.as_deref().map(|id| system.form_of(id));
+        match adoption {
             Ok(adoption) => {
                 let result = adopt_with_retries(&adopter, adoption, action.as_ref()).await;
                 match &result {
@@ -78,9 +87,9 @@ pub(super) async fn run(operator: &Operator, list: &AdoptList) -> Result<String,
                     // Most of these rows needed no lookup.
                     Err(_) => {}
                 }
-                report.add(&adoption.id, &system.form_of(&adoption.id), result)?;
+                report.add(&RowLabel { name: adoption.id.clone(), reference }, result)?;
             }
-            Err(why) => report.refuse(&place.to_string(), why),
+            Err(why) => report.refuse(&RowLabel { name: position.to_string(), reference }, why),
         }
     }
     show_progress("");
@@ -114,6 +123,25 @@ fn warn_of_repeated_numbers(adoptions: &[&Adoption]) {
     }
 }
 
+/// Identifies a row that is not adopted.
+struct RowLabel {
+    /// Its id, or its position in the list.
+    name: String,
+    /// As the booking system's export shows it. The operator looks for it there next.
+    reference: Option<String>,
+}
+
+impl RowLabel {
+    fn print(&self, result: &str) {
+        match self.reference.as_ref().filter(|reference| **reference != self.name) {
+            Some(reference) => {
+                print_row(&self.name, &format!("{result}; its reference is {reference}"))
+            }
+            None => print_row(&self.name, result),
+        }
+    }
+}
+
 /// Prints and counts the results of the rows.
 #[derive(Debug, Default)]
 struct Report {
@@ -129,14 +157,11 @@ struct Report {
 }
 
 impl Report {
-    /// `form` is the reference as the booking system's export shows it.
-    ///
     /// # Errors
     /// The database failed, as it would for the other rows.
     fn add(
         &mut self,
-        id: &str,
-        form: &str,
+        row: &RowLabel,
         result: Result<Adopted, AdoptionError>,
     ) -> Result<(), OperatorError> {
         match result {
@@ -145,32 +170,36 @@ impl Report {
             Err(AdoptionError::Operator(OperatorError::Exists)) => self.skipped += 1,
             Err(AdoptionError::Operator(error @ OperatorError::KeyExists)) => {
                 self.skipped += 1;
-                print_row(id, &format!("skipped: {error}"));
+                row.print(&format!("skipped: {error}"));
             }
             Err(AdoptionError::NoBooking) => {
                 self.no_booking += 1;
-                let form =
-                    if form == id { String::new() } else { format!("; its reference is {form}") };
-                print_row(id, &format!("no booking{form}"));
+                row.print("no booking");
             }
             Err(AdoptionError::NoAnswer(why)) => {
                 self.no_answer += 1;
-                self.print_failure(id, &format!("no answer: {why}"));
+                self.print_failure(row, &format!("no answer: {why}"));
             }
-            Err(error) => self.refuse(id, &with_advice_for_lists(&error)),
+            Err(error) => self.refuse(row, &with_advice_for_lists(&error)),
         }
         Ok(())
     }
 
-    fn add_adopted(&mut self, Adopted { reservation, was_stored, warnings }: &Adopted) {
+    fn add_adopted(&mut self, Adopted { reservation, correction, warnings }: &Adopted) {
         self.adopted += 1;
         let Reservation { id, booking_id, details, .. } = reservation;
-        let what = match (was_stored, self.is_preview) {
-            (false, false) => "adopted",
-            (false, true) => "would be adopted",
-            (true, false) => "got its order number",
-            (true, true) => "would get its order number",
+        let (done, previewed) = match correction {
+            None => ("adopted", "would be adopted"),
+            Some(Correction::NumberAdded) => ("got its order number", "would get its order number"),
+            Some(Correction::TimeCleared) => {
+                ("lost an unusable time", "would lose an unusable time")
+            }
+            Some(Correction::Both) => (
+                "got its order number, and lost an unusable time",
+                "would get its order number, and lose an unusable time",
+            ),
         };
+        let what = if self.is_preview { previewed } else { done };
         let number = details.client_reference.as_deref().unwrap_or("(no order number)");
         let start = details.starts_at.map(|start| format!("  {start}")).unwrap_or_default();
         let booked = format!("{} {}{start}", details.quantity, details.item_code);
@@ -183,14 +212,14 @@ impl Report {
         }
     }
 
-    fn refuse(&mut self, row: &str, why: &str) {
+    fn refuse(&mut self, row: &RowLabel, why: &str) {
         self.refused += 1;
         self.print_failure(row, &format!("refused: {why}"));
     }
 
-    fn print_failure(&mut self, row: &str, failure: &str) {
-        print_row(row, failure);
-        self.first_failure.get_or_insert_with(|| format!("{row}, {failure}"));
+    fn print_failure(&mut self, row: &RowLabel, failure: &str) {
+        row.print(failure);
+        self.first_failure.get_or_insert_with(|| format!("{}, {failure}", row.name));
     }
 
     fn finish(self) -> Result<String, Box<dyn Error>> {

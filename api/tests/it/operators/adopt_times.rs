@@ -1,0 +1,129 @@
+//! Adoption of a booking that shows times which its request did not have.
+
+use super::adopt::restore_as_released;
+use super::adopt_list::{ensure, expect, forget_all};
+use super::adopt_mapped::{Booked, START, order};
+use crate::support::prelude::*;
+
+tests!(
+    both [a_repetition_clears_a_forbidden_time]
+    sqlite [
+        a_time_that_the_item_forbids_is_dropped_even_if_it_is_given,
+        the_end_of_a_day_ticket_is_dropped,
+        an_end_that_staff_have_moved_to_the_start_is_dropped,
+        no_time_is_added_to_a_stored_request,
+        a_reservation_that_was_not_adopted_keeps_its_times,
+    ]
+);
+
+const END: &str = "2099-01-05T11:00:00Z";
+/// No booking and no change waits for approval.
+pub(super) const NO_APPROVALS: (&str, &str) =
+    ("= row.state", "= 'cancelled' if row.state == 'cancelled' else 'booked'");
+const FORBIDS_END: (&str, &str) = ("[items.ROOM]", "[items.ROOM]\nforbids = ['ends_at']");
+const FORBIDS_TIMES: (&str, &str) =
+    ("[items.ROOM]", "[items.ROOM]\nforbids = ['starts_at', 'ends_at']");
+
+fn without_end() -> Value {
+    changed(&order(), json!({"ends_at": null}))
+}
+
+/// Books the order, and lets the system choose its times.
+async fn book<'a>(case: &'a Case, edits: &[(&str, &str)], order: &Value) -> Booked<'a> {
+    let booked = Booked::for_order(case, &[edits, &[NO_APPROVALS]].concat(), order).await;
+    booked.rooms.set(0, json!({"from": START, "until": END}));
+    booked
+}
+
+/// Expects that the order gets the times that it has asked for, and can be changed.
+async fn expect_usable(booked: &Booked<'_>, case: &Case, order: &Value) {
+    let again = ensure(&booked.service, order).await;
+    let times = |it: &Value| [it["starts_at"].clone(), it["ends_at"].clone()];
+    assert_eq!((again.status, times(&again.json())), (200, times(order)), "{again:?}");
+    let change = booked.service.patch(&booked.id, &case.key(), "*", &json!({"note": "cot"})).await;
+    assert_eq!(change.status, 200, "{change:?}");
+}
+
+async fn a_time_that_the_item_forbids_is_dropped_even_if_it_is_given(case: &Case) {
+    let ticket = changed(&without_end(), json!({"starts_at": null}));
+    for (item, order) in [(FORBIDS_END, without_end()), (FORBIDS_TIMES, ticket)] {
+        let lost = book(case, &[item], &order).await;
+        for flags in [String::new(), format!(" --starts-at {START} --ends-at {END}")] {
+            forget_all(case).await;
+            lost.adopt(&format!("{}{flags}", lost.id)).await.expect_success();
+            expect_usable(&lost, case, &order).await;
+        }
+        forget_all(case).await;
+    }
+}
+
+async fn the_end_of_a_day_ticket_is_dropped(case: &Case) {
+    let days = [
+        NO_APPROVALS,
+        ("= starts_at", "= starts_at | time('%F', 'UTC')"),
+        ("= ends_at", "= (ends_at or starts_at) | time('%F', 'UTC')"),
+        ("= row.from", "= row.from | read_time('%F', 'UTC')"),
+        ("= row.until", "= row.until | read_time('%F', 'UTC')"),
+    ];
+    let day = "2099-01-05T00:00:00Z";
+    let order = changed(&without_end(), json!({"starts_at": day}));
+    let lost = Booked::for_order(case, &days, &order).await;
+    for flags in [String::new(), format!(" --starts-at {day} --ends-at {day}")] {
+        forget_all(case).await;
+        lost.adopt(&format!("{}{flags}", lost.id)).await.expect_success();
+        expect_usable(&lost, case, &order).await;
+        // The end was never stored, so no change excuses other values.
+        let more = changed(&order, json!({"quantity": 3}));
+        ensure(&lost.service, &more).await.expect_problem(422, "reference-reused");
+    }
+}
+
+async fn an_end_that_staff_have_moved_to_the_start_is_dropped(case: &Case) {
+    let booked = book(case, &[], &order()).await;
+    booked.rooms.set(0, json!({"until": START}));
+    restore_as_released(case).await;
+    booked.adopt(&booked.id).await.expect_success();
+    assert_eq!(ensure(&booked.service, &order()).await.status, 200);
+    expect_usable(&booked, case, &without_end()).await;
+}
+
+async fn no_time_is_added_to_a_stored_request(case: &Case) {
+    let order = changed(&without_end(), json!({"starts_at": null}));
+    let booked = book(case, &[], &order).await;
+    restore_as_released(case).await;
+    booked.adopt(&format!("{} --starts-at {START}", booked.id)).await.expect_success();
+    expect_usable(&booked, case, &order).await;
+}
+
+/// Stores [`END`], as the adoption of 0.12.0 did.
+const STORE_END: &str = "UPDATE reservation SET ends_at_us = starts_at_us + 3600000000";
+
+async fn a_repetition_clears_a_forbidden_time(case: &Case) {
+    let lost = book(case, &[FORBIDS_END], &without_end()).await;
+    forget_all(case).await;
+    lost.adopt_by_list().await.expect_success();
+    case.database.execute(STORE_END).await;
+    let refused = lost.service.patch(&lost.id, &case.key(), "*", &json!({"note": "cot"})).await;
+    refused.expect_problem(422, "booking-rejected");
+
+    let preview = lost.adopt(&format!("{} --dry-run", lost.id)).await;
+    expect(&preview, 0, &["would be a reservation without its unusable time"]);
+    expect(&lost.adopt_by_list().await, 0, &["lost an unusable time", "1 adopted"]);
+    expect(&lost.adopt_by_list().await, 0, &["0 adopted, 1 skipped"]);
+    assert_eq!(case.database.rows_with("adoption corrected").await, 1);
+    let more = changed(&without_end(), json!({"quantity": 3}));
+    ensure(&lost.service, &more).await.expect_problem(422, "reference-reused");
+    expect_usable(&lost, case, &without_end()).await;
+
+    case.database.execute(&format!("{STORE_END}, client_reference = NULL")).await;
+    expect(&lost.adopt_by_list().await, 0, &["got its order number, and lost an unusable time"]);
+    expect_usable(&lost, case, &without_end()).await;
+}
+
+/// Its caller asked for the end, before the mapping forbade one.
+async fn a_reservation_that_was_not_adopted_keeps_its_times(case: &Case) {
+    let booked = book(case, &[FORBIDS_END], &without_end()).await;
+    case.database.execute(STORE_END).await;
+    expect(&booked.adopt_by_list().await, 0, &["0 adopted, 1 skipped"]);
+    assert_eq!(booked.service.reservation(&booked.id).await.json()["ends_at"], END);
+}
