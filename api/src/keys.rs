@@ -111,11 +111,15 @@ async fn find(
             return Ok((key, record));
         }
     }
+    // Java's `URLEncoder` and PHP's `urlencode` write a space as `+`.
+    let hint = if path.contains('+') { " If `+` stands for a space, write `%20`." } else { "" };
     Err(Problem::new(
         Code::NotFound,
-        "No such key is stored for this operation. Its request may still be queued, or the key may \
-         have expired after it booked. Within the retention, send the request again with the same \
-         key; a new or expired key can book twice.",
+        format!(
+            "No such key is stored for this operation.{hint} Its request may still be queued, or \
+             the key may have expired after it booked. Within the retention, send the request \
+             again with the same key; a new or expired key can book twice."
+        ),
     ))
 }
 

@@ -246,6 +246,9 @@ fn check_version(if_match: Option<&Condition>, reservation: &Reservation) -> Res
         } else if condition.contains_with_suffix(&current) {
             "If-Match names the current version, but a proxy has altered the tag by adding a \
              suffix such as `-gzip`. Send the tag without it, or turn off compression in the proxy."
+        } else if condition.matches_strong("\"*\"") {
+            "If-Match has `*` in quotes, which is a tag of no version. Send the reservation's ETag, \
+             or `*` without quotes for any version."
         } else {
             "The reservation has changed. Read it again, then decide whether you still want to \
              change it."

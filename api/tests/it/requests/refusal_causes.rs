@@ -46,6 +46,7 @@ async fn a_wrong_path_or_query_is_explained(case: &Case) {
         ("GET", "/operator/keys/a/b", 404, "`%2F`"),
         ("GET", "/idempotency-keys/a%2Fb", 200, &id),
         ("GET", "/idempotency-keys/a", 404, "No such key"),
+        ("GET", "/idempotency-keys/order+12", 404, "write `%20`"),
         ("GET", "/reservations?cursor=", 400, "omit it for the first page"),
         ("GET", "/reservations?client_reference=M%FCller", 400, "UTF-8"),
         ("GET", "/reservations?client_reference=M%C3%BCller", 200, "[]"),
@@ -55,6 +56,8 @@ async fn a_wrong_path_or_query_is_explained(case: &Case) {
         let reply = service.request(method, target).unchecked().await;
         assert!(reply.status == status && reply.text().contains(cause), "{target}: {reply:?}");
     }
+    let reply = service.delete(&id).header("If-Match", "\"*\"").await;
+    assert!(reply.expect_problem(412, "version-stale").text().contains("`*` without quotes"));
     assert!(upstream.requests("DELETE").is_empty());
 }
 
