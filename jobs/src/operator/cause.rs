@@ -81,12 +81,12 @@ impl Contradiction {
 
 /// An error, with the code that [`OperatorError::Contradicted`] has no room for.
 #[derive(Debug, thiserror::Error)]
-#[error("{}", instead.as_ref().map_or_else(|| error.to_string(), Cause::to_string))]
+#[error("{}", instead.as_deref().map_or_else(|| error.to_string(), Cause::to_string))]
 pub struct DeclinedAction {
     pub error: OperatorError,
     contradiction: Option<(&'static str, Option<String>)>,
     /// A cause for which [`OperatorError`] has no variant.
-    instead: Option<Cause>,
+    instead: Option<Box<Cause>>,
 }
 
 impl<E: Into<OperatorError>> From<E> for DeclinedAction {
@@ -97,12 +97,13 @@ impl<E: Into<OperatorError>> From<E> for DeclinedAction {
 
 impl DeclinedAction {
     pub(super) fn with_cause(nearest: OperatorError, cause: Cause) -> Self {
-        Self { instead: Some(cause), ..nearest.into() }
+        Self { instead: Some(Box::new(cause)), ..nearest.into() }
     }
 
     #[must_use]
     pub fn cause(&self) -> Cause {
-        self.instead.clone().unwrap_or_else(|| Cause::of(&self.error, self.contradiction.clone()))
+        let instead = self.instead.as_deref().cloned();
+        instead.unwrap_or_else(|| Cause::of(&self.error, self.contradiction.clone()))
     }
 }
 
