@@ -3,7 +3,7 @@
 from base64 import b64encode
 
 import proxy as p
-from case import PROBLEM, Case, faults
+from case import INVALID, PROBLEM, Case, faults
 
 
 @faults()
@@ -45,3 +45,25 @@ def password_of_an_invalid_url_is_not_shown(c: Case) -> None:
     for start in ["ftp://taro:secret", "taro:secret", "http://taro:secret/#secret", "ftp://taro:se@secret"]:
         outcome = c.call(base_url=f"{start}@127.0.0.1")
         assert outcome["result"] == "invalid-setting" and "secret" not in outcome["message"] and "@127.0.0.1" in outcome["message"], outcome
+
+
+@faults()
+def unescaped_password_in_a_valid_url_is_not_shown(c: Case) -> None:
+    server = f"127.0.0.1:{c.service.port}"
+    for password in ["/secret", "12/secret", "#secret", "?secret", "a@b/secret"]:
+        outcome = c.call(base_url=f"http://taro:{password}@{server}", operation="ensure", deadline=0)  # sends nothing
+        assert outcome["where"].startswith(f"http://***@{server}/") and "secret" not in str(outcome), outcome
+    # Here the proxy's port is the beginning of the password, so the warning must not name it.
+    c.proxy.server.otherwise, c.proxy.server.question_faults = p.text_502, [p.text_502] * 99
+    for operation in ["create", "cancel"]:
+        run = c.start(base_url=f"{c.proxy.url}/secret@{server}", operation=operation, id="1", deadline=1.5)
+        shown = f"{run.outcome()}{run.errors}"
+        assert f"***@{server}" in shown and "secret" not in shown and c.proxy.url not in shown, shown
+
+
+@faults(INVALID)
+def url_may_have_an_at_sign_in_its_path(c: Case) -> None:
+    assert c.call(base_url=f"{c.proxy.url}/@team", operation="ensure")["result"] == "needs-correction"
+    assert c.proxy.seen[0].path.startswith("/@team/"), c.proxy.seen
+    outcome = c.call(base_url="https://shop.test/@team", operation="ensure", deadline=0)  # sends nothing
+    assert outcome["where"].startswith("https://shop.test/@team/reservations"), outcome

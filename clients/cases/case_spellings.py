@@ -57,6 +57,39 @@ def spelling_that_an_older_server_refuses_can_be_corrected(c: Case) -> None:
     assert corrected == refused | {"starts_at": INSTANT}, corrected
 
 
+@faults(p.cut_after, *[INVALID] * 4)
+def open_request_is_respelled_but_keeps_rfc_3339(c: Case) -> None:
+    zoned, local = "2031-05-01T10:00+09:00[Asia/Tokyo]", "2031-05-01T10:00:00+09:00"
+    for spelling in [zoned, local, zoned, local.replace("T", " ")]:
+        assert c.call(body=order(c, spelling))["result"] == "needs-correction"
+        assert c.record()["state"] == "open"
+    c.check(c.call(body=order(c, INSTANT)), "done", requests=6)
+    sent = [json.loads(seen.body)["starts_at"] for seen in c.proxy.seen]
+    assert sent == [zoned, zoned, local, local, local, INSTANT], sent
+
+
+@faults(INVALID)
+def correction_keeps_rfc_3339(c: Case) -> None:
+    c.check(c.call(body=order(c, INSTANT)), "needs-correction", requests=1, bookings=0)
+    c.check(c.call(body=order(c, SPELLINGS[0])), "done", requests=2)
+    assert json.loads(c.proxy.seen[-1].body)["starts_at"] == INSTANT
+
+
+@faults(p.pass_through, INVALID)
+def id_is_sent_in_lower_case(c: Case) -> None:
+    made = c.call()
+    path, capitals = f"/reservations/{made['id']}", made["id"].upper()
+    change = {"operation": "change", "intent": "change/1", "id": capitals, "if_match": made["etag"], "body": {"quantity": 5}}
+    assert c.call(**change)["result"] == "needs-correction"
+    # An earlier release stored the id as typed.
+    c.file("change/1").write_text(json.dumps(c.record("change/1") | {"path": f"/reservations/{capitals}"}))
+    assert c.call(**change)["result"] == "done"
+    for operation in ["get", "cancel"]:
+        c.call(operation=operation, id=capitals)
+    sent = [(seen.method, seen.path) for seen in c.proxy.seen[1:]]
+    assert sent == [(method, path) for method in ["PATCH", "PATCH", "GET", "DELETE"]], sent
+
+
 @faults(p.pass_through, p.cut_after, INVALID)
 def id_in_capitals_is_the_same_change(c: Case) -> None:
     made = c.call()

@@ -8,16 +8,17 @@ import os
 import socket
 import threading
 import time
+import weakref
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from ssl import SSLContext
 
 import httpx
 import pytest
-from server import RESERVATION, ROOM, URL, http, reservation
+from server import RESERVATION, ROOM
 from test_sending import self_signed
 
 from reservation_client import AsyncClient, Client
@@ -97,6 +98,27 @@ def test_an_async_client_serves_several_event_loops_at_once() -> None:
         assert [answer.attempts for answer in answers] == [1] * 12
 
 
+@pytest.mark.filterwarnings("ignore::ResourceWarning")
+def test_an_async_client_keeps_only_a_few_loops_that_were_never_closed() -> None:
+    with serving() as server, closing(asyncio.new_event_loop()) as kept:
+        client, dropped = AsyncClient(server.url), weakref.WeakSet[asyncio.AbstractEventLoop]()
+        for _ in range(2):
+            kept.run_until_complete(client.ensure("order", ROOM))
+        assert server.requests[0] == server.requests[1], "a loop that runs again reuses its connection"
+        for _ in range(20):
+            dropped.add(loop := asyncio.new_event_loop())
+            loop.run_until_complete(client.ensure("order", ROOM))
+        gc.collect()
+        gc.collect()  # the first one only finalizes the generators
+        assert len(dropped) < 10
+        assert kept.run_until_complete(client.ensure("order", ROOM)).attempts == 1
+        kept.run_until_complete(client.close())
+        for loop in dropped:
+            loop.run_until_complete(asyncio.sleep(0.01))  # closes its pool
+            loop.close()
+        wait_until(lambda: not server.open_connections)
+
+
 def test_an_async_client_closes_its_connections_while_its_loop_runs() -> None:
     async def main(server: Server) -> None:
         async with AsyncClient(server.url) as client:
@@ -118,15 +140,19 @@ def test_a_dropped_client_leaves_no_thread_and_no_descriptor(caplog: pytest.LogC
     assert not [record for record in caplog.records if record.levelno >= logging.WARNING]
 
 
-def test_a_dropped_client_leaves_the_callers_httpx_client_open() -> None:
-    async def answer(request: httpx.Request) -> httpx.Response:
-        return reservation(request)
-
-    shared, threads = http(answer), set(threading.enumerate())
-    for _ in range(2):
-        assert Client(URL, http=shared).ensure("order", ROOM).attempts == 1
+def test_a_dropped_client_leaves_the_callers_httpx_client_usable() -> None:
+    with serving() as server:
+        # The next request closes the idle connection, which needs the loop that opened it.
+        shared = httpx.AsyncClient(limits=httpx.Limits(keepalive_expiry=0.1))
+        threads = set(threading.enumerate())
+        dropped = Client(server.url, http=shared)
+        (loop_thread,) = set(threading.enumerate()) - threads
+        dropped.ensure("order", ROOM)
+        del dropped
         gc.collect()
-        wait_until(lambda: set(threading.enumerate()) <= threads)
+        loop_thread.join(0.3)  # gives it time to end, which it must not
+        with Client(server.url, http=shared) as client:
+            assert client.ensure("order", ROOM).attempts == 1
 
 
 def test_a_damaged_tls_record_is_retried(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -59,7 +59,7 @@ impl Outgoing {
         let create = record.method == "POST";
         Self {
             method: if create { Method::POST } else { Method::PATCH },
-            path: record.path.clone(),
+            path: record.path.to_ascii_lowercase(), // an earlier release stored the id as typed
             key: Some(record.key.clone()),
             if_match: record.request.if_match.clone(),
             prefer,
@@ -141,8 +141,7 @@ impl<'a> Call<'a> {
         if !is_from_server && !self.has_warned {
             // Tells a waiting user that the address may be wrong, once for each call.
             self.has_warned = true;
-            let url = reqwest::Url::parse(&self.settings.base_url); // may contain a password
-            let server = url.map(|url| url.origin().ascii_serialization()).unwrap_or_default();
+            let server = &self.settings.shown_url;
             log::warn!("{server}: {reason}; trying again for up to {} s", left.as_secs());
         }
         TokioSleeper.sleep(pause).await;

@@ -87,11 +87,7 @@ impl Client {
         };
         let settings = Settings {
             base_url: base_url.trim_end_matches('/').to_owned(),
-            shown_url: without_credentials(url)
-                .as_deref()
-                .unwrap_or(base_url)
-                .trim_end_matches('/')
-                .to_owned(),
+            shown_url: shown_url(base_url, url).trim_end_matches('/').to_owned(),
             http: http?,
             token: None,
             deadline: Duration::from_secs(120),
@@ -443,7 +439,16 @@ fn without_credentials(mut url: reqwest::Url) -> Option<String> {
     Some(url.into())
 }
 
-/// Hides all that may be the password of an invalid URL, where it may have any character.
+/// An unescaped `/`, `?` or `#` in a password ends the host early, so the rest of the password
+/// looks like a path.
+fn shown_url(typed: &str, url: reqwest::Url) -> String {
+    let shown = without_credentials(url).unwrap_or_else(|| typed.to_owned());
+    let may_have_password = shown.contains('@')
+        && typed.rsplit_once('@').is_some_and(|(before, _)| before.matches(':').count() > 1);
+    if may_have_password { hide_password(&shown) } else { shown }
+}
+
+/// Hides all that may be the password of a URL. In an invalid URL, it may have any character.
 fn hide_password(url: &str) -> String {
     let Some((secret, rest)) = url.rsplit_once('@') else { return url.to_owned() };
     match secret.split_once(':') {

@@ -248,6 +248,7 @@ impl Client {
     fn opened(&self, record: &IntentRecord, wanted: &SavedRequest, facts: Facts) -> IntentRecord {
         let mut opened = record.clone();
         if record.state != State::Correctable {
+            respell(&mut opened.request, wanted);
             return opened;
         }
         // The server may have gone back to a release that does not know the reference.

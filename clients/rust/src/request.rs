@@ -1,5 +1,6 @@
 //! Compares requests, and fills in their reference.
 
+use chrono::DateTime;
 use serde_json::{Map, Value};
 
 use crate::server::Facts;
@@ -50,11 +51,23 @@ pub(crate) fn is_same(intent: &str, one: &SavedRequest, other: &SavedRequest) ->
     one.if_match == other.if_match && ours.len() == theirs.len() && has(&ours, &theirs)
 }
 
-/// Takes the times from an equal request. An older server may have refused the request only for
-/// their spelling.
+/// Takes the times from an equal request, but never gives up RFC 3339: an older server refuses
+/// every other spelling.
 pub(crate) fn respell(request: &mut SavedRequest, same: &SavedRequest) {
-    let times = same.body.iter().filter(|(name, _)| TIMES.contains(&name.as_str()));
-    request.body.extend(times.map(|(name, value)| (name.clone(), value.clone())));
+    for name in TIMES {
+        if let (Some(old), Some(new)) = (request.body.get_mut(name), same.body.get(name))
+            && (is_rfc_3339(new) || !is_rfc_3339(old))
+        {
+            old.clone_from(new);
+        }
+    }
+}
+
+/// chrono also accepts a space for the `T`, which an older server refuses.
+fn is_rfc_3339(value: &Value) -> bool {
+    value
+        .as_str()
+        .is_some_and(|text| !text.contains(' ') && DateTime::parse_from_rfc3339(text).is_ok())
 }
 
 /// Whether the reservation has all these members. Times are compared as instants.

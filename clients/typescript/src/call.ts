@@ -118,7 +118,7 @@ export class Call {
     if (this.#hasWarned || problem !== undefined || accepted) return;
     this.#hasWarned = true;
     const left = Math.round((this.#end - performance.now()) / 1000);
-    console.warn(`reservation-client: ${new URL(this.#settings.baseUrl).origin}: ${message}; trying again for up to ${left} s`);
+    console.warn(`reservation-client: ${this.#settings.shownUrl}: ${message}; trying again for up to ${left} s`);
   }
 
   #pause(after: number | undefined, steps: number): number {

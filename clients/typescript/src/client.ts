@@ -166,7 +166,7 @@ export class Client {
       const { body, etag } = await call.repeat(() => call.send(outgoing));
       return { reservation: body, etag, attempts: call.attempts };
     } catch (error) {
-      throw error instanceof OutcomeUnknown ? error.withWhere(this.#settings.baseUrl + outgoing.path) : error;
+      throw error instanceof OutcomeUnknown ? error.withWhere(this.#settings.shownUrl + outgoing.path) : error;
     }
   }
 }

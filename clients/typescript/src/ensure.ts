@@ -59,7 +59,7 @@ async function settle<T>(settings: Settings, reference: string, outgoing: Outgoi
       const detail = `The server is ${tooOld}. Upgrade every process of the server.`;
       throw refusal({ ...error.problem, detail }, call.attempts).withIntent(reference);
     }
-    if (error instanceof OutcomeUnknown) error.withWhere(`${settings.baseUrl}/reservations?client_reference=${encodeURIComponent(reference)}`);
+    if (error instanceof OutcomeUnknown) error.withWhere(`${settings.shownUrl}/reservations?client_reference=${encodeURIComponent(reference)}`);
     throw error.withIntent(reference);
   }
 }

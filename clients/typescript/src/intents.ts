@@ -121,7 +121,7 @@ export class Intents {
     const task = { call, record, wanted, ready: options.ready, isFresh: options.ready !== undefined || record.state === "correctable" };
     const outgoing: Outgoing<Reservation> = {
       method: record.method,
-      path: record.path,
+      path: record.path.toLowerCase(), // an earlier release stored the id as typed
       headers: options.respondAsync ? { Prefer: "respond-async" } : {},
       success: record.method === "POST" ? 201 : 200,
       isExpected: isReservation,
@@ -192,8 +192,11 @@ export class Intents {
 
   /** The record as it must be stored before its request is sent. */
   async #opened(record: IntentRecord, wanted: SavedRequest, facts: ServerFacts): Promise<IntentRecord> {
-    if (record.state !== "correctable") return record;
     const { intent, request, replaced } = record;
+    if (record.state !== "correctable") {
+      const next = respelled(request, wanted);
+      return next === request ? record : { ...record, request: next };
+    }
     const opened = { ...record, state: "open" as const, ...(await this.#identity()) };
     if (isUnsent(record)) return { ...opened, request: withReference(intent, wanted, facts), created_at_ms: Math.floor(facts.now) };
     // The server may have gone back to a release that does not know the reference.
@@ -302,7 +305,7 @@ export class Intents {
     try {
       return await work();
     } catch (error) {
-      throw error instanceof OutcomeUnknown ? error.withWhere(this.#settings.baseUrl + pathToLookAt(record())) : error;
+      throw error instanceof OutcomeUnknown ? error.withWhere(this.#settings.shownUrl + pathToLookAt(record())) : error;
     }
   }
 }

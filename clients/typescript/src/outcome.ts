@@ -16,8 +16,9 @@ const REJECTED: Problem = {
   retry: "never",
 };
 
+/** An older server finds an id only in lower case. */
 export function reservationPath(id: string): string {
-  return "/reservations/" + encodeURIComponent(id);
+  return "/reservations/" + encodeURIComponent(id).toLowerCase();
 }
 
 /** The path that shows what was booked for an intent. */

@@ -6,6 +6,7 @@ import type { SavedRequest } from "./store.js";
 const TIMES = ["starts_at", "ends_at"];
 /** The spellings that the server accepts (entity/src/spelling.rs). The offset decides, so a zone does not count. */
 const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?::(\d\d)(?:\.(\d+))?)? ?(?:Z|UTC|([+-]\d\d):?(\d\d))(?:\[[\w/+:.-]+\])?$/i;
+const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[-+\u2212]\d\d:\d\d)$/i;
 
 /** The `client_reference` of a create request. */
 export function referenceOf({ body }: SavedRequest): string | undefined {
@@ -31,10 +32,15 @@ function meaning(intent: string, request: SavedRequest): string {
   return canonical({ if_match: request.if_match, body: Object.fromEntries(members) });
 }
 
-/** Takes the times from an equal request. An older server may have refused the request only for their spelling. */
+/**
+ * Takes the times from an equal request, but never gives up RFC 3339: an older server refuses every other spelling.
+ * Returns `request` itself if nothing changes.
+ */
 export function respelled(request: SavedRequest, same: SavedRequest): SavedRequest {
-  const times = Object.entries(same.body).filter(([name]) => TIMES.includes(name));
-  return { ...request, body: { ...request.body, ...Object.fromEntries(times) } };
+  const stored = new Map(Object.entries(request.body));
+  const replaces = (time: unknown, old: unknown) => time !== old && (RFC_3339.test(String(time)) || !RFC_3339.test(String(old)));
+  const times = Object.entries(same.body).filter(([name, time]) => TIMES.includes(name) && replaces(time, stored.get(name)));
+  return times.length === 0 ? request : { ...request, body: { ...request.body, ...Object.fromEntries(times) } };
 }
 
 /** Whether the reservation has all values of the change. */

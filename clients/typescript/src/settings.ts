@@ -34,8 +34,10 @@ export interface ClientOptions {
 }
 
 export type Settings = Required<Omit<ClientOptions, "token">> & {
-  /** Without a user and a password, because errors show it, and `fetch` refuses them. */
+  /** Without a user and a password, because `fetch` refuses them. */
   baseUrl: string;
+  /** `baseUrl` for errors and warnings. */
+  shownUrl: string;
   token: string | undefined;
   authorization: string | undefined;
 };
@@ -49,8 +51,12 @@ export function readSettings(baseUrl: string, options: ClientOptions): Settings 
   }
   checkToken(options.token);
   const { url, basic } = splitCredentials(baseUrl);
+  const base = url.replace(/\/+$/, "");
+  // An unescaped "/", "?" or "#" in a password ends the host early, so the rest of the password looks like a path.
+  const mayHavePassword = base.includes("@") && /:.*:.*@/s.test(baseUrl);
   return {
-    baseUrl: url.replace(/\/+$/, ""),
+    baseUrl: base,
+    shownUrl: mayHavePassword ? hidePassword(base) : base,
     token: options.token,
     authorization: basic ?? (options.token && `Bearer ${options.token}`),
     deadline: milliseconds("deadline", options.deadline ?? 120_000, { zero: true, most: Number.MAX_VALUE }),
@@ -65,9 +71,13 @@ export function display(value: unknown): string {
   return typeof value === "string" ? JSON.stringify(value) : String(value);
 }
 
-/** Hides all that may be the password of a URL. In an invalid URL, it may have any character. */
 export function displayWithoutPassword(value: unknown): string {
-  return display(value).replace(/^([^:@]*:\/\/|")?.*@/s, "$1***@");
+  return hidePassword(display(value));
+}
+
+/** Hides all that may be the password of a URL. In an invalid URL, it may have any character. */
+function hidePassword(text: string): string {
+  return text.replace(/^([^:@]*:\/\/|")?.*@/s, "$1***@");
 }
 
 /** Moves a user and a password from the URL into a header, as the HTTP clients of the other libraries do. */

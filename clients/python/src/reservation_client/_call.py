@@ -7,7 +7,6 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Any, Literal, TypeVar
 
-import httpx
 from tenacity import AsyncRetrying, RetryCallState, retry_if_exception_type, stop_before_delay
 
 from ._errors import OutcomeUnknown, refused
@@ -135,9 +134,8 @@ class Call:
         if self._warned or not isinstance(error, Inconclusive) or error.problem or error.accepted:
             return
         self._warned = True
-        url = httpx.URL(self._settings.base)
         left = self._end - time.monotonic()
-        _LOG.warning("%s://%s: %s; trying again for up to %.0f s", url.scheme, url.netloc.decode(), error, left)
+        _LOG.warning("%s: %s; trying again for up to %.0f s", self._settings.shown_base, error, left)
 
     def _wait(self, state: RetryCallState) -> float:
         error = state.outcome.exception() if state.outcome else None

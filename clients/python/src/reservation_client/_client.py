@@ -107,6 +107,7 @@ class Client(_Client[BlockingIo]):
     :param keep_for: age at which the server may have forgotten a key, above 0. The client then asks before it sends anything.
         It does so earlier if the server forgets keys earlier.
     :param http: your own httpx client, for proxies, certificates or hooks. This client closes it.
+        Close a client that has one, or its thread stays.
 
     Raises `TypeError` or `ValueError` for an invalid setting.
     The message names the setting and its value, never a token or a password.
@@ -252,4 +253,5 @@ class _Operations:
 
 
 def _path(reservation_id: str) -> str:
-    return "/reservations/" + quote(reservation_id, safe="")
+    """An older server finds an id only in lower case."""
+    return "/reservations/" + quote(reservation_id, safe="").lower()

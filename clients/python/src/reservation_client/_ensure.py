@@ -62,5 +62,5 @@ def _explained(settings: Settings, reference: str, too_old: str) -> Iterator[Non
             raise error from None
         error.intent = reference
         if isinstance(error, OutcomeUnknown):
-            error.where = f"{settings.base}/reservations?client_reference={quote(reference, safe='')}"
+            error.where = f"{settings.shown_base}/reservations?client_reference={quote(reference, safe='')}"
         raise

@@ -177,8 +177,8 @@ class Intents:
                 headers["If-Match"] = record["request"]["if_match"]
             success = 201 if record["method"] == "POST" else 200
             try:
-                body = record["request"]["body"]
-                done = await call.send(record["method"], record["path"], success, headers=headers, body=body, may_send=server.is_recent)
+                path, body = record["path"].lower(), record["request"]["body"]  # an earlier release stored the id as typed
+                done = await call.send(record["method"], path, success, headers=headers, body=body, may_send=server.is_recent)
             except Inconclusive as inconclusive:
                 is_refused = False
                 if inconclusive.accepted:
@@ -212,7 +212,7 @@ class Intents:
     def _opened(self, record: Record, given: SavedRequest, server: Server) -> Record:
         """The record as it must be stored before an attempt. ``created_at_ms`` is 0 if the key counts as new."""
         if record["state"] == "open":
-            return record
+            return {**record, "request": respelled(record["request"], given)}
         intent, request, replaced, is_new = record["intent"], record["request"], record["replaced"], not record["created_at_ms"]
         # The server may have gone back to a release that does not know the reference.
         is_unknown = not server.references and request["body"].get("client_reference") == intent
@@ -324,7 +324,7 @@ class Intents:
             record = current()
             reference = record["request"]["body"].get("client_reference")
             query = "" if reference is None else f"?client_reference={quote(reference, safe='')}"
-            error.where = self._settings.base + record["path"] + query
+            error.where = self._settings.shown_base + record["path"] + query
             raise
 
 

@@ -83,9 +83,10 @@ class BlockingIo:
         self._lock = threading.Lock()
         self._thread = _LoopThread()
         self._thread.start()
-        # The caller may still use its own httpx client after it has dropped this one.
-        self._when_dropped = weakref.finalize(self, self._thread.abandon, None if http else self._pool)
+        self._when_dropped = weakref.finalize(self, self._thread.abandon, self._pool)
         self._when_dropped.atexit = False  # the caller's own exit handlers may still send
+        if http is not None:  # it may outlive this client, and its idle connections need this loop
+            self._when_dropped.detach()
 
     async def send(self, request: Request, seconds: float) -> Response:
         with self._lock:  # `close` stops the loop only after everything that began before it
@@ -128,24 +129,23 @@ class _LoopThread(threading.Thread):
         self.loop.run_forever()
         self.loop.close()
 
-    def abandon(self, pool: Pool | None) -> None:
+    def abandon(self, pool: Pool) -> None:
         """Must not wait, because the garbage collector may call it in this very thread."""
         if self.is_alive():  # after a fork, the loop and the connections belong to the parent
             self.stop(pool)
 
-    def stop(self, pool: Pool | None) -> Future[None]:
+    def stop(self, pool: Pool) -> Future[None]:
         """Ends all requests, closes the pool, and then lets the thread end."""
         stopping = asyncio.run_coroutine_threadsafe(self._end_requests(pool), self.loop)
         stopping.add_done_callback(lambda _: self.loop.call_soon_threadsafe(self.loop.stop))
         return stopping
 
-    async def _end_requests(self, pool: Pool | None) -> None:
+    async def _end_requests(self, pool: Pool) -> None:
         sending = asyncio.all_tasks() - {asyncio.current_task()}
         for task in sending:
             task.cancel()
         await asyncio.gather(*sending, return_exceptions=True)
-        if pool is not None:
-            await pool.close()
+        await pool.close()
 
 
 def run(coroutine: Coroutine[Any, Any, T]) -> T:

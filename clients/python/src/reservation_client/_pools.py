@@ -12,6 +12,8 @@ CLOSED = "this client is closed, or was created before a fork; create one in eac
 # As many as an httpx client has by default. Further requests wait for a slot, not in its pool: a request that is cancelled there can
 # take a connection with it, and then the pool fills up for good.
 _CONNECTIONS = 100
+# A loop that is not running may run again, or its owner may have dropped it. Its pool keeps it alive, with four descriptors.
+_IDLE_LOOPS = 8
 
 
 def new_http(certificates: SSLContext | bool = True) -> httpx.AsyncClient:
@@ -50,12 +52,18 @@ class PoolPerLoop:
                 raise RuntimeError(CLOSED)
             if (entry := self._pools.get(loop)) and not entry[0].http.is_closed:
                 return entry[0]
-            self._pools = {other: kept for other, kept in self._pools.items() if not other.is_closed()}
+            self._forget_old_loops()
             pool = Pool(new_http(self._certificates))
             closer = _close_with_loop(pool)
             self._pools[loop] = pool, closer
         await anext(closer)
         return pool
+
+    def _forget_old_loops(self) -> None:
+        """If a forgotten loop runs again, it closes its old pool and gets a new one."""
+        idle = [loop for loop in self._pools if not loop.is_running() and not loop.is_closed()]
+        oldest = idle[:-_IDLE_LOOPS]
+        self._pools = {loop: entry for loop, entry in self._pools.items() if not loop.is_closed() and loop not in oldest}
 
     async def close(self) -> None:
         """Waits only for the pool of this loop. The other loops close theirs, because this drops their generators."""

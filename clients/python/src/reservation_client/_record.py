@@ -10,6 +10,7 @@ from ._models import is_problem, is_reservation
 
 _KEY = re.compile(r"[!#-\[\]-~]{1,255}")
 _TIMES = ("starts_at", "ends_at")
+_RFC_3339 = re.compile(r"\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(\.\d+)?([Zz]|[-+\N{MINUS SIGN}]\d\d:\d\d)")
 _ZONE = re.compile(r"\[[A-Za-z0-9/_+:.-]+\]\Z")
 _OFFSET = re.compile(r" ?(Z|UTC|[-+][0-9:]+)\Z")
 
@@ -90,9 +91,10 @@ def with_reference(intent: str, request: SavedRequest, is_known: bool) -> SavedR
 
 
 def respelled(request: SavedRequest, same: SavedRequest) -> SavedRequest:
-    """Takes the times from an equal request. An older server may have refused the request only for their spelling."""
-    times = {name: value for name, value in same["body"].items() if name in _TIMES}
-    return SavedRequest(if_match=request["if_match"], body=request["body"] | times)
+    """Takes the times from an equal request, but never gives up RFC 3339: an older server refuses every other spelling."""
+    body = request["body"]
+    times = {name: new for name, new in same["body"].items() if name in _TIMES and (_is_rfc_3339(new) or not _is_rfc_3339(body[name]))}
+    return SavedRequest(if_match=request["if_match"], body=body | times)
 
 
 def has(reservation: dict[str, Any], members: dict[str, Any]) -> bool:
@@ -103,6 +105,10 @@ def has(reservation: dict[str, Any], members: dict[str, Any]) -> bool:
 def is_reference(intent: str) -> bool:
     """Whether the server accepts the intent as ``client_reference``."""
     return 1 <= len(intent) <= 255 and not any(unicodedata.category(character) == "Cc" for character in intent)
+
+
+def _is_rfc_3339(value: Any) -> bool:
+    return isinstance(value, str) and _RFC_3339.fullmatch(value) is not None
 
 
 def _value(name: str, value: Any) -> Any:

@@ -15,8 +15,10 @@ _HEADER = re.compile("[!-~]([ -~]*[!-~])?")
 
 @dataclass(frozen=True)
 class Settings:
-    #: Without a user and a password, because errors and the log of httpx show it.
+    #: Without a user and a password, because the log of httpx shows it.
     base: str
+    #: `base` for errors and warnings.
+    shown_base: str
     #: Sent with every request.
     headers: dict[str, str]
     #: Names the token without revealing it, as ``api token list`` does.
@@ -51,8 +53,12 @@ def check_settings(
         headers["Authorization"] = "Bearer " + check_header("token", token)
     if url.username or url.password:  # as httpx would do
         headers["Authorization"] = "Basic " + b64encode(f"{url.username}:{url.password}".encode()).decode()
+    base = (str(url.copy_with(userinfo=b"")) if url.userinfo else base_url).rstrip("/")
+    # An unescaped "/", "?" or "#" in a password ends the host early, so the rest of the password looks like a path.
+    may_have_password = "@" in base and base_url.rpartition("@")[0].count(":") > 1
     return Settings(
-        base=(str(url.copy_with(userinfo=b"")) if url.userinfo else base_url).rstrip("/"),
+        base=base,
+        shown_base=_hide_password(base) if may_have_password else base,
         headers=headers,
         token=None if token is None else sha256(token.encode()).hexdigest()[:8],
         deadline=_seconds("deadline", deadline, zero=True, most=sys.float_info.max),
@@ -69,8 +75,12 @@ def check_header(name: str, value: str) -> str:
 
 
 def _shown(value: object) -> str:
+    return _hide_password(repr(value))
+
+
+def _hide_password(text: str) -> str:
     """Hides all that may be the password of a URL. In an invalid URL, it may have any character."""
-    return re.sub(r"^([^:@]*://|['\"])?.*@", r"\1***@", repr(value), flags=re.DOTALL)
+    return re.sub(r"^([^:@]*://|['\"])?.*@", r"\1***@", text, flags=re.DOTALL)
 
 
 def _seconds(name: str, value: float, *, zero: bool = False, most: float = math.inf) -> float:
