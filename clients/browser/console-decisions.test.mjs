@@ -1,6 +1,7 @@
 /** A decision hits exactly what its modal shows, whichever reply is late. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import { startBookingSystem } from "./booking-system.mjs";
 import { launch } from "./chromium.mjs";
@@ -215,6 +216,62 @@ test("a search that fits two unknown outcomes settles neither, and a reference s
     assert.deepEqual(await states(), ["outcome_unknown", "released"]);
 });
 
+test("spaces count if they belong to an order number, and not around a pasted name", async (t) => {
+    const { send, open } = await setUp(t, true);
+    const book = async (client_reference, key) => (await (await send("POST", "/reservations", { ...BODY, client_reference }, key)).json()).id;
+    const [plain, spaced, other] = [await book("17", "key-a"), await book("17 ", "key-b"), await book("18", "key-c")];
+    const page = await open(DESK);
+    const search = async (text) => (await page.fill("#search input", text), page.keyboard.press("Enter"));
+    for (const [text, id] of [["17 ", spaced], ["17", plain], [` ${other} `, other], [" key-b\t", spaced], ["\u3000BK-1 ", plain], [" 18 ", other]]) {
+        await Promise.all([page.waitForResponse(`**/operator/keys/${encodeURIComponent(text)}`), search(text)]);
+        await page.locator("#name:focus", { hasText: id }).waitFor();
+    }
+    await search(" rsv_secret");
+    assert.equal(await page.inputValue("#search input"), "", "a token is not searched for");
+
+    // This search ignores outer spaces, so it lists both orders and opens neither.
+    await page.goto(`${page.url().split("#")[0]}/reservations`);
+    await page.locator("#search input:focus").waitFor();
+    await search("17 ");
+    await page.getByText("2 matches").waitFor();
+    assert.equal(new URL(page.url()).hash, "");
+    for (const [text, id] of [[` ${spaced} `, spaced], ["\u3000BK-1\t", plain], [" 18 ", other]]) {
+        await search(text);
+        await page.locator("#facts:visible", { hasText: id }).waitFor();
+    }
+});
+
+test("both pages say how to settle a change that always fails", async (t) => {
+    const { system, service, send, get, open } = await setUp(t, true, { ...SHORT_WINDOW, SCHEDULER: "off" });
+    const { id } = await (await send("POST", "/reservations", BODY)).json();
+    system.fault = "before";
+    await send("PATCH", `/reservations/${id}`, { quantity: 2, note: "🎂" });
+    const key = await eventually(async () => {
+        await service.runJob("release");
+        return (await get("/operator/keys?state=outcome_unknown"))[0];
+    });
+    const page = await open(DESK, `/reservations#${id}`);
+    await page.locator("#name:focus").waitFor();
+    assert.match(await page.textContent("#notice"), /blocks every cancellation.*If the change always fails.*record the result/);
+    assert.doesNotMatch(await page.textContent("#notice"), /by itself/);
+    await page.click("#language");
+    assert.match(await page.textContent("#notice"), /キャンセルできません.*毎回失敗する場合/);
+    await page.click("#language");
+
+    await page.click("#notice a");
+    await page.locator("#name:focus", { hasText: key.reference }).waitFor();
+    const partly = /only a part took effect, record it as changed.*200.*did not save/;
+    assert.match(await page.textContent("#settle"), partly);
+    await page.fill("#settle [name=reason]", "checked");
+    await eventually(() => Date.parse(key.maybe_sent_until) + 1100 < Date.now());
+    await page.click("#settle-no");
+    assert.match(await page.textContent("#confirm"), partly);
+    await page.click("#yes");
+    assert.match(await page.textContent("#message.good"), /first correct a value that always fails/);
+    system.fault = undefined;
+    assert.equal((await send("DELETE", `/reservations/${id}`)).status, 204);
+});
+
 test("the lookup, the preview and the result warn of a key that was parked before a move", async (t) => {
     const { service, open, a, states } = await twoUnknownKeys(t);
     await service.kill();
@@ -281,10 +338,10 @@ test("Dismiss takes only the entry that was clicked, and nothing at a server tha
 });
 
 /** Opens the page for reservations with two of them in its list, and the first one open. */
-async function twoReservations(t) {
+async function twoReservations(t, more) {
     const desk = await setUp(t, true);
     const ids = [];
-    for (const reserved_by of ["Guest A", "Guest B"]) ids.push((await (await desk.send("POST", "/reservations", { ...BODY, reserved_by })).json()).id);
+    for (const reserved_by of ["Guest A", "Guest B"]) ids.push((await (await desk.send("POST", "/reservations", { ...BODY, ...more, reserved_by })).json()).id);
     const page = await desk.open(DESK, `/reservations#${ids[0]}`);
     await page.locator("#name:focus").waitFor();
     return { ...desk, page, a: ids[0] };
@@ -336,6 +393,46 @@ test("values that have changed again are shown before they are taken over", asyn
     await page.click("#yes");
     await page.locator("#message.good").waitFor();
     assert.equal((await get(`/reservations/${a}`)).quantity, 7);
+});
+
+test("values that change between the preview and the confirmation are named in a warning", async (t) => {
+    const { system, page, a } = await twoReservations(t, { starts_at: "2099-01-01T08:00:00Z" });
+    const follow = async (previewed, meanwhile) => {
+        Object.assign(system.bookings[0], previewed);
+        await page.click("#ask");
+        await page.click("#answer button");
+        await page.locator("#yes:enabled").waitFor();
+        await meanwhile?.();
+        await page.click("#yes");
+        const message = page.locator("#message:not(.busy)");
+        return [await message.textContent(), await message.getAttribute("class")];
+    };
+    const warning = "Warning: the booking changed again after the preview, so other values were stored. Quantity: 9";
+    assert.deepEqual(await follow({ quantity: 2 }, () => (system.bookings[0].quantity = 9)), [warning, ""]);
+    const times = { starts_at: "2099-01-01T09:00:00.123456+09:00" };
+    assert.deepEqual(await follow(times), ["The reservation now has the values of the booking system.", "good"]);
+    const unread = await follow({ quantity: 3 }, () => page.route(`**/operator/reservations/${a}`, (route) => route.abort()));
+    assert.equal(unread[1], "", "values that could not be compared are no success");
+});
+
+test("a late reading does not replace the values of a newer one", async (t) => {
+    const { system, page, a } = await twoReservations(t);
+    system.bookings[0].quantity = 5;
+    await page.click("#ask");
+    await page.locator("#answer button").waitFor();
+    let deliver;
+    await page.route(`**/operator/reservations/${a}`, async (route) => {
+        if (deliver) return route.fallback();
+        const response = await route.fetch();
+        deliver = () => route.fulfill({ response });
+    });
+    await page.click("#answer button");
+    await eventually(() => deliver);
+    await page.click("#yes");
+    await page.locator("#facts", { hasText: "Quantity5" }).waitFor();
+    await Promise.all([page.waitForEvent("requestfinished", (request) => request.url().endsWith(a)), deliver()]);
+    await sleep(300);
+    assert.match(await page.textContent("#facts"), /Quantity5/);
 });
 
 test("the updates of an open outcome go on after a poll that fails", async (t) => {

@@ -295,8 +295,8 @@ const handle = (id, act) => $(id).addEventListener("submit", (event) => {
   Promise.resolve(act(event.target.elements, event.submitter?.value)).catch((error) => say(error.message));
 });
 handle("search", ({ name }) => {
-  const wanted = name.value.trim();
-  if (!wanted.startsWith("rsv_")) return show(wanted);
+  // Spaces may belong to an order number. The server trims the text only if it finds nothing with them.
+  if (!name.value.trim().startsWith("rsv_")) return show(name.value);
   name.value = "";
   return say(t("tokenInSearch"));
 });

@@ -53,7 +53,14 @@ const QUESTIONS = {
         yesCount: ["Changes: {n} would be recorded as changed", "変更 {n} 件: 変更済みとして登録されます"],
         noCount: ["Changes: {n} would be recorded as unchanged", "変更 {n} 件: 変更されていないと登録されます"],
         yesDone: ["The reservation has the new values.", "記録を新しい内容に更新しました。"],
-        noDone: ["Ask the caller to send the change again, under a new key.", "呼び出し元に、新しいキーで変更を送り直すよう依頼してください。"],
+        noDone: [
+            "Ask the caller to send the change again, under a new key. It must first correct a value that always fails, or the reservation is blocked again.",
+            "呼び出し元に、新しいキーで変更を送り直すよう依頼してください。毎回エラーになる値がある場合は、先に修正が必要です。そのまま送ると、再びこの予約を変更もキャンセルもできなくなります。",
+        ],
+        partly: [
+            "If only a part took effect, record it as changed. The reservation and the 200 response to this request then also show the values that the booking system did not save.",
+            "一部だけが反映されている場合は、変更済みとして登録してください。その場合、このシステムの記録とこのリクエストへの 200 レスポンスには、予約システムに保存されなかった値も含まれます。",
+        ],
     },
     cancelReservation: {
         question: ["This request cancels a booking. Is it cancelled in the booking system?", "予約をキャンセルするリクエストです。予約システムで、キャンセルされていますか？"],
@@ -92,14 +99,15 @@ function formatValue(name, value) {
  */
 export function comparison({ key, changed_fields: fields }) {
     if (key.operation !== CHANGE) return [];
-    if (!fields?.length) return [element("p", t("compareRequest"))];
+    const partly = element("p", wording(CHANGE, "partly"));
+    if (!fields?.length) return [element("p", t("compareRequest")), partly];
     const table = /** @type {HTMLTableElement} */ (element("table", undefined, { className: "comparison" }));
     table.insertRow().append(element("td"), ...["no", "yes"].map((answer) => element("th", wording(CHANGE, answer))));
     for (const { name, before, requested } of fields) {
         const values = [before, requested].map((value) => element("td", formatValue(name, value)));
         table.insertRow().append(element("th", t(name), { scope: "row" }), ...values);
     }
-    return [table];
+    return [table, partly];
 }
 
 /** @param {Detail} detail */

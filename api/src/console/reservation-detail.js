@@ -58,13 +58,16 @@ const busy = new Set();
 let answer;
 /** @type {{ details?: Record<string, unknown> } | undefined} Its booking, with the ticket. */
 let booking;
-/** @type {boolean | undefined} Whether only a person can settle its open request. */
-let needsPerson;
+/** @type {import("./key.js").Key | undefined} The key of its open request. */
+let openKey;
 /** Whether its open request waits for approval. */
 let waits = false;
 /** @type {() => void} Tells the list that the reservation has changed. */
 let changed = () => {};
 let timer = 0;
+/** Counts the readings, because only the latest one may draw. */
+let readings = 0;
+let latestReading = Promise.resolve();
 
 /** @param {string} status */
 export const badge = (status) => element("span", word(status), { className: `badge ${status}` });
@@ -123,8 +126,11 @@ function notice({ reservation: { status, client_reference }, history }) {
     }
     const link = element("a", word("showKey"), { href: `./#${open.key}` });
     if (waits) return [word(open.what === "create" ? "create_waits" : "change_waits"), " ", link];
-    const texts = [open.what === "create" ? `is_${status}` : "is_changing"];
-    if (needsPerson !== undefined) texts.push(needsPerson ? "personActs" : "serviceActs");
+    const isUnknown = openKey?.state === "outcome_unknown";
+    const blocks = isUnknown && open.what === "change";
+    const texts = [open.what === "create" ? `is_${status}` : blocks ? "changeBlocks" : "is_changing"];
+    if (isUnknown && !openKey?.next_at) texts.push("personActs");
+    else if (openKey) texts.push(blocks ? "changeMayFail" : "serviceActs");
     if (status === "pending" && client_reference) texts.push("shopCancels");
     const text = texts.map((name) => word(name)).join(" ");
     return [text, " ", link];
@@ -225,30 +231,32 @@ export function drawDetail() {
 /** @param {Step} step */
 const isOpen = ({ result }) => result === "pending";
 
+/** Ends when this reading or a later one has drawn, so no button is freed beside older values. */
+const read = () => (latestReading = readAndDraw());
+
 /** What cannot be read is not shown, because it may be outdated. The page then tries again. */
-async function read() {
-    const id = wanted;
+async function readAndDraw() {
+    clearTimeout(timer);
+    const [id, reading] = [wanted, (readings += 1)];
     const isAgain = lastRead?.reservation.id === id;
     // A reply that never comes must not end the updates either.
     const limit = isAgain ? AbortSignal.timeout(READ_WITHIN_MS) : undefined;
     const path = `reservations/${encodeURIComponent(id)}`;
     /** @type {Detail | undefined} */
     const detail = await (id ? ask(path, undefined, limit) : Promise.resolve()).catch((error) => {
-        if (id === wanted) say((complaint = error.message));
+        if (reading === readings) say((complaint = error.message));
     });
     const open = detail?.history.find(isOpen);
     const request = open && (await ask(`keys/${open.key}`, undefined, limit).catch(() => undefined));
-    if (id !== wanted) return;
-    const key = request?.key;
+    if (reading !== readings) return latestReading;
+    openKey = request?.key;
     waits = request?.waits_for_approval === true;
-    needsPerson = key ? key.state === "outcome_unknown" && !key.next_at : undefined;
     /** @param {Detail} [one] */
     const state = (one) => `${one?.version} ${one?.reservation.status}`;
     if (detail && isAgain && state(detail) !== state(lastRead)) changed();
     if (detail && $("message").textContent === complaint) say("");
     [shown, lastRead] = [detail, detail ?? lastRead];
     drawDetail();
-    clearTimeout(timer);
     if (detail ? open : isAgain) timer = setTimeout(read, AGAIN_MS);
 }
 
@@ -272,12 +280,18 @@ export async function showDetail(id, onChange) {
 /** @type {(one: Reservation, action: string) => string} */
 const pathOf = ({ id }, action) => `reservations/${encodeURIComponent(id)}/${action}`;
 
+/** @typedef {[text: string, isGood: boolean]} Message */
 /**
- * Sends an action for a reservation, and reads it again, whatever the outcome. `show` gets the
- * result if the reservation is still open. Without it, a message names the result.
- * @type {(one: Reservation, action: string, body?: object, show?: (result: any) => void) => Promise<void>}
+ * @typedef {object} Report
+ * @property {(result: any) => unknown} [show] Gets the result if the reservation is still open.
+ * @property {(result: any) => Message | Promise<Message>} [describe] Names the result in any case.
  */
-async function act(one, action, body, show) {
+
+/**
+ * Sends an action for a reservation, and reads it again, whatever the outcome.
+ * @type {(one: Reservation, action: string, body: object | undefined, report: Report) => Promise<void>}
+ */
+async function act(one, action, body, { show, describe }) {
     const { id, reserved_by: guest } = one;
     /** @type {typeof say} */
     const tell = (text, good) => say(id === wanted ? text : `${guest}: ${text}`, good);
@@ -286,9 +300,8 @@ async function act(one, action, body, show) {
     drawDetail();
     try {
         const result = await ask(pathOf(one, action), body);
-        if (!show && result.state) tell(word(`now_${result.state}`), result.state === "cancelled");
-        else if (!show) tell(describeAnswer(result), result.result === "changed");
-        else if (id === wanted) show(result);
+        if (describe) tell(...(await describe(result)));
+        if (id === wanted) show?.(result);
     } catch (error) {
         tell(/** @type {Error} */ (error).message);
     }
@@ -309,11 +322,27 @@ function identify({ reserved_by, item_code, quantity, starts_at, client_referenc
 }
 
 /**
+ * A refresh stores what the booking system shows at that moment, and staff may have changed it since
+ * the preview. Its answer has no values, so they are read.
+ * @type {(said: Answer, previewed: Reservation) => Promise<Message>}
+ */
+async function describeFollowed(said, previewed) {
+    if (said.result !== "changed") return [describeAnswer(said), false];
+    const path = `reservations/${encodeURIComponent(previewed.id)}`;
+    /** @type {Detail | undefined} */
+    const stored = await ask(path, undefined, AbortSignal.timeout(READ_WITHIN_MS)).catch(() => undefined);
+    if (!stored) return [word("followedUnread"), false];
+    const others = FOLLOWED.filter((name) => stored.reservation[name] !== previewed[name]);
+    if (others.length === 0) return [describeAnswer(said), true];
+    const values = linesOf(Object.fromEntries(others.map((name) => [name, stored.reservation[name]])));
+    return [word("followedOthers", { values: values.join(" · ") }), false];
+}
+
+/**
  * The values on the page may be old, so the preview asks the booking system again.
  * @type {(here: Reservation, there: Reservation) => void}
  */
 function follow(here, there) {
-    const send = () => act(here, "refresh", { follow_changes: true });
     decide({
         title: word("askFollow"),
         subject: [identify(here), ...changeLines(here, there)],
@@ -327,11 +356,17 @@ function follow(here, there) {
                 answer = said;
                 read();
             }
-            if (!said.there) return { subject: [identify(here)], lines: [describeAnswer(said)] };
-            return { subject: [identify(here), ...changeLines(here, said.there)], send };
+            const previewed = said.there;
+            if (!previewed) return { subject: [identify(here)], lines: [describeAnswer(said)] };
+            const describe = (/** @type {Answer} */ result) => describeFollowed(result, previewed);
+            const send = () => act(here, "refresh", { follow_changes: true }, { describe });
+            return { subject: [identify(here), ...changeLines(here, previewed)], send };
         },
     });
 }
+
+/** @type {(result: { state: string }) => Message} */
+const describeCancelled = ({ state }) => [word(`now_${state}`), state === "cancelled"];
 
 /** @param {Detail} detail */
 function cancel({ version, reservation: one }) {
@@ -349,7 +384,7 @@ function cancel({ version, reservation: one }) {
             const body = { here_only, version: version ?? 0 };
             await ask(pathOf(one, "cancel"), { ...body, ...DRY_RUN }, signal);
             const action = word(here_only ? "hereOnly" : "cancelNow");
-            return { action, send: (reason) => act(one, "cancel", { ...body, reason }) };
+            return { action, send: (reason) => act(one, "cancel", { ...body, reason }, { describe: describeCancelled }) };
         },
     });
 }
@@ -362,6 +397,6 @@ function onClick(button, then) {
     });
 }
 
-onClick("ticket", ({ reservation }) => act(reservation, "booking", undefined, (it) => (booking = it)));
-onClick("ask", ({ reservation }) => act(reservation, "refresh", { follow_changes: false }, (it) => (answer = it)));
+onClick("ticket", ({ reservation }) => act(reservation, "booking", undefined, { show: (it) => (booking = it) }));
+onClick("ask", ({ reservation }) => act(reservation, "refresh", { follow_changes: false }, { show: (it) => (answer = it) }));
 onClick("cancel", cancel);

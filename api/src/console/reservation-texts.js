@@ -100,6 +100,10 @@ export const WORDS = {
         "A change or a cancellation is not settled yet. These are the values before it.",
         "変更またはキャンセルが未確定です。表示しているのは、その前の内容です。",
     ],
+    changeBlocks: [
+        "The outcome of a change is unknown, and that change blocks every cancellation. These are the values before it.",
+        "変更の結果が不明のため、この予約はキャンセルできません。表示しているのは、変更前の内容です。",
+    ],
     create_waits: [
         "The booking waits for approval in the booking system. Do not book it again.",
         "予約システムで承認を待っています。予約し直さないでください。",
@@ -111,6 +115,10 @@ export const WORDS = {
     serviceActs: [
         "The service finds out by itself, usually within minutes. This page then shows the result.",
         "サービスが自動で確認します。通常は数分で、結果がこのページに表示されます。",
+    ],
+    changeMayFail: [
+        "The service keeps trying. If the change always fails, you or your administrator must look in the booking system, and record the result under “Show the request”.",
+        "サービスが再試行を続けます。毎回失敗する場合は、担当者か管理者が予約システムで確認し、「リクエストを表示」から結果を登録してください。",
     ],
     personActs: [
         "The service cannot find out by itself. You or your administrator must look in the booking system, and record the result under “Show the request”.",
@@ -213,6 +221,14 @@ export const WORDS = {
     says_changed: [
         "The reservation now has the values of the booking system.",
         "予約システムの内容を取り込みました。",
+    ],
+    followedOthers: [
+        "Warning: the booking changed again after the preview, so other values were stored. {values}",
+        "警告: 確認後に予約がさらに変更されたため、確認時とは異なる内容を取り込みました。{values}",
+    ],
+    followedUnread: [
+        "Values were taken over, but could not be compared with the preview. Check the reservation.",
+        "内容を取り込みましたが、確認時の内容と照合できませんでした。予約の内容を確認してください。",
     ],
     showTicket: ["Show the ticket", "チケットを表示"],
     ticket: [
