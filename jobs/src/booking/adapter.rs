@@ -42,6 +42,12 @@ pub trait Adapter: std::fmt::Debug + Send + Sync {
         false
     }
 
+    /// Returns true if this item refuses every request that lacks this optional field.
+    #[doc(hidden)]
+    fn item_requires(&self, _item_code: &str, _field: &str) -> bool {
+        false
+    }
+
     /// Returns the other codes that book the same as this one. No booking shows which was used.
     #[doc(hidden)]
     fn item_aliases(&self, _item_code: &str) -> Vec<String> {

@@ -83,6 +83,10 @@ impl Adapter for LimitedAdapter {
         self.booking.item_forbids(item_code, field)
     }
 
+    fn item_requires(&self, item_code: &str, field: &str) -> bool {
+        self.booking.item_requires(item_code, field)
+    }
+
     fn item_aliases(&self, item_code: &str) -> Vec<String> {
         self.booking.item_aliases(item_code)
     }

@@ -22,8 +22,8 @@ pub(crate) struct StoredBatch {
     /// A change or a cancellation is in progress, which may remove a difference. A parked one never
     /// will.
     being_changed: HashSet<String>,
-    /// The accounts of the keys whose outcome is unknown.
-    unknown_for: HashMap<String, String>,
+    /// The state and the account of each key that an adoption would complete.
+    adoptable: HashMap<String, (&'static str, String)>,
 }
 
 impl StoredBatch {
@@ -41,9 +41,13 @@ impl StoredBatch {
                     batch.being_changed.insert(key.reservation_id.clone());
                 }
             }
-            if key.key_state() == KeyState::OutcomeUnknown {
-                batch.unknown_for.insert(key.reference, key.account);
-            }
+            let state = match key.key_state() {
+                KeyState::OutcomeUnknown => "parked",
+                // A retry uses this reference again, until the key expires.
+                KeyState::Released if !key.is_expired() => "released",
+                _ => continue,
+            };
+            batch.adoptable.insert(key.reference, (state, key.account));
         }
         Ok(batch)
     }
@@ -78,8 +82,8 @@ impl StoredBatch {
         (differs && !self.being_changed.contains(id)).then_some(ours.quantity)
     }
 
-    /// Returns the account of the key that creates this reservation, if its outcome is unknown.
-    pub(super) fn account_of_unknown_key(&self, id: &str) -> Option<&str> {
-        self.unknown_for.get(id).map(String::as_str)
+    /// Returns the state and the account of this reservation's key, if it is parked or released.
+    pub(super) fn adoptable_key(&self, id: &str) -> Option<(&str, &str)> {
+        self.adoptable.get(id).map(|(state, account)| (*state, account.as_str()))
     }
 }

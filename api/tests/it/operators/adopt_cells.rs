@@ -41,9 +41,18 @@ async fn a_row_of_another_account_is_refused(case: &Case) {
     let rows = format!(",Account\n{},1,other\n{},2,local\n{},3,", ids[0], ids[1], ids[2]);
     let said = ["the account `other` is not local", "remove the column", "2 adopted"];
     expect(&adopt(case, &upstream, &rows).await, 1, &said);
-    let json = json!([{"id": ids[0], "client_reference": "1", "account": "other"}]);
-    expect(&adopt_text(case, &upstream, &json.to_string()).await, 1, &said[..2]);
+    let row = json!({"id": ids[0], "client_reference": "1"});
+    let group = |account: &str| json!({"account": account, "items": [row]});
+    for json in [
+        json!([changed(&row, json!({"account": "other"}))]),
+        group("other"),
+        json!([group("other")]),
+        json!({"account": "other", "data": {"items": [row]}}),
+    ] {
+        expect(&adopt_text(case, &upstream, &json.to_string()).await, 1, &said[..2]);
+    }
     service.reservation(&ids[0]).await.expect_problem(404, "not-found");
+    expect(&adopt_text(case, &upstream, &group("local").to_string()).await, 0, &["1 adopted"]);
 }
 
 async fn only_two_columns_may_be_separated_by_spaces(case: &Case) {

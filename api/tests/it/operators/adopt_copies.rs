@@ -7,6 +7,7 @@ use crate::support::service::Exit;
 
 tests!(sqlite [
     both_commands_choose_the_named_booking,
+    an_operator_is_warned_that_the_named_booking_may_be_the_copy,
     a_copy_is_not_adopted_for_a_booking_that_is_gone,
     an_altered_booking_id_does_not_make_the_booking_a_copy,
     without_stable_ids_the_listed_booking_id_is_ignored,
@@ -51,6 +52,18 @@ async fn both_commands_choose_the_named_booking(case: &Case) {
     lost.expect_restored().await;
     lost.service.delete(&lost.id).await.expect_no_content();
     assert_eq!(lost.rooms.states(), ["booked", "cancelled"]);
+}
+
+async fn an_operator_is_warned_that_the_named_booking_may_be_the_copy(case: &Case) {
+    let lost = Booked::and_lost(case, &[STABLE_IDS]).await;
+    let preview = format!("{} --dry-run", lost.id);
+    let alone = lost.adopt(&preview).await;
+    assert!(!alone.expect_success().stderr.contains("several bookings"), "{alone:?}");
+    add_copy(&lost);
+    for arguments in [&preview, &lost.id] {
+        let warning = ["warning: several bookings have this reference", "deletes that meeting"];
+        expect(&lost.adopt(arguments).await, 0, &warning);
+    }
 }
 
 async fn a_copy_is_not_adopted_for_a_booking_that_is_gone(case: &Case) {

@@ -1,8 +1,8 @@
 //! Adoption of a booking that shows times which its request did not have.
 
 use super::adopt::restore_as_released;
-use super::adopt_list::{ensure, expect, forget_all};
-use super::adopt_mapped::{Booked, START, order};
+use super::adopt_list::{APPLY, command, ensure, expect, forget_all, stored};
+use super::adopt_mapped::{Booked, START, order, write_mapping};
 use crate::support::prelude::*;
 
 tests!(
@@ -10,6 +10,8 @@ tests!(
     sqlite [
         a_time_that_the_item_forbids_is_dropped_even_if_it_is_given,
         the_end_of_a_day_ticket_is_dropped,
+        the_bookings_end_replaces_a_given_one_that_is_too_early,
+        an_item_that_requires_an_end_is_not_adopted_without_one,
         an_end_that_staff_have_moved_to_the_start_is_dropped,
         no_time_is_added_to_a_stored_request,
         a_reservation_that_was_not_adopted_keeps_its_times,
@@ -23,6 +25,15 @@ pub(super) const NO_APPROVALS: (&str, &str) =
 const FORBIDS_END: (&str, &str) = ("[items.ROOM]", "[items.ROOM]\nforbids = ['ends_at']");
 const FORBIDS_TIMES: (&str, &str) =
     ("[items.ROOM]", "[items.ROOM]\nforbids = ['starts_at', 'ends_at']");
+const REQUIRES_END: (&str, &str) = ("[items.ROOM]", "[items.ROOM]\nrequires = ['ends_at']");
+const DAY: &str = "2099-01-05T00:00:00Z";
+const KEEPS_DAYS: [(&str, &str); 5] = [
+    NO_APPROVALS,
+    ("= starts_at", "= starts_at | time('%F', 'UTC')"),
+    ("= ends_at", "= (ends_at or starts_at) | time('%F', 'UTC')"),
+    ("= row.from", "= row.from | read_time('%F', 'UTC')"),
+    ("= row.until", "= row.until | read_time('%F', 'UTC')"),
+];
 
 fn without_end() -> Value {
     changed(&order(), json!({"ends_at": null}))
@@ -58,17 +69,9 @@ async fn a_time_that_the_item_forbids_is_dropped_even_if_it_is_given(case: &Case
 }
 
 async fn the_end_of_a_day_ticket_is_dropped(case: &Case) {
-    let days = [
-        NO_APPROVALS,
-        ("= starts_at", "= starts_at | time('%F', 'UTC')"),
-        ("= ends_at", "= (ends_at or starts_at) | time('%F', 'UTC')"),
-        ("= row.from", "= row.from | read_time('%F', 'UTC')"),
-        ("= row.until", "= row.until | read_time('%F', 'UTC')"),
-    ];
-    let day = "2099-01-05T00:00:00Z";
-    let order = changed(&without_end(), json!({"starts_at": day}));
-    let lost = Booked::for_order(case, &days, &order).await;
-    for flags in [String::new(), format!(" --starts-at {day} --ends-at {day}")] {
+    let order = changed(&without_end(), json!({"starts_at": DAY}));
+    let lost = Booked::for_order(case, &KEEPS_DAYS, &order).await;
+    for flags in [String::new(), format!(" --starts-at {DAY} --ends-at {DAY}")] {
         forget_all(case).await;
         lost.adopt(&format!("{}{flags}", lost.id)).await.expect_success();
         expect_usable(&lost, case, &order).await;
@@ -76,6 +79,30 @@ async fn the_end_of_a_day_ticket_is_dropped(case: &Case) {
         let more = changed(&order, json!({"quantity": 3}));
         ensure(&lost.service, &more).await.expect_problem(422, "reference-reused");
     }
+}
+
+async fn the_bookings_end_replaces_a_given_one_that_is_too_early(case: &Case) {
+    let lost = book(case, &[REQUIRES_END], &order()).await;
+    forget_all(case).await;
+    let rest =
+        format!(",item_code,reserved_by,starts_at,ends_at\n{},17,ROOM,taro,{DAY},{DAY}", lost.id);
+    command(case, lost.ctl(), &rest, APPLY).run().await.expect_success();
+    expect_usable(&lost, case, &order()).await;
+}
+
+async fn an_item_that_requires_an_end_is_not_adopted_without_one(case: &Case) {
+    let edits = [&KEEPS_DAYS[..], &[REQUIRES_END]].concat();
+    let lost = Booked::for_order(case, &edits, &order()).await;
+    forget_all(case).await;
+    let adopt = async |start: &str, end: &str| {
+        lost.adopt(&format!("{} --starts-at {start} --ends-at {end}", lost.id)).await
+    };
+    for refused in [adopt(DAY, DAY).await, lost.adopt_by_list().await] {
+        expect(&refused, 1, &["requires an end", "give the request's times"]);
+    }
+    assert_eq!(stored(case).await, 0);
+    adopt(START, END).await.expect_success();
+    expect_usable(&lost, case, &order()).await;
 }
 
 async fn an_end_that_staff_have_moved_to_the_start_is_dropped(case: &Case) {
@@ -91,6 +118,8 @@ async fn no_time_is_added_to_a_stored_request(case: &Case) {
     let order = changed(&without_end(), json!({"starts_at": null}));
     let booked = book(case, &[], &order).await;
     restore_as_released(case).await;
+    // Only the command reads this newer rule, which the stored request cannot meet.
+    write_mapping(case, &[REQUIRES_END, NO_APPROVALS]);
     booked.adopt(&format!("{} --starts-at {START}", booked.id)).await.expect_success();
     expect_usable(&booked, case, &order).await;
 }

@@ -8,6 +8,7 @@ tests!(both [
     each_batch_shows_its_differences_in_the_order_of_the_list,
     only_a_uuid_is_the_same_in_capitals,
 ] sqlite [
+    the_booking_of_a_released_key_is_marked_until_the_key_expires,
     an_unclear_status_names_the_option_that_chooses_its_column,
 ] postgres [
     a_key_that_completes_during_the_comparison_is_not_missing,
@@ -63,6 +64,18 @@ async fn each_batch_shows_its_differences_in_the_order_of_the_list(case: &Case) 
         "1034 compared, 7 need attention\n".into(),
     ];
     assert_eq!(compare(case, &upstream, &list).await, expected.concat());
+}
+
+async fn the_booking_of_a_released_key_is_marked_until_the_key_expires(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let id = service.post(&case.key(), &case.body()).await.id();
+    service.kill_9();
+    super::adopt::restore_as_released(case).await;
+    let list = format!("reference,booking_id\n{id},7");
+    let expected = |more: &str| format!("missing  {id}  7{more}\n1 compared, 1 need attention\n");
+    assert_eq!(compare(case, &upstream, &list).await, expected("  released; adopt it for local"));
+    case.database.execute("UPDATE idempotency_key SET expires_at_ms = 1").await;
+    assert_eq!(compare(case, &upstream, &list).await, expected(""));
 }
 
 async fn only_a_uuid_is_the_same_in_capitals(case: &Case) {

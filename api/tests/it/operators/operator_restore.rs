@@ -246,7 +246,9 @@ async fn a_booking_is_adopted_beside_its_released_key(case: &Case) {
         .await;
     assert_eq!(
         compare().await,
-        format!("missing  {id}  {booking_id}\n1 compared, 1 need attention\n")
+        format!(
+            "missing  {id}  {booking_id}  released; adopt it for local\n1 compared, 1 need attention\n"
+        )
     );
     case.jobs(&upstream).arguments(adopt).run().await.expect_success();
     assert_eq!(service.reservation(&id).await.json()["status"], "confirmed");

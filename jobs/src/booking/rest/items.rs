@@ -151,7 +151,11 @@ impl MappedItem {
     }
 
     pub(super) fn needs_times(&self) -> bool {
-        self.requires.iter().any(|field| field == "starts_at" || field == "ends_at")
+        self.requires("starts_at") || self.requires("ends_at")
+    }
+
+    pub(super) fn requires(&self, field: &str) -> bool {
+        self.requires.iter().any(|name| name == field)
     }
 
     pub(super) fn forbids(&self, field: &str) -> bool {

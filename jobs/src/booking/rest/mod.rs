@@ -610,6 +610,10 @@ impl Adapter for RestBookingSystem {
         self.mapping.items.get(item_code).is_some_and(|item| item.forbids(field))
     }
 
+    fn item_requires(&self, item_code: &str, field: &str) -> bool {
+        self.mapping.items.get(item_code).is_some_and(|item| item.requires(field))
+    }
+
     fn properties(&self) -> AdapterProperties {
         AdapterProperties {
             is_mapping: true,

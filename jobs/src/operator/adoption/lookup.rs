@@ -16,6 +16,15 @@ pub(super) struct FoundBooking {
     pub(super) shown: Shown,
     /// All values, if the system also shows the item and the guest.
     pub(super) described: Option<Details>,
+    /// Another booking has the same reference, and nothing shows which of them is the copy.
+    pub(super) may_be_copy: bool,
+}
+
+/// What a search by the reference alone finds.
+enum SameReference {
+    Nothing,
+    Only(String),
+    Several,
 }
 
 impl Adopter<'_> {
@@ -58,9 +67,18 @@ impl Adopter<'_> {
         if adoption.booking_id().is_some_and(|given| !is_same_id(given, &booking_id)) {
             return Err(OperatorError::NoSuchBooking(format!("it has {booking_id}")).into());
         }
+        // A caller's id is that of the original. An operator may have picked a copy in the export.
+        let may_be_copy = is_seen_by_operator
+            && chosen_id.is_some()
+            && match self.search_without_id(&context, key).await? {
+                SameReference::Nothing => false,
+                SameReference::Only(id) => !is_same_id(&id, &booking_id),
+                SameReference::Several => true,
+            };
         if properties.is_mapping {
             // A mapping may have put our reference or the guest's data into the note.
-            return Ok(FoundBooking { booking_id, shown: shown.without_note(), described: None });
+            let shown = shown.without_note();
+            return Ok(FoundBooking { booking_id, shown, described: None, may_be_copy });
         }
         let now_ms = key.map_or(0, |key| key.now_ms);
         let (described, stamp) = lookups::describe(&*self.system, reference, now_ms).await;
@@ -73,7 +91,7 @@ impl Adopter<'_> {
             }
             Some(_) | None => shown,
         };
-        Ok(FoundBooking { booking_id, shown, described })
+        Ok(FoundBooking { booking_id, shown, described, may_be_copy })
     }
 
     /// Looks for other bookings with the reference of one that is not shown. A plain "no booking"
@@ -84,18 +102,30 @@ impl Adopter<'_> {
         context: &Context<'_>,
         key: Option<&Record>,
     ) -> Result<(), AdoptionError> {
-        let any_id = Context { booking_id: None, known_booking_id: None, ..*context };
-        let other = match self.look_up(&any_id, key).await? {
-            Lookup::Found(other) | Lookup::Pending(other) => Some(other.booking_id),
-            Lookup::Unknown(why) if why == Fault::SEVERAL_BOOKINGS => None,
-            Lookup::Unknown(why) => return Err(AdoptionError::NoAnswer(why)),
-            _ => return Ok(()),
+        let other = match self.search_without_id(context, key).await? {
+            SameReference::Nothing => return Ok(()),
+            SameReference::Only(other) => Some(other),
+            SameReference::Several => None,
         };
         // The first search has lagged.
         if other.as_ref().is_some_and(|other| is_same_id(other, wanted)) {
             return Err(AdoptionError::NoAnswer(Fault::NotListedYet));
         }
         Err(AdoptionError::OnlyCopy { wanted: wanted.to_owned(), other })
+    }
+
+    async fn search_without_id(
+        &self,
+        context: &Context<'_>,
+        key: Option<&Record>,
+    ) -> Result<SameReference, AdoptionError> {
+        let any_id = Context { booking_id: None, known_booking_id: None, ..*context };
+        Ok(match self.look_up(&any_id, key).await? {
+            Lookup::Found(only) | Lookup::Pending(only) => SameReference::Only(only.booking_id),
+            Lookup::Unknown(why) if why == Fault::SEVERAL_BOOKINGS => SameReference::Several,
+            Lookup::Unknown(why) => return Err(AdoptionError::NoAnswer(why)),
+            _ => SameReference::Nothing,
+        })
     }
 
     async fn look_up(

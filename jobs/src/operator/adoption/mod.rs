@@ -32,6 +32,10 @@ pub(super) use values::{parse_guest, parse_item_code, parse_note};
 /// The audit log's word for an adoption. `ChangeHistory::is_adopted` reads it.
 pub(super) const AUDIT_ADOPTED: &str = "adopted";
 
+const MAY_BE_COPY: &str = "several bookings have this reference; if this one is a colleague's \
+     copy, a cancellation deletes that meeting and leaves the original; adopt only the original, \
+     which has the caller's booking id or the oldest creation time";
+
 /// A request to adopt one booking.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Adoption {
@@ -166,6 +170,7 @@ impl<'a> Adopter<'a> {
         let current = Reservation { details: values.current, ..first.clone() };
         let mut warnings = self.order_warnings(&current).await?;
         warnings.extend(values.warnings);
+        warnings.extend(found.may_be_copy.then(|| MAY_BE_COPY.to_owned()));
         if let Some(action) = action {
             self.store(adoption, &first, &current, key.as_ref(), action).await?;
         }

@@ -137,6 +137,10 @@ pub(super) fn reconcile(
             ));
         }
     }
+    // A list with only days gives an end that is not after the start.
+    if given.ends_at.is_some() && ends_too_early(&known) {
+        known.ends_at = KnownValues::of_booking(found).ends_at;
+    }
     drop_unusable_times(system, &mut known);
     // Each `PATCH` of our protocol sends the note, so an older one would overwrite the booking's.
     if given.note.is_none() && found.shown.differences(&known).contains(&"note") {
@@ -146,6 +150,14 @@ pub(super) fn reconcile(
     let without_end = || found.shown.merged_into(&Details { ends_at: None, ..known.clone() });
     let current = found.shown.merged_into(&known).or_else(without_end);
     let current = current.filter(|it| it.quantity > 0).ok_or(AdoptionError::InvalidValues)?;
+    // No repetition adds an end. A stored request may be older than the item's rule.
+    let may_have_end = request.is_none_or(|request| request.ends_at.is_some());
+    if may_have_end
+        && current.ends_at.is_none()
+        && system.item_requires(&current.item_code, "ends_at")
+    {
+        return Err(AdoptionError::NeedsEnd);
+    }
     let has_start = given.starts_at.is_some() || request.is_some();
     if !has_start && found.shown.has_only_days() && known.starts_at.or(known.ends_at).is_some() {
         warnings.push(ONLY_DAYS.into());
@@ -163,7 +175,13 @@ pub(super) fn drop_unusable_times(system: &dyn Adapter, details: &mut Details) {
     let Details { item_code, starts_at, ends_at, .. } = details;
     starts_at.take_if(|_| system.item_forbids(item_code, "starts_at"));
     ends_at.take_if(|_| system.item_forbids(item_code, "ends_at"));
-    ends_at.take_if(|end| starts_at.is_some_and(|start| *end <= start));
+    if ends_too_early(details) {
+        details.ends_at = None;
+    }
+}
+
+fn ends_too_early(details: &Details) -> bool {
+    details.starts_at.zip(details.ends_at).is_some_and(|(start, end)| end <= start)
 }
 
 /// Returns the codes with which the booking may have been made, if it shows its item.

@@ -24,8 +24,10 @@ use crate::operator::adoption::{Adoption, KnownValues, Source, parse_guest, pars
 const ID: &str = "id";
 const ORDER_NUMBER: &str = "client_reference";
 const BOOKING_ID: &str = "booking_id";
-const OPTIONAL_COLUMNS: [&str; 7] =
-    ["item_code", "reserved_by", "quantity", "starts_at", "ends_at", "status", "account"];
+const OPTIONAL_COLUMNS: [&str; 6] =
+    ["item_code", "reserved_by", "quantity", "starts_at", "ends_at", "status"];
+/// In JSON, an object around the rows may name their account.
+const ACCOUNT_COLUMNS: [&str; 2] = ["account", "outer account"];
 
 const FORMATTED_BY_SPREADSHEET: &str =
     "looks as if a spreadsheet has formatted it; export the column as text";
@@ -130,7 +132,8 @@ impl<'a> Columns<'a> {
         let mut indexes = HashMap::new();
         let required = [ID, ORDER_NUMBER];
         let booking_id = context.has_stable_ids.then_some(BOOKING_ID);
-        for name in required.into_iter().chain(OPTIONAL_COLUMNS).chain(booking_id) {
+        let optional = OPTIONAL_COLUMNS.into_iter().chain(ACCOUNT_COLUMNS).chain(booking_id);
+        for name in required.into_iter().chain(optional) {
             match column_indexes(header, Some(name), &[])[..] {
                 [at] => _ = indexes.insert(name, at),
                 [] if !required.contains(&name) => {}
@@ -182,10 +185,10 @@ impl<'a> Columns<'a> {
 
     /// The row's own account would book the order again, and ours could read the reservation.
     fn ensure_own_account(&self, row: &Row) -> Result<(), String> {
-        let account = self.text(row, "account");
-        if is_null(&account) || account == self.account {
+        let mut named = ACCOUNT_COLUMNS.into_iter().map(|name| self.text(row, name));
+        let Some(account) = named.find(|it| !is_null(it) && *it != self.account) else {
             return Ok(());
-        }
+        };
         let why = format!(
             "is not {}; adopt this row for its own account, or remove the column if it does not \
              name the accounts of this service",

@@ -150,8 +150,8 @@ fn describe_difference(
     };
     Some(match difference {
         Difference::Missing(_) => {
-            let parked = stored.account_of_unknown_key(&listed.reference);
-            let advice = parked.map(|account| format!("  parked; adopt it for {account}"));
+            let key = stored.adoptable_key(&listed.reference);
+            let advice = key.map(|(state, account)| format!("  {state}; adopt it for {account}"));
             ("missing", status + &advice.unwrap_or_default())
         }
         Difference::NotConfirmed(_) => (what, format!("{status}  here confirmed")),

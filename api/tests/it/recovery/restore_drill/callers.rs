@@ -33,7 +33,7 @@ impl Order {
     pub fn new(story: Story, is_ensure: bool, request: Value, mut rng: SeededRng) -> Self {
         Self {
             account: usize::from(rng.percent(50)),
-            takes_id: rng.percent(50),
+            takes_id: rng.percent(50) && !matches!(story, Story::RetriedAfterRelease { .. }),
             key: uuid::Uuid::new_v4().to_string(),
             wanted: request.clone(),
             is_cancelled: false,
@@ -57,6 +57,7 @@ impl Order {
 }
 
 /// What a caller tells the operator about one request.
+#[expect(clippy::struct_excessive_bools, reason = "each is the answer to one question")]
 pub struct Record {
     pub account: &'static str,
     pub key: String,
@@ -65,6 +66,7 @@ pub struct Record {
     pub request: Value,
     pub is_ensure: bool,
     pub takes_id: bool,
+    pub is_wanted: bool,
     pub is_from_before_backup: bool,
 }
 
@@ -76,7 +78,11 @@ pub fn records(orders: &[Order]) -> Vec<Record> {
         request: order.request.clone(),
         is_ensure: order.is_ensure,
         takes_id: order.takes_id || order.is_cancelled,
-        is_from_before_backup: matches!(order.story, Story::Early(_) | Story::NeverSettled(_)),
+        is_wanted: !order.is_cancelled,
+        is_from_before_backup: matches!(
+            order.story,
+            Story::Early(_) | Story::NeverSettled(_) | Story::RetriedAfterRelease { .. }
+        ),
     };
     orders.iter().map(record).collect()
 }

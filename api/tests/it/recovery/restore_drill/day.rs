@@ -12,6 +12,10 @@ pub enum Story {
     /// The backup has the unsettled key. It is settled later, and its caller gets the response.
     SettledLater(Fault),
     NeverSettled(Fault),
+    /// The backup has the key as finally released. A retry books, and its response is lost.
+    RetriedAfterRelease {
+        is_wanted: bool,
+    },
     /// The backup has an unsent 202. Its caller cancels it, and books under a new key.
     Replaced,
     /// The backup has an unsettled change, which a later one may overwrite.
@@ -36,6 +40,8 @@ pub enum Reception {
 use Reception::{Answered, Only202, RequestLost, ResponseLost};
 
 const TWIN: &str = "Twin";
+/// Begins the name of each guest of [`Story::RetriedAfterRelease`].
+pub const RELEASED_GUEST: &str = "Released";
 
 /// Tells each story once with a key, and once with `ensure`. The seed chooses the rest.
 pub fn plan(system: &System) -> Vec<Order> {
@@ -76,6 +82,15 @@ pub fn plan(system: &System) -> Vec<Order> {
     // The operator cannot tell which of these two has booked.
     add(Story::Late(ResponseLost), false, TWIN.into());
     add(Story::Late(RequestLost), true, TWIN.into());
+    for (number, (is_ensure, is_wanted)) in
+        [(false, true), (false, false), (true, true), (true, false)].into_iter().enumerate()
+    {
+        add(
+            Story::RetriedAfterRelease { is_wanted },
+            is_ensure,
+            format!("{RELEASED_GUEST} {number}"),
+        );
+    }
     orders
 }
 
@@ -108,6 +123,9 @@ pub async fn before_backup(order: &mut Order, callers: &Callers, system: &System
         Story::SettledLater(fault) | Story::NeverSettled(fault) => {
             start_with_fault(callers.creation(order), fault).await;
         }
+        // A real release takes several in-flight windows. So the retry books now, and the drill
+        // turns its key back after the restore.
+        Story::RetriedAfterRelease { .. } => book(order, ResponseLost, callers, system).await,
         Story::Replaced => {
             system.state().faults.insert(guest.clone(), Fault::TurnedAway);
             order.replaced_id = Some(callers.creation(order).prefer("respond-async").await.id());
@@ -139,6 +157,10 @@ pub async fn after_backup(order: &mut Order, callers: &Callers, system: &System)
         Story::SettledLater(_) => {
             end_fault();
             callers.book(order).await;
+        }
+        Story::RetriedAfterRelease { is_wanted } => {
+            order.is_cancelled = !is_wanted;
+            return;
         }
         Story::Replaced => {
             callers.cancel_replaced(order).await;

@@ -67,6 +67,7 @@ async fn drill(case: &Case, protocol: Protocol, skipped: Option<&'static str>) -
     system.state().faults.clear();
 
     terminal.restore().await;
+    terminal.release_keys_of(day::RELEASED_GUEST).await;
     terminal.expire_keys().await;
     let operator = Operator { terminal: &terminal, staff: system.staff() };
     callers.tokens[1] = operator.park_and_replace_second_token().await;

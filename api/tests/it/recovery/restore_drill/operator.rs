@@ -61,9 +61,9 @@ impl Operator<'_> {
         let compared = self.terminal.run("bookings compare", &[]).await;
         for line in compared.lines().filter(|line| line.starts_with("missing")) {
             let booking = export.iter().find(|booking| booking.id == word(line, 2)).unwrap();
-            let parked_for = line.split_once("parked; adopt it for ").map(|(_, account)| account);
+            let key = line.rsplit("  ").next().and_then(|end| end.split_once("; adopt it for "));
             if booking.is_active() {
-                self.handle_missing(booking, parked_for, records, &mut notices).await;
+                self.handle_missing(booking, key, records, &mut notices).await;
             }
         }
         let preview = "keys settle --bookings bookings.csv --complete --listed-at EXPORTED";
@@ -101,11 +101,11 @@ impl Operator<'_> {
         }
     }
 
-    /// The table of step 6.
+    /// The table of step 6. `key` is the state and the account that the comparison has shown.
     async fn handle_missing(
         &self,
         booking: &Booking,
-        parked_for: Option<&str>,
+        key: Option<(&str, &str)>,
         records: &[Record],
         notices: &mut Notices,
     ) {
@@ -116,14 +116,16 @@ impl Operator<'_> {
         let adopt_for = async |record: &Record| {
             self.adopt(booking, record.account, &cell(&record.request["client_reference"])).await
         };
-        match (parked_for, listed, &alike[..]) {
+        match (key, listed, &alike[..]) {
             _ if booking.status == "PENDING" => {
                 notices.held.extend(alike.iter().map(|record| record.key.clone()));
             }
             // "Limits": step 7 confirms a parked booking, and staff manage an answered one.
-            (Some(_), ..) | (_, Some(_), _) if !self.staff.has_lookups() => {}
+            (Some(("parked", _)), ..) | (_, Some(_), _) if !self.staff.has_lookups() => {}
+            // This system deduplicates, so the resend finds the booking.
+            (Some(("released", _)), _, [it]) if it.is_wanted && !self.staff.has_lookups() => {}
             (.., [_]) if !self.staff.has_lookups() => self.staff.cancel(&booking.id),
-            (Some(account), ..) => _ = self.adopt(booking, account, "").await,
+            (Some((_, account)), ..) => _ = self.adopt(booking, account, "").await,
             (_, Some(record), _) => _ = adopt_for(record).await,
             (.., [record]) if record.is_ensure => _ = adopt_for(record).await,
             (.., [record]) if record.takes_id => {

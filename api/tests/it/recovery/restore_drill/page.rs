@@ -61,6 +61,18 @@ impl<'a> Terminal<'a> {
         self.database().number(count).await > 0
     }
 
+    /// Turns the keys of the guests whose names begin so into finally released ones.
+    pub async fn release_keys_of(&self, guests: &str) {
+        let theirs = format!("FROM reservation WHERE reserved_by LIKE '{guests}%'");
+        let sql = format!(
+            "UPDATE idempotency_key SET state = 'released', answer_status = NULL, \
+             answer_content_type = NULL, answer_location = NULL, answer_etag = NULL, \
+             answer_body = NULL, completed_at_ms = NULL, accepted_at_ms = NULL \
+             WHERE reference IN (SELECT id {theirs}); DELETE {theirs}"
+        );
+        self.database().execute(&sql).await;
+    }
+
     /// Lets all completed keys expire: those with a 202 before the backup, and the others during the
     /// outage.
     pub async fn expire_keys(&self) {
