@@ -54,7 +54,7 @@ impl Adopter<'_> {
             ..Context::of(reference, searched.as_ref(), None)
         };
         let key = key.map(|key| &key.record);
-        let found = active_booking(self.look_up(&context, key).await?);
+        let found = active_booking(self.fresh_lookup(&context, key).await?);
         if let Some(wanted) = chosen_id
             && let Err(
                 AdoptionError::NoBooking
@@ -120,7 +120,7 @@ impl Adopter<'_> {
         key: Option<&Record>,
     ) -> Result<SameReference, AdoptionError> {
         let any_id = Context { booking_id: None, known_booking_id: None, ..*context };
-        Ok(match self.look_up(&any_id, key).await? {
+        Ok(match self.fresh_lookup(&any_id, key).await? {
             Lookup::Found(only) | Lookup::Pending(only) => SameReference::Only(only.booking_id),
             Lookup::Unknown(why) if why == Fault::SEVERAL_BOOKINGS => SameReference::Several,
             Lookup::Unknown(why) => return Err(AdoptionError::NoAnswer(why)),
@@ -128,7 +128,7 @@ impl Adopter<'_> {
         })
     }
 
-    async fn look_up(
+    async fn fresh_lookup(
         &self,
         context: &Context<'_>,
         key: Option<&Record>,
