@@ -86,8 +86,11 @@ fn in_container(case: &Case, setup: Setup, name: &str, mounted: &str) -> Setup {
 async fn a_file_that_is_mounted_without_its_folder_is_warned_about(case: &Case) {
     const WARNING: &str = "mount the file's folder";
     let upstream = case.upstream_with(false, true).await;
-    let migrate = case.program("migration").set("DATABASE_URL", "sqlite://volume/r.db?mode=rwc");
-    migrate.arguments(["up"]).run().await.expect_success();
+    // A migration may leave the schema in the `-wal` file, which no container sees. A backup has it.
+    case.program("migration").arguments(["up"]).run().await.expect_success();
+    create_dir(case.folder().join("volume")).unwrap();
+    let copy = case.program("jobs").arguments(["database", "backup", "volume/r.db"]);
+    copy.run().await.expect_success();
     let back_up = async |name: &str, mounted: &str| {
         let file = format!("{name}.db");
         let command = case.program("jobs").arguments(["database", "backup", &file]);

@@ -136,12 +136,13 @@ impl Setup {
                 .entry("LISTEN".to_owned())
                 .or_insert_with(|| format!("127.0.0.1:{port}"));
         }
-        let port = program
-            .settings
-            .get("LISTEN")
-            .and_then(|l| l.rsplit_once(':')?.1.parse().ok())
-            .unwrap_or(port);
-        program.log = program.folder.join(format!("{}-{port}.log", self.name));
+        let listens_on: Option<u16> =
+            program.settings.get("LISTEN").and_then(|l| l.rsplit_once(':')?.1.parse().ok());
+        // Ports repeat during a long test, and a command must not inherit an earlier one's output.
+        let label =
+            listens_on.map_or_else(|| uuid::Uuid::now_v7().to_string(), |it| it.to_string());
+        program.log = program.folder.join(format!("{}-{label}.log", self.name));
+        let port = listens_on.unwrap_or(port);
         Service(Arc::new(Running {
             port,
             ledger: self.ledger,
