@@ -65,7 +65,7 @@ def open_request_is_respelled_but_keeps_rfc_3339(c: Case) -> None:
         assert c.record()["state"] == "open"
     c.check(c.call(body=order(c, INSTANT)), "done", requests=6)
     sent = [json.loads(seen.body)["starts_at"] for seen in c.proxy.seen]
-    assert sent == [zoned, zoned, local, local, local, INSTANT], sent
+    assert sent == [zoned, zoned, local, local, local, local], sent
 
 
 @faults(INVALID)

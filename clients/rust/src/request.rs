@@ -51,12 +51,12 @@ pub(crate) fn is_same(intent: &str, one: &SavedRequest, other: &SavedRequest) ->
     one.if_match == other.if_match && ours.len() == theirs.len() && has(&ours, &theirs)
 }
 
-/// Takes the times from an equal request, but never gives up RFC 3339: an older server refuses
+/// Takes the times from an equal request, but keeps those in RFC 3339: an older server refuses
 /// every other spelling.
 pub(crate) fn respell(request: &mut SavedRequest, same: &SavedRequest) {
     for name in TIMES {
         if let (Some(old), Some(new)) = (request.body.get_mut(name), same.body.get(name))
-            && (is_rfc_3339(new) || !is_rfc_3339(old))
+            && !is_rfc_3339(old)
         {
             old.clone_from(new);
         }

@@ -33,12 +33,12 @@ function meaning(intent: string, request: SavedRequest): string {
 }
 
 /**
- * Takes the times from an equal request, but never gives up RFC 3339: an older server refuses every other spelling.
+ * Takes the times from an equal request, but keeps those in RFC 3339: an older server refuses every other spelling.
  * Returns `request` itself if nothing changes.
  */
 export function respelled(request: SavedRequest, same: SavedRequest): SavedRequest {
   const stored = new Map(Object.entries(request.body));
-  const replaces = (time: unknown, old: unknown) => time !== old && (RFC_3339.test(String(time)) || !RFC_3339.test(String(old)));
+  const replaces = (time: unknown, old: unknown) => time !== old && !RFC_3339.test(String(old));
   const times = Object.entries(same.body).filter(([name, time]) => TIMES.includes(name) && replaces(time, stored.get(name)));
   return times.length === 0 ? request : { ...request, body: { ...request.body, ...Object.fromEntries(times) } };
 }
