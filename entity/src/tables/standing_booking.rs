@@ -241,19 +241,9 @@ pub async fn count(db: &Database) -> Result<i64, StoreError> {
 }
 
 /// Takes a cancellation off the list, and writes the audit log in the same commit. Returns false if
-/// the list has none for this reservation. Without an `action` it only checks that.
+/// the list has none for this reservation, or if its [`UncancelledBooking::is_refused`] differs
+/// from `seen_as_refused`. Without an `action` it only checks that.
 pub async fn dismiss(
-    db: &Database,
-    reservation: &Reservation,
-    action: Option<&OperatorAction>,
-) -> Result<bool, StoreError> {
-    dismiss_as_seen(db, reservation, None, action).await
-}
-
-/// Like [`dismiss`], but leaves a cancellation whose [`UncancelledBooking::is_refused`] differs
-/// from `seen_as_refused`.
-#[doc(hidden)]
-pub async fn dismiss_as_seen(
     db: &Database,
     reservation: &Reservation,
     seen_as_refused: Option<bool>,

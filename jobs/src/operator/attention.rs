@@ -234,7 +234,7 @@ impl Operator {
         let is_refused = kind.map(|kind| kind == DismissibleKind::NotCancelled);
         if kind != Some(DismissibleKind::BrokenPromise)
             && let Ok(seen) = &booked
-            && standing_booking::dismiss_as_seen(db, seen, is_refused, action.as_ref()).await?
+            && standing_booking::dismiss(db, seen, is_refused, action.as_ref()).await?
         {
             return Ok("the booking stands");
         }
