@@ -110,8 +110,8 @@ impl<'a> JsonWalker<'a> {
         for (key, value) in &inner {
             let is_booking =
                 value.as_object().is_some_and(|one| has_reference_column(one.keys(), self.format));
-            // The status of the envelope of a whole export is that of the request. The envelope of
-            // a caller's list may name the account of its rows.
+            // A `status` at the top of an export describes the HTTP request, so its bookings do not
+            // inherit it. The top of a caller's list may name the account of its rows.
             let is_shared = around.is_some() || is_booking || self.form == CellForm::AsWritten;
             let mut outer = is_shared.then(|| Rc::clone(&shared));
             // Bookings may be grouped by their status.

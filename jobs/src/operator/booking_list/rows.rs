@@ -125,7 +125,7 @@ fn split(text: &str, delimiter: u8, trim: Trim) -> impl Iterator<Item = Line> {
             .from_reader(text.as_bytes());
         // A text in memory that is UTF-8 has no errors.
         Box::new(reader.into_records().filter_map(Result::ok).map(move |record| {
-            // The position of a record is before the line ends that precede it.
+            // The reader's position points before any blank lines above the record, so add those.
             let (line, byte) = record
                 .position()
                 .map_or((0, 0), |at| (at.line(), usize::try_from(at.byte()).unwrap_or(usize::MAX)));
