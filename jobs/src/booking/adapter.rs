@@ -42,9 +42,9 @@ pub trait Adapter: std::fmt::Debug + Send + Sync {
         false
     }
 
-    /// Returns true if this item refuses every request that lacks this optional field.
+    /// Returns true if a booking of this item can be changed, but only with this optional field.
     #[doc(hidden)]
-    fn item_requires(&self, _item_code: &str, _field: &str) -> bool {
+    fn change_requires(&self, _item_code: &str, _field: &str) -> bool {
         false
     }
 

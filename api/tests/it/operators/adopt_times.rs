@@ -4,6 +4,7 @@ use super::adopt::restore_as_released;
 use super::adopt_list::{APPLY, command, ensure, expect, forget_all, stored};
 use super::adopt_mapped::{Booked, START, order, write_mapping};
 use crate::support::prelude::*;
+use crate::support::rooms::MAPPING;
 
 tests!(
     both [a_repetition_clears_a_forbidden_time]
@@ -12,6 +13,8 @@ tests!(
         the_end_of_a_day_ticket_is_dropped,
         the_bookings_end_replaces_a_given_one_that_is_too_early,
         an_item_that_requires_an_end_is_not_adopted_without_one,
+        a_booking_that_cannot_be_changed_needs_no_end,
+        a_required_start_or_note_that_is_unknown_gives_a_warning,
         an_end_that_staff_have_moved_to_the_start_is_dropped,
         no_time_is_added_to_a_stored_request,
         a_reservation_that_was_not_adopted_keeps_its_times,
@@ -103,6 +106,36 @@ async fn an_item_that_requires_an_end_is_not_adopted_without_one(case: &Case) {
     assert_eq!(stored(case).await, 0);
     adopt(START, END).await.expect_success();
     expect_usable(&lost, case, &order()).await;
+}
+
+async fn a_booking_that_cannot_be_changed_needs_no_end(case: &Case) {
+    let change = &MAPPING[MAPPING.find("[change]").unwrap()..MAPPING.find("[cancel]").unwrap()];
+    let edits = [REQUIRES_END, (change, ""), ("ends_at = \"= row.until\"", "")];
+    let lost = book(case, &edits, &order()).await;
+    forget_all(case).await;
+    lost.adopt_by_list().await.expect_success();
+    assert_eq!(ensure(&lost.service, &order()).await.status, 200);
+    assert_eq!(lost.rooms.calls("POST"), 1);
+}
+
+async fn a_required_start_or_note_that_is_unknown_gives_a_warning(case: &Case) {
+    let edits = [
+        ("[items.ROOM]", "[items.ROOM]\nrequires = ['starts_at', 'note']"),
+        ("starts_at = \"= row.from\"", ""),
+        ("\"starts_at\", \"ends_at\", ", ""),
+    ];
+    let order = changed(&order(), json!({"note": "late"}));
+    let lost = book(case, &edits, &order).await;
+    let resize =
+        async || lost.service.patch(&lost.id, &case.key(), "*", &json!({"quantity": 3})).await;
+    forget_all(case).await;
+    expect(&lost.adopt_by_list().await, 0, &["requires `starts_at`", "requires `note`"]);
+    resize().await.expect_problem(422, "booking-rejected");
+
+    forget_all(case).await;
+    let complete = lost.adopt(&format!("{} --starts-at {START} --note late", lost.id)).await;
+    assert!(!complete.expect_success().stderr.contains("requires"), "{complete:?}");
+    assert_eq!(resize().await.status, 200);
 }
 
 async fn an_end_that_staff_have_moved_to_the_start_is_dropped(case: &Case) {

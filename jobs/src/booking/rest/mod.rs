@@ -610,8 +610,9 @@ impl Adapter for RestBookingSystem {
         self.mapping.items.get(item_code).is_some_and(|item| item.forbids(field))
     }
 
-    fn item_requires(&self, item_code: &str, field: &str) -> bool {
-        self.mapping.items.get(item_code).is_some_and(|item| item.requires(field))
+    fn change_requires(&self, item_code: &str, field: &str) -> bool {
+        self.mapping.change.is_some()
+            && self.mapping.items.get(item_code).is_some_and(|item| item.requires(field))
     }
 
     fn properties(&self) -> AdapterProperties {

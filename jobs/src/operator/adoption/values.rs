@@ -154,10 +154,11 @@ pub(super) fn reconcile(
     let may_have_end = request.is_none_or(|request| request.ends_at.is_some());
     if may_have_end
         && current.ends_at.is_none()
-        && system.item_requires(&current.item_code, "ends_at")
+        && system.change_requires(&current.item_code, "ends_at")
     {
         return Err(AdoptionError::NeedsEnd);
     }
+    warnings.extend(missing_field_warnings(system, &current));
     let has_start = given.starts_at.is_some() || request.is_some();
     if !has_start && found.shown.has_only_days() && known.starts_at.or(known.ends_at).is_some() {
         warnings.push(ONLY_DAYS.into());
@@ -167,6 +168,22 @@ pub(super) fn reconcile(
         None => known,
     };
     Ok(AdoptedValues { first, current, warnings })
+}
+
+/// These fields do not prevent the adoption, because an order that is not adopted can book twice.
+fn missing_field_warnings(system: &dyn Adapter, details: &Details) -> Vec<String> {
+    [("starts_at", details.starts_at.is_none()), ("note", details.note.is_none())]
+        .into_iter()
+        .filter(|(field, is_missing)| {
+            *is_missing && system.change_requires(&details.item_code, field)
+        })
+        .map(|(field, _)| {
+            format!(
+                "the item requires `{field}`, which is unknown, so a `PATCH` without it gets 422; \
+                 give it to `keys adopt` when you first adopt the booking"
+            )
+        })
+        .collect()
 }
 
 /// Drops the times that no request could have had, although the booking and its export may show
