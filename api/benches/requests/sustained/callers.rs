@@ -11,6 +11,8 @@ use crate::connection::Connection;
 use crate::workload::{ExpectedResponse, new_key};
 
 pub const CALLERS: u32 = 16;
+/// How long after the end the callers still send the requests that were due before it.
+const GRACE_PERIOD: Duration = Duration::from_secs(1);
 
 /// How long a booking took from the time when it was due.
 pub struct Latency {
@@ -38,7 +40,7 @@ impl Callers {
                     let now = Instant::now();
                     let due =
                         rate.map_or(now, |rate| began + Duration::from_secs(number) / rate.get());
-                    if due.max(now) >= end {
+                    if due >= end || now >= end + GRACE_PERIOD {
                         break;
                     }
                     if due > now {

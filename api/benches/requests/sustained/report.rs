@@ -14,8 +14,6 @@ pub const HEAD: &str = "| after, s | cleanup took, s | bookings/s | p99 ms | pea
      MiB | bookings with lost log entries | expired keys that wait | old log entries that wait \
      |\n|---:|---:|---:|---:|---:|---:|---:|---:|";
 
-/// The callers must make this share of the offered bookings.
-const REQUIRED_SHARE: f64 = 0.99;
 /// The p99 must stay below this in every minute. Over a whole run, quiet minutes would hide a stall.
 const P99_LIMIT_MS: f64 = 100.0;
 
@@ -80,7 +78,8 @@ impl Summary {
         let offered = plan.rate.map_or(0.0, |rate| rate.get().into());
         let too_slow = format!("the p99 of a minute reached {P99_LIMIT_MS} ms");
         let faults = [
-            (per_second < offered * REQUIRED_SHARE, "the bookings fell behind the offered rate"),
+            // An unsent request has no latency, so the p99 alone would miss a stall at the end.
+            (per_second < offered, "the bookings fell behind the offered rate"),
             (minutes.iter().any(|p99| *p99 >= P99_LIMIT_MS), &too_slow),
             (self.logs.incomplete > 0, "the call log lost entries"),
             (!has_caught_up && plan.length >= long_enough, "the cleanup did not catch up"),
