@@ -122,9 +122,9 @@ def missing_server_is_reported_at_once(c: Case) -> None:
     with socket.socket() as closed:  # holds the port, and nothing listens there
         closed.bind(("127.0.0.1", 0))
         url = f"http://127.0.0.1:{closed.getsockname()[1]}"
-        run = c.start(base_url=url, deadline=2)
+        run = c.start(base_url=f"{url}/gateway", deadline=2)
         assert run.outcome()["result"] == "unknown"
-    assert url in run.errors and run.errors.count("trying again for up to") == 1, run.errors
+    assert f"{url}: " in run.errors and run.errors.count("trying again for up to") == 1, run.errors
 
 
 @faults(*[p.respond_with(503, b"busy")] * 5000)

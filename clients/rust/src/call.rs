@@ -141,8 +141,9 @@ impl<'a> Call<'a> {
         if !is_from_server && !self.has_warned {
             // Tells a waiting user that the address may be wrong, once for each call.
             self.has_warned = true;
-            let server = &self.settings.shown_url;
-            log::warn!("{server}: {reason}; trying again for up to {} s", left.as_secs());
+            // A gateway's path may be secret.
+            let origin = Vec::from_iter(self.settings.shown_url.split('/').take(3)).join("/");
+            log::warn!("{origin}: {reason}; trying again for up to {} s", left.as_secs());
         }
         TokioSleeper.sleep(pause).await;
         Ok(())

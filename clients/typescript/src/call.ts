@@ -118,7 +118,8 @@ export class Call {
     if (this.#hasWarned || problem !== undefined || accepted) return;
     this.#hasWarned = true;
     const left = Math.round((this.#end - performance.now()) / 1000);
-    console.warn(`reservation-client: ${this.#settings.shownUrl}: ${message}; trying again for up to ${left} s`);
+    const origin = this.#settings.shownUrl.split("/", 3).join("/"); // a gateway's path may be secret
+    console.warn(`reservation-client: ${origin}: ${message}; trying again for up to ${left} s`);
   }
 
   #pause(after: number | undefined, steps: number): number {

@@ -135,7 +135,8 @@ class Call:
             return
         self._warned = True
         left = self._end - time.monotonic()
-        _LOG.warning("%s: %s; trying again for up to %.0f s", self._settings.shown_base, error, left)
+        origin = "/".join(self._settings.shown_base.split("/")[:3])  # a gateway's path may be secret
+        _LOG.warning("%s: %s; trying again for up to %.0f s", origin, error, left)
 
     def _wait(self, state: RetryCallState) -> float:
         error = state.outcome.exception() if state.outcome else None
