@@ -42,9 +42,9 @@ pub trait Adapter: std::fmt::Debug + Send + Sync {
         false
     }
 
-    /// Returns true if a booking of this item can be changed, but only with this optional field.
+    /// Returns true if this item refuses every request that lacks this optional field.
     #[doc(hidden)]
-    fn change_requires(&self, _item_code: &str, _field: &str) -> bool {
+    fn item_requires(&self, _item_code: &str, _field: &str) -> bool {
         false
     }
 
@@ -143,6 +143,8 @@ pub struct AdapterProperties {
     pub(crate) delays_lookups: bool,
     /// Only staff can cancel a booking, so a booking for a cancelled order would stay.
     pub(crate) never_cancels: bool,
+    /// Only staff can change a booking, so every `PATCH` is refused.
+    pub(crate) never_changes: bool,
     /// No booking id ever passes to another booking.
     pub(crate) has_unique_ids: bool,
     /// A lookup needs the start of the booking.

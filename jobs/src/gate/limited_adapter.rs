@@ -83,8 +83,8 @@ impl Adapter for LimitedAdapter {
         self.booking.item_forbids(item_code, field)
     }
 
-    fn change_requires(&self, item_code: &str, field: &str) -> bool {
-        self.booking.change_requires(item_code, field)
+    fn item_requires(&self, item_code: &str, field: &str) -> bool {
+        self.booking.item_requires(item_code, field)
     }
 
     fn item_aliases(&self, item_code: &str) -> Vec<String> {

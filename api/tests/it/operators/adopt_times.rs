@@ -38,6 +38,10 @@ const KEEPS_DAYS: [(&str, &str); 5] = [
     ("= row.until", "= row.until | read_time('%F', 'UTC')"),
 ];
 
+fn no_changes() -> (&'static str, &'static str) {
+    (&MAPPING[MAPPING.find("[change]").unwrap()..MAPPING.find("[cancel]").unwrap()], "")
+}
+
 fn without_end() -> Value {
     changed(&order(), json!({"ends_at": null}))
 }
@@ -101,7 +105,7 @@ async fn an_item_that_requires_an_end_is_not_adopted_without_one(case: &Case) {
         lost.adopt(&format!("{} --starts-at {start} --ends-at {end}", lost.id)).await
     };
     for refused in [adopt(DAY, DAY).await, lost.adopt_by_list().await] {
-        expect(&refused, 1, &["requires an end", "give the request's times"]);
+        expect(&refused, 1, &["requires an end", "give the request's times", "can book again"]);
     }
     assert_eq!(stored(case).await, 0);
     adopt(START, END).await.expect_success();
@@ -109,8 +113,7 @@ async fn an_item_that_requires_an_end_is_not_adopted_without_one(case: &Case) {
 }
 
 async fn a_booking_that_cannot_be_changed_needs_no_end(case: &Case) {
-    let change = &MAPPING[MAPPING.find("[change]").unwrap()..MAPPING.find("[cancel]").unwrap()];
-    let edits = [REQUIRES_END, (change, ""), ("ends_at = \"= row.until\"", "")];
+    let edits = [REQUIRES_END, no_changes(), ("ends_at = \"= row.until\"", "")];
     let lost = book(case, &edits, &order()).await;
     forget_all(case).await;
     lost.adopt_by_list().await.expect_success();
@@ -129,13 +132,21 @@ async fn a_required_start_or_note_that_is_unknown_gives_a_warning(case: &Case) {
     let resize =
         async || lost.service.patch(&lost.id, &case.key(), "*", &json!({"quantity": 3})).await;
     forget_all(case).await;
-    expect(&lost.adopt_by_list().await, 0, &["requires `starts_at`", "requires `note`"]);
+    expect(&lost.adopt_by_list().await, 0, &["requires a start", "requires a note"]);
+    ensure(&lost.service, &order).await.expect_problem(422, "reference-reused");
     resize().await.expect_problem(422, "booking-rejected");
 
     forget_all(case).await;
     let complete = lost.adopt(&format!("{} --starts-at {START} --note late", lost.id)).await;
     assert!(!complete.expect_success().stderr.contains("requires"), "{complete:?}");
+    assert_eq!(ensure(&lost.service, &order).await.status, 200);
     assert_eq!(resize().await.status, 200);
+
+    forget_all(case).await;
+    write_mapping(case, &[&[no_changes(), NO_APPROVALS], &edits[..]].concat());
+    let unchangeable = lost.adopt_by_list().await;
+    expect(&unchangeable, 0, &["requires a start"]);
+    assert!(!unchangeable.stderr.contains("requires a note"), "{unchangeable:?}");
 }
 
 async fn an_end_that_staff_have_moved_to_the_start_is_dropped(case: &Case) {

@@ -610,9 +610,8 @@ impl Adapter for RestBookingSystem {
         self.mapping.items.get(item_code).is_some_and(|item| item.forbids(field))
     }
 
-    fn change_requires(&self, item_code: &str, field: &str) -> bool {
-        self.mapping.change.is_some()
-            && self.mapping.items.get(item_code).is_some_and(|item| item.requires(field))
+    fn item_requires(&self, item_code: &str, field: &str) -> bool {
+        self.mapping.items.get(item_code).is_some_and(|item| item.requires(field))
     }
 
     fn properties(&self) -> AdapterProperties {
@@ -620,6 +619,7 @@ impl Adapter for RestBookingSystem {
             is_mapping: true,
             delays_lookups: false,
             never_cancels: !self.mapping.has_cancel(),
+            never_changes: self.mapping.change.is_none(),
             has_unique_ids: self.mapping.has_unique_ids,
             searches_by_period: self.mapping.find.iter().any(|find| find.sends.has("window")),
             has_stable_ids: self.mapping.stable_ids,

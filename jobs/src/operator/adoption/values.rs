@@ -12,6 +12,11 @@ use crate::operator::OperatorError;
 
 const ONLY_DAYS: &str = "the booking system shows only the day, so the time of day may not be the \
      caller's, and its `ensure` may get 422; give the times before you adopt it";
+const NO_START: &str = "the item requires a start and none is known, so the caller's `ensure` and \
+     `PATCH` can get 422 although the booking is active; give the start before you adopt it, \
+     because no repetition adds it";
+const NO_NOTE: &str = "the item requires a note and none is known, so a `PATCH` without one gets \
+     422; only a first adoption with `keys adopt --note` stores it";
 
 /// The values that one source has.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -152,13 +157,17 @@ pub(super) fn reconcile(
     let current = current.filter(|it| it.quantity > 0).ok_or(AdoptionError::InvalidValues)?;
     // No repetition adds an end. A stored request may be older than the item's rule.
     let may_have_end = request.is_none_or(|request| request.ends_at.is_some());
-    if may_have_end
-        && current.ends_at.is_none()
-        && system.change_requires(&current.item_code, "ends_at")
-    {
+    let requires = |field| system.item_requires(&current.item_code, field);
+    let can_change = !system.properties().never_changes;
+    if can_change && may_have_end && current.ends_at.is_none() && requires("ends_at") {
         return Err(AdoptionError::NeedsEnd);
     }
-    warnings.extend(missing_field_warnings(system, &current));
+    if request.is_none() && current.starts_at.is_none() && requires("starts_at") {
+        warnings.push(NO_START.into());
+    }
+    if can_change && current.note.is_none() && requires("note") {
+        warnings.push(NO_NOTE.into());
+    }
     let has_start = given.starts_at.is_some() || request.is_some();
     if !has_start && found.shown.has_only_days() && known.starts_at.or(known.ends_at).is_some() {
         warnings.push(ONLY_DAYS.into());
@@ -168,22 +177,6 @@ pub(super) fn reconcile(
         None => known,
     };
     Ok(AdoptedValues { first, current, warnings })
-}
-
-/// These fields do not prevent the adoption, because an order that is not adopted can book twice.
-fn missing_field_warnings(system: &dyn Adapter, details: &Details) -> Vec<String> {
-    [("starts_at", details.starts_at.is_none()), ("note", details.note.is_none())]
-        .into_iter()
-        .filter(|(field, is_missing)| {
-            *is_missing && system.change_requires(&details.item_code, field)
-        })
-        .map(|(field, _)| {
-            format!(
-                "the item requires `{field}`, which is unknown, so a `PATCH` without it gets 422; \
-                 give it to `keys adopt` when you first adopt the booking"
-            )
-        })
-        .collect()
 }
 
 /// Drops the times that no request could have had, although the booking and its export may show
