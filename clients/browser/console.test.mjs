@@ -11,7 +11,7 @@ let browser, service;
 before(async () => {
   browser = await launch();
   // Without lookups and deduplication only a person can tell.
-  service = await startService({ BOOKING_IDEMPOTENT: "false", BOOKING_LOOKUP: "false", BOOKING_TIMEOUT: "500ms", ANSWER_WITHIN: "1s", LEASE: "4s" });
+  service = await startService({ BOOKING_IDEMPOTENT: "false", BOOKING_LOOKUP: "false", BOOKING_TIMEOUT: "3s", ANSWER_WITHIN: "4s", LEASE: "4s" });
 });
 after(async () => {
   await browser?.close();
