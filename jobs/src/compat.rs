@@ -34,6 +34,7 @@ use crate::operator::booking_list::{
     BookingList, Export, ExportError, ExportFormat, ReferenceForms, examine_with,
 };
 use crate::operator::bookings::{Difference, ListedBooking, ListedStatus};
+use crate::operator::cancel::CancelError;
 use crate::operator::comparison::StoredBatch;
 use crate::operator::many::{Decision, Evidence};
 use crate::operator::refresh::{RefreshOptions, RefreshOutcome, Refresher};
@@ -266,6 +267,20 @@ impl Settler {
         let _is_made = ticket.as_mut().is_some_and(|ticket| !ticket.has_slot())
             && accepted_request.acceptance.accept();
         self.run_attempt(leased, claim_sent_at, trigger, ticket, accepted_request).await.outcome
+    }
+}
+
+#[doc(hidden)]
+impl Operator {
+    /// Like [`Self::dismiss_entries`] without a kind.
+    pub async fn dismiss(
+        &self,
+        id: &str,
+        reason: String,
+        operator: String,
+        dry_run: bool,
+    ) -> Result<&'static str, CancelError> {
+        self.dismiss_entries(id, None, reason, operator, dry_run).await
     }
 }
 

@@ -280,7 +280,7 @@ impl ReservationsApi {
         check_reason(&reason)?;
         service
             .operator
-            .dismiss(&id, kind, reason, caller.name, dry_run)
+            .dismiss_entries(&id, kind, reason, caller.name, dry_run)
             .await
             .map_err(cancel_error_problem)?;
         Ok(Json(DismissedBody { done: !dry_run }))

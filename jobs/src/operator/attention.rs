@@ -216,7 +216,7 @@ impl Operator {
     /// Takes the entries of this `kind` off the list. Without a kind, it takes the cancellation of
     /// the reservation, or else its given-up requests. Returns what stays as it is. A cancellation
     /// that has not been refused is still tried.
-    pub async fn dismiss(
+    pub async fn dismiss_entries(
         &self,
         id: &str,
         kind: Option<DismissibleKind>,

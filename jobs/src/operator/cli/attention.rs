@@ -46,8 +46,9 @@ pub(super) async fn run(
         }
         AttentionCommand::Dismiss { id, kind, action } => {
             let reason = action.reason.clone();
-            let remains =
-                operator.dismiss(id, *kind, reason, operator_name(), action.dry_run).await?;
+            let remains = operator
+                .dismiss_entries(id, *kind, reason, operator_name(), action.dry_run)
+                .await?;
             Ok(format!("the entry {}; {remains}\n", action.done_or_dry_run("is dismissed")))
         }
     }
