@@ -7,6 +7,9 @@ use std::time::Duration;
 use crate::BenchResult;
 use crate::common::process::{self, Program};
 
+/// The unit of the times in `/proc`.
+pub const TICKS_PER_SECOND: f64 = 100.0;
+
 pub struct Process {
     pub port: u16,
     process: process::Process,
@@ -66,7 +69,6 @@ impl Process {
 
 /// User and system time of a process so far, or NaN if the system does not tell.
 pub fn cpu_seconds(pid: u32) -> f64 {
-    const TICKS_PER_SECOND: f64 = 100.0;
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     // The program's name may contain spaces, so fields are counted from the bracket after it.
     let mut fields =

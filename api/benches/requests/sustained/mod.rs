@@ -4,6 +4,7 @@
 mod callers;
 mod observer;
 mod report;
+mod steal;
 
 use std::num::NonZeroU32;
 use std::time::{Duration, Instant};
@@ -91,6 +92,7 @@ async fn measure(plan: &Plan, server: &Server, process: &Process) -> BenchResult
     let mut summary = Summary::default();
     let mut row_began = began;
     while began.elapsed() < plan.length {
+        summary.steal.sample(began.elapsed());
         tokio::time::sleep(POLL_INTERVAL).await;
         callers.check()?;
         observer.check_logs(&mut summary.logs).await?;

@@ -8,6 +8,7 @@ use jobs::scheduled::delete_expired_keys::TIME_LIMIT;
 use super::Plan;
 use super::callers::Latency;
 use super::observer::{CallLogs, Cleanup};
+use super::steal::StealTime;
 use crate::load::percentile_ms;
 
 pub const HEAD: &str = "| after, s | cleanup took, s | bookings/s | p99 ms | peak memory of api, \
@@ -23,6 +24,7 @@ pub struct Summary {
     pub logs: CallLogs,
     pub latencies: Vec<Latency>,
     pub peak_mib: f64,
+    pub steal: StealTime,
 }
 
 impl Summary {
@@ -60,6 +62,7 @@ impl Summary {
         );
         let minutes = self.p99_ms_by_minute();
         println!("p99 of each minute, ms: {minutes:.1?}");
+        println!("steal time of each minute, s: {:.1?}", self.steal.seconds_by_minute);
         println!("{}", self.verdict(plan, per_second, &minutes));
     }
 
