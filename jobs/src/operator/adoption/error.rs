@@ -32,12 +32,6 @@ pub(crate) enum AdoptionError {
          --quantity and --reserved-by"
     )]
     NeedsStart,
-    #[error(
-        "the item requires an end after the start, and every `PATCH` would fail without one; give \
-         the request's times, or let staff correct the booking if its end is wrong; until it is \
-         adopted, its order can book again"
-    )]
-    NeedsEnd,
     #[error("the booking system shows another {} for this booking", .0.join(" and "))]
     OtherValues(Vec<&'static str>),
     #[error("no reservation can have these values; check the quantity, the start and the end")]

@@ -15,6 +15,9 @@ const ONLY_DAYS: &str = "the booking system shows only the day, so the time of d
 const NO_START: &str = "the item requires a start and none is known, so the caller's `ensure` and \
      `PATCH` can get 422 although the booking is active; give the start before you adopt it, \
      because no repetition adds it";
+const NO_END: &str = "the item requires an end after the start and none is known, so every \
+     `PATCH` can get 422; give the request's times before you adopt it, because no repetition adds \
+     them, or let staff correct the booking if its end is wrong";
 const NO_NOTE: &str = "the item requires a note and none is known, so a `PATCH` without one gets \
      422; only a first adoption with `keys adopt --note` stores it";
 
@@ -155,19 +158,7 @@ pub(super) fn reconcile(
     let without_end = || found.shown.merged_into(&Details { ends_at: None, ..known.clone() });
     let current = found.shown.merged_into(&known).or_else(without_end);
     let current = current.filter(|it| it.quantity > 0).ok_or(AdoptionError::InvalidValues)?;
-    // No repetition adds an end. A stored request may be older than the item's rule.
-    let may_have_end = request.is_none_or(|request| request.ends_at.is_some());
-    let requires = |field| system.item_requires(&current.item_code, field);
-    let can_change = !system.properties().never_changes;
-    if can_change && may_have_end && current.ends_at.is_none() && requires("ends_at") {
-        return Err(AdoptionError::NeedsEnd);
-    }
-    if request.is_none() && current.starts_at.is_none() && requires("starts_at") {
-        warnings.push(NO_START.into());
-    }
-    if can_change && current.note.is_none() && requires("note") {
-        warnings.push(NO_NOTE.into());
-    }
+    warnings.extend(missing_field_warnings(system, request, &current));
     let has_start = given.starts_at.is_some() || request.is_some();
     if !has_start && found.shown.has_only_days() && known.starts_at.or(known.ends_at).is_some() {
         warnings.push(ONLY_DAYS.into());
@@ -177,6 +168,30 @@ pub(super) fn reconcile(
         None => known,
     };
     Ok(AdoptedValues { first, current, warnings })
+}
+
+/// Warns of the required fields that are unknown. They do not prevent the adoption, because an
+/// order that is not adopted can book twice.
+fn missing_field_warnings(
+    system: &dyn Adapter,
+    request: Option<&Details>,
+    current: &Details,
+) -> Vec<String> {
+    let requires = |field| system.item_requires(&current.item_code, field);
+    let can_change = !system.properties().never_changes;
+    // A stored request may be older than the item's rule, and then gets no further time.
+    let may_have_end = request.is_none_or(|request| request.ends_at.is_some());
+    let mut warnings = Vec::new();
+    if request.is_none() && current.starts_at.is_none() && requires("starts_at") {
+        warnings.push(NO_START.into());
+    }
+    if can_change && may_have_end && current.ends_at.is_none() && requires("ends_at") {
+        warnings.push(NO_END.into());
+    }
+    if can_change && current.note.is_none() && requires("note") {
+        warnings.push(NO_NOTE.into());
+    }
+    warnings
 }
 
 /// Drops the times that no request could have had, although the booking and its export may show
