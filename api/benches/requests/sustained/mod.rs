@@ -102,6 +102,8 @@ async fn measure(plan: &Plan, server: &Server, process: &Process) -> BenchResult
         }
     }
     callers.finish().await?;
+    // The last requests end late, but belong to the last minute.
+    summary.steal.sample(plan.length.saturating_sub(POLL_INTERVAL));
     summary.latencies.extend(callers.take_latencies());
     summary.peak_mib = process.peak_mib();
     tokio::time::sleep(plan.log_deadline()).await;
