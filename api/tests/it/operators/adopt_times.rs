@@ -14,7 +14,6 @@ tests!(
         the_bookings_end_replaces_a_given_one_that_is_too_early,
         a_required_end_that_is_unknown_gives_a_warning,
         a_preview_warns_that_a_day_is_no_required_end,
-        a_booking_that_cannot_be_changed_needs_no_end,
         a_required_start_or_note_that_is_unknown_gives_a_warning,
         an_end_that_staff_have_moved_to_the_start_is_dropped,
         no_time_is_added_to_a_stored_request,
@@ -30,7 +29,6 @@ const FORBIDS_END: (&str, &str) = ("[items.ROOM]", "[items.ROOM]\nforbids = ['en
 const FORBIDS_TIMES: (&str, &str) =
     ("[items.ROOM]", "[items.ROOM]\nforbids = ['starts_at', 'ends_at']");
 const REQUIRES_END: (&str, &str) = ("[items.ROOM]", "[items.ROOM]\nrequires = ['ends_at']");
-const HIDES_END: (&str, &str) = ("ends_at = \"= row.until\"", "");
 const DAY: &str = "2099-01-05T00:00:00Z";
 const KEEPS_DAYS: [(&str, &str); 5] = [
     NO_APPROVALS,
@@ -101,13 +99,17 @@ async fn the_bookings_end_replaces_a_given_one_that_is_too_early(case: &Case) {
 
 async fn a_required_end_that_is_unknown_gives_a_warning(case: &Case) {
     let fixed_times = ("\"starts_at\", \"ends_at\", ", "");
-    let lost = book(case, &[REQUIRES_END, HIDES_END, fixed_times], &order()).await;
-    forget_all(case).await;
-    expect(&lost.adopt_by_list().await, 0, &["requires an end", "1 adopted"]);
-    assert_eq!(ensure(&lost.service, &order()).await.status, 200);
-    assert_eq!(lost.rooms.calls("POST"), 1);
-    let change = lost.service.patch(&lost.id, &case.key(), "*", &json!({"quantity": 3})).await;
-    change.expect_problem(422, "booking-rejected");
+    for changes in [fixed_times, no_changes()] {
+        let edits = [REQUIRES_END, ("ends_at = \"= row.until\"", ""), changes];
+        let lost = book(case, &edits, &order()).await;
+        forget_all(case).await;
+        expect(&lost.adopt_by_list().await, 0, &["requires an end", "1 adopted"]);
+        assert_eq!(ensure(&lost.service, &order()).await.status, 200);
+        assert_eq!(lost.rooms.calls("POST"), 1);
+        let change = lost.service.patch(&lost.id, &case.key(), "*", &json!({"quantity": 3})).await;
+        change.expect_problem(422, "booking-rejected");
+        forget_all(case).await;
+    }
 }
 
 async fn a_preview_warns_that_a_day_is_no_required_end(case: &Case) {
@@ -120,15 +122,6 @@ async fn a_preview_warns_that_a_day_is_no_required_end(case: &Case) {
     let complete = lost.adopt(&format!("{} --starts-at {START} --ends-at {END}", lost.id)).await;
     assert!(!complete.expect_success().stderr.contains("requires"), "{complete:?}");
     expect_usable(&lost, case, &order()).await;
-}
-
-async fn a_booking_that_cannot_be_changed_needs_no_end(case: &Case) {
-    let lost = book(case, &[REQUIRES_END, no_changes(), HIDES_END], &order()).await;
-    forget_all(case).await;
-    let adopted = lost.adopt_by_list().await;
-    assert!(!adopted.expect_success().stderr.contains("requires"), "{adopted:?}");
-    assert_eq!(ensure(&lost.service, &order()).await.status, 200);
-    assert_eq!(lost.rooms.calls("POST"), 1);
 }
 
 async fn a_required_start_or_note_that_is_unknown_gives_a_warning(case: &Case) {

@@ -15,9 +15,10 @@ const ONLY_DAYS: &str = "the booking system shows only the day, so the time of d
 const NO_START: &str = "the item requires a start and none is known, so the caller's `ensure` and \
      `PATCH` can get 422 although the booking is active; give the start before you adopt it, \
      because no repetition adds it";
-const NO_END: &str = "the item requires an end after the start and none is known, so every \
-     `PATCH` can get 422; give the request's times before you adopt it, because no repetition adds \
-     them, or let staff correct the booking if its end is wrong";
+const NO_END: &str = "the item requires an end after the start and none is known, so a `PATCH` \
+     without one gets 422, and a search or cancellation that uses the end can miss the booking; \
+     before you adopt it, give the request's times or let staff correct the booking's end, because \
+     no repetition adds it";
 const NO_NOTE: &str = "the item requires a note and none is known, so a `PATCH` without one gets \
      422; only a first adoption with `keys adopt --note` stores it";
 
@@ -185,7 +186,7 @@ fn missing_field_warnings(
     if request.is_none() && current.starts_at.is_none() && requires("starts_at") {
         warnings.push(NO_START.into());
     }
-    if can_change && may_have_end && current.ends_at.is_none() && requires("ends_at") {
+    if may_have_end && current.ends_at.is_none() && requires("ends_at") {
         warnings.push(NO_END.into());
     }
     if can_change && current.note.is_none() && requires("note") {
