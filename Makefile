@@ -26,6 +26,7 @@ CARGO_MUTANTS_VERSION := 27.1.0
 CARGO_DEB_VERSION := 3.8.0
 CARGO_SEMVER_CHECKS_VERSION := 0.51.0
 JSON_SERVER_VERSION := 0.17.4
+PATRONI_VERSION := 4.1.6
 DJANGO := django==5.2.20 djangorestframework==3.18.3
 DJANGO_FILTER := django-filter==26.2
 
@@ -151,8 +152,13 @@ package: ## build the Debian package (needs cargo-deb; it is installed)
 test-package: package ## install the package on a server in a container, and follow the manual there (needs root on Debian)
 	.ci/package
 
+# Debian 12 has Patroni 3.0.2, whose frozen primary can take the leader lock back. The user postgres must be able to run this Python.
+ha: export PATH := $(CURDIR)/target/patroni/bin:$(PATH)
 ha: build ## break a cluster of PostgreSQL, Patroni, HAProxy and PgBouncer on this machine, for five minutes (FAULTS="primary killed")
-	.ci/needs "command -v patroni && command -v etcd && command -v /usr/sbin/haproxy && command -v /usr/sbin/pgbouncer" patroni python3-etcd etcd-server haproxy pgbouncer postgresql
+	.ci/needs "command -v etcd && command -v /usr/sbin/haproxy && command -v /usr/sbin/pgbouncer" etcd-server haproxy pgbouncer postgresql \
+		-- '/usr/bin/python3 -c "import ensurepip"' python3 python3-venv
+	/usr/bin/python3 -m venv target/patroni
+	target/patroni/bin/pip install -q --disable-pip-version-check --use-pep517 'patroni[etcd3,psycopg2-binary]==$(PATRONI_VERSION)'
 	.ci/ha
 
 upgrade: build ## upgrade from the last version to this one under load, go back, and upgrade again (FROM=COMMIT)

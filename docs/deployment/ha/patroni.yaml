@@ -1,4 +1,4 @@
-# Patroni on each database server. Replace the words in capitals. REACHED_AT is the host and port by which the other machines reach this one.
+# Patroni 3.1 or later on each database server. Replace the words in capitals. REACHED_AT is the host and port by which the other machines reach this one.
 scope: reservations
 name: NAME
 restapi: { listen: "ADDRESS:REST_PORT", connect_address: "REST_REACHED_AT" }
