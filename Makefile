@@ -152,7 +152,8 @@ package: ## build the Debian package (needs cargo-deb; it is installed)
 test-package: package ## install the package on a server in a container, and follow the manual there (needs root on Debian)
 	.ci/package
 
-# Debian 12 has Patroni 3.0.2, whose frozen primary can take the leader lock back. The user postgres must be able to run this Python.
+# Debian 12 has Patroni 3.0.2, whose frozen primary can take the leader lock back.
+# Patroni runs as the user postgres, who may be unable to read a Python in a home folder.
 ha: export PATH := $(CURDIR)/target/patroni/bin:$(PATH)
 ha: build ## break a cluster of PostgreSQL, Patroni, HAProxy and PgBouncer on this machine, for five minutes (FAULTS="primary killed")
 	.ci/needs "command -v etcd && command -v /usr/sbin/haproxy && command -v /usr/sbin/pgbouncer" etcd-server haproxy pgbouncer postgresql \
