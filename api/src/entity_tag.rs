@@ -5,6 +5,12 @@
 
 use poem::http::{HeaderMap, header::HeaderName};
 
+/// `Cache-Control` for the read of one reservation. A proxy that compresses a response also alters
+/// its `ETag`, which then fails every `If-Match`. `no-transform` forbids that.
+pub(crate) const CACHE_CONTROL_OF_READ: &str = "private, no-cache, no-transform";
+/// Like [`CACHE_CONTROL_OF_READ`], for a write that responds with its reservation.
+pub(crate) const CACHE_CONTROL_OF_WRITE: &str = "no-store, no-transform";
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Condition {
     /// `*`

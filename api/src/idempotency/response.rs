@@ -9,6 +9,7 @@ use jobs::engine::representation::PROBLEM_JSON;
 use poem::http::{HeaderName, HeaderValue, StatusCode, header};
 use poem::{Body, IntoResponse, Response};
 
+use crate::entity_tag::CACHE_CONTROL_OF_WRITE;
 use crate::problem::{Code, kind, link};
 
 // Programs written for earlier releases use this name.
@@ -108,6 +109,9 @@ impl IntoResponse for KeyedResponse {
         let headers = response.headers_mut();
         for (name, value) in stored.iter() {
             headers.insert(name, value.clone());
+        }
+        if headers.contains_key(header::ETAG) {
+            headers.insert(header::CACHE_CONTROL, HeaderValue::from_static(CACHE_CONTROL_OF_WRITE));
         }
         if let Some(applied) = self.preference_applied {
             headers.insert(PREFERENCE_APPLIED, applied);

@@ -11,12 +11,15 @@ pub(crate) mod refresh;
 use entity::spelling::reservation_id;
 use entity::tables::reservation::{Cursor, ListSelection};
 use entity::timestamp::Timestamp;
+use poem::http::header::CACHE_CONTROL;
 use poem::{Request, Result};
 use poem_openapi::param::Path;
+use poem_openapi::payload::Response;
 use poem_openapi::{Enum, OpenApi, Tags};
 
 use crate::auth::Caller;
 use crate::body::StrictJson;
+use crate::entity_tag::CACHE_CONTROL_OF_READ;
 use crate::idempotency::prefer::Preference;
 use crate::idempotency::response::KeyedResponse;
 use crate::openapi::parameters::{EntityTags, Header, KeyParameter, Query};
@@ -187,11 +190,10 @@ impl ReservationsApi {
         /// Entity tags that you already have. The response is 304 if one of them is still current.
         #[oai(name = "If-None-Match")]
         if_none_match: Header<EntityTags>,
-    ) -> Result<Tagged<ReservationBody>> {
-        Ok(Tagged {
-            body: read::get(request, &caller, &reservation_id(&id)).await?,
-            if_none_match: if_none_match.0,
-        })
+    ) -> Result<Response<Tagged<ReservationBody>>> {
+        let body = read::get(request, &caller, &reservation_id(&id)).await?;
+        let tagged = Tagged { body, if_none_match: if_none_match.0 };
+        Ok(Response::new(tagged).header(CACHE_CONTROL, CACHE_CONTROL_OF_READ))
     }
 
     /// Read the booking and its tickets

@@ -11,7 +11,7 @@ tests!(both [
     new_reservations_do_not_shift_the_pages,
     unknown_ids_are_not_found,
     a_key_that_needs_escaping_can_be_read,
-] sqlite [the_policy_matches_the_settings]);
+] sqlite [the_policy_matches_the_settings, proxies_may_compress_a_list_but_not_one_reservation]);
 
 async fn a_reservation_is_read_with_a_strong_etag(case: &Case) {
     let (_upstream, service) = case.start_service().await;
@@ -344,4 +344,32 @@ async fn the_policy_matches_the_settings(case: &Case) {
         (200, (&json!(17_000), &json!(147_600_000), &json!("strict"))),
         "{policy}"
     );
+}
+
+async fn proxies_may_compress_a_list_but_not_one_reservation(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let (key, body) = (case.key(), case.body());
+    let id = service.post(&key, &body).await.id();
+    let order = changed(&case.body(), json!({"client_reference": "17"}));
+    let ensure = service.request("POST", "/reservations/ensure").json(&order);
+    let change = service.patch(&id, &case.key(), "*", &json!({"quantity": 2}));
+    let (write, read) = ("no-store, no-transform", "private, no-cache, no-transform");
+    for (request, status, expected) in [
+        (service.post(&case.key(), &case.body()), 201, write),
+        (service.post(&key, &body), 201, write),
+        (service.post(&case.key(), &case.body()).prefer("respond-async"), 202, write),
+        (ensure.clone(), 201, write),
+        (ensure, 200, write),
+        (service.request("POST", &format!("/reservations/{id}/refresh")), 200, write),
+        (change.clone(), 200, write),
+        (change, 200, write),
+        (service.reservation(&id), 200, read),
+        (service.reservation(&id).header("If-None-Match", "*"), 304, read),
+        (service.get("/reservations"), 200, "private, no-cache"),
+        (service.delete(&id), 204, "no-store"),
+    ] {
+        let reply = request.await;
+        let got = (reply.status, reply.header("cache-control"));
+        assert_eq!(got, (status, Some(expected)), "{reply:?}");
+    }
 }
