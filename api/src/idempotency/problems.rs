@@ -62,10 +62,10 @@ pub(super) fn key_reused(record: &Record, body: &[u8]) -> Problem {
     let detail = match record.operation {
         Operation::Create => {
             "This key belongs to an earlier request, which may have taken effect. Read the key at \
-             GET /idempotency-keys/{key}?operation=createReservation, and change its reservation \
-             if that is confirmed. A change cannot set another item or name: if that reservation \
-             is this same order, cancel it by its id, and after the 204 book under a new key. \
-             Before that, a new key on a POST can book twice."
+             GET /idempotency-keys/{key}?operation=createReservation, and then its reservation. \
+             If that is this same order, change it once confirmed; for another item or name, \
+             cancel it by its id, and after the 204 book under a new key. Before that, a new key \
+             can book twice. If it is another order, leave it alone: each order needs its own key."
         }
         _ if mismatch.is_empty() => {
             "This key was already used to change another reservation. This attempt changed \

@@ -149,12 +149,12 @@ pub(super) fn text(code: Code) -> ProblemPageText {
                  reservation. `mismatch` lists the members that differ; it is empty if only the \
                  reservation differs. This attempt did nothing.",
             to_do: "Read the key at `GET /idempotency-keys/{key}`, and then its reservation. For \
-                 the key of a `PATCH`, add `?operation=changeReservation`. If \
-                 the reservation is confirmed, change it with `PATCH`. If it is not settled, send exactly the \
-                 first request again. A `PATCH` cannot set another item or name: if that \
-                 reservation is this same order, cancel it by its id, and after the 204 book under \
-                 a new key. Otherwise a `POST` needs a new key only after a rejection, or for a \
-                 further booking.",
+                 the key of a `PATCH`, add `?operation=changeReservation`. If that is this same \
+                 order, change it once confirmed; for another item or name, cancel it by its id, \
+                 and after the 204 book under a new key. Before that, a new key can book twice, \
+                 unless the reservation is rejected. While it is not settled, send exactly the \
+                 first request again. If it is another order, leave it alone: each order needs its \
+                 own key.",
         },
         Code::ReferenceReused => ProblemPageText {
             happened: "This `client_reference` already has a reservation, or a request under way, \

@@ -124,7 +124,7 @@ pub(super) fn text(code: Code) -> ProblemPageText {
         Code::KeyReused => ProblemPageText {
             happened: "このキーは以前、異なる内容のリクエスト、または別の予約に使われました。`mismatch` \
                  で、異なるフィールドを確認できます。予約だけが異なる場合は空です。今回の試行では何も行われていません。",
-            to_do: "`GET /idempotency-keys/{key}`（`PATCH` のキーには `?operation=changeReservation` を付けます）でキーを調べ、その予約を確認してください。確定済みであれば `PATCH` で変更します。結果がまだ出ていなければ、最初とまったく同じリクエストを送ってください。`item_code` や予約者名は `PATCH` では変更できません。その予約が今回と同じ注文のものであれば、ID を指定してキャンセルし、204 を受け取ってから新しいキーで予約してください。それ以外に新しいキーで `POST` するのは、拒否された場合と、予約をもう 1 件追加する場合だけです。",
+            to_do: "`GET /idempotency-keys/{key}`（`PATCH` のキーには `?operation=changeReservation` を付けます）でキーを調べ、その予約を確認してください。その予約が今回と同じ注文のものであれば、確定してから `PATCH` で変更します。`item_code` や予約者名を変える場合は、ID を指定してキャンセルし、204 を受け取ってから新しいキーで予約してください。それより前に新しいキーを使うと、予約が拒否されていない限り、二重予約になるおそれがあります。結果が出るまでは、最初とまったく同じリクエストを送ってください。別の注文の予約であれば、変更もキャンセルもしないでください。キーは注文ごとに別のものが必要です。",
         },
         Code::ReferenceReused => ProblemPageText {
             happened: "この `client_reference` には、内容の異なる予約、または処理中のリクエストがすでにあります。`mismatch` \

@@ -7,6 +7,7 @@ use crate::support::rooms::{Rooms, ScriptedAction};
 
 tests!(sqlite [
     a_guest_who_edits_the_form_after_a_lost_response_gets_one_booking,
+    two_guests_with_one_key_get_a_booking_each,
     a_late_not_booked_event_books_nothing_again,
     a_guest_who_picks_another_item_after_a_lost_response_keeps_one_booking,
     a_not_booked_event_does_not_revive_an_abandoned_order,
@@ -46,6 +47,26 @@ async fn a_guest_who_edits_the_form_after_a_lost_response_gets_one_booking(case:
     }
     let quantities = upstream.bookings().into_iter().map(|it| it.details["quantity"].clone());
     assert_eq!(Vec::from_iter(quantities), [2]);
+}
+
+/// Postman's import gives every request the key `string`.
+async fn two_guests_with_one_key_get_a_booking_each(case: &Case) {
+    let (upstream, service) = start(case).await;
+    let body = case.body();
+    let first = service.post("string", &body).await.expect_reserved();
+    let other = changed(&body, json!({"reserved_by": "taro", "quantity": 2}));
+    let refused = service.post("string", &other).await;
+    let page = service.get("/problems/key-reused").unchecked().await.text();
+    let key = case.key();
+    for advice in [detail(refused.expect_problem(422, "key-reused")), page] {
+        if advice.contains("If it is another order, leave it alone") {
+            service.post(&key, &other).await.expect_reserved();
+        } else {
+            service.patch(&first.id(), &key, &first.etag(), &json!({"quantity": 2})).await;
+        }
+    }
+    assert_eq!(service.reservation(&first.id()).await.json(), first.json());
+    assert_eq!(active_bookings(&upstream), 2);
 }
 
 async fn a_late_not_booked_event_books_nothing_again(case: &Case) {
