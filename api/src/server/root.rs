@@ -176,7 +176,8 @@ impl<E> Root<E> {
         if has_key && !self.is_known_path(path) {
             Some(
                 "its path has a further slash, so no key was looked up. Write each `/` of the key \
-                 as `%2F`, and add no trailing slash.",
+                 as `%2F`, and add no trailing slash. If you did, a proxy may have decoded the \
+                 `%2F`.",
             )
         } else if path.contains("//") {
             // Many generated SDKs append `/reservations` to a base URL that ends in a slash.

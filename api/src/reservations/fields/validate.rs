@@ -277,14 +277,18 @@ fn single_line_text(value: &Value, max: usize) -> Result<String, String> {
 
 /// Catches a value in the wrong field. The booking system decides which addresses it takes.
 fn email(value: &Value) -> Result<String, String> {
+    // A space at either end is invisible in a form, so the message names it.
+    if value.as_str().is_some_and(|address| address.contains(char::is_whitespace)) {
+        return Err("must be an e-mail address without a space or other white space, also at its \
+             start or end"
+            .into());
+    }
     let has_both_parts = |address: &str| {
         address
             .rsplit_once('@')
             .is_some_and(|(local, domain)| !local.is_empty() && !domain.is_empty())
     };
-    let address = single_line_text(value, EMAIL_MAX)
-        .ok()
-        .filter(|address| has_both_parts(address) && !address.contains(char::is_whitespace));
+    let address = single_line_text(value, EMAIL_MAX).ok().filter(|address| has_both_parts(address));
     address.ok_or_else(|| {
         format!(
             "must be an e-mail address of at most {EMAIL_MAX} characters, such as \

@@ -6,6 +6,7 @@ tests!(sqlite [
     a_bare_key_that_may_be_a_template_books_nothing,
     a_wrong_path_or_query_is_explained,
     an_operators_wrong_field_is_named,
+    a_space_in_an_address_is_named,
 ]);
 
 async fn a_bare_key_that_may_be_a_template_books_nothing(case: &Case) {
@@ -42,6 +43,7 @@ async fn a_wrong_path_or_query_is_explained(case: &Case) {
         ("DELETE", "/reservations/undefined", 404, "may still exist"),
         ("GET", "/nowhere/", 404, "This address does not exist."),
         ("GET", "/idempotency-keys/a/b", 404, "`%2F`"),
+        ("GET", "/idempotency-keys/a/b", 404, "a proxy may have decoded"),
         ("GET", "/idempotency-keys//w==", 404, "`%2F`"),
         ("GET", "/operator/keys/a/b", 404, "`%2F`"),
         ("GET", "/idempotency-keys/a%2Fb", 200, &id),
@@ -86,5 +88,25 @@ async fn an_operators_wrong_field_is_named(case: &Case) {
             service.request("POST", &format!("/operator/{route}")).json(&body).unchecked().await;
         let problem = reply.expect_problem(400, "request-invalid").json();
         assert_eq!(problem["errors"], json!([{"pointer": pointer, "detail": detail}]), "{body}");
+    }
+}
+
+async fn a_space_in_an_address_is_named(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    for (email, status, has_space) in [
+        ("ada@example.com ", 400, true),
+        ("\u{3000}ada@example.com", 400, true),
+        ("ada@example.com\n", 400, true),
+        ("ada @example.com", 400, true),
+        ("ada.example.com", 400, false),
+        ("ada@example.com", 201, false),
+    ] {
+        let body = changed(&case.body(), json!({"contact": {"email": email}}));
+        let reply = service.post(&case.key(), &body).await;
+        assert_eq!(
+            (reply.status, reply.text().contains("space")),
+            (status, has_space),
+            "{reply:?}"
+        );
     }
 }
