@@ -4,10 +4,11 @@
 //! a 503.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use backon::Retryable as _;
 use entity::database::StoreError;
-use entity::lifecycle::{ClaimMode, ClaimResult, CommitDecision, Lease, NewKey, Transition};
+use entity::lifecycle::{ClaimMode, ClaimResult, CommitDecision, Keys, Lease, NewKey, Transition};
 use futures_util::future::BoxFuture;
 use jobs::process::boot_clock::BootInstant;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -54,10 +55,16 @@ pub(super) async fn claim_with_timeout(
         let key = Arc::clone(key);
         let decision = decision.clone();
         async move {
+            let has_tried = AtomicBool::new(false);
             let claim = || async {
+                let is_repeated = has_tried.swap(true, Ordering::Relaxed);
                 let sent_at = BootInstant::now();
-                let result = service.keys.claim_key(&key, order.as_deref(), mode, &decision).await;
-                result.map(|result| (result, sent_at))
+                let keys = &service.keys;
+                let result = keys.claim_key(&key, order.as_deref(), mode, &decision).await?;
+                if is_repeated && let ClaimResult::Leased(leased) = &result {
+                    confirm_claim(keys, &leased.lease, key.lease_ms).await?;
+                }
+                Ok((result, sent_at))
             };
             // The token stays the same, so a repeated claim finds an earlier one whose
             // acknowledgement was lost.
@@ -80,6 +87,17 @@ pub(super) async fn claim_with_timeout(
         running_statement,
         clean_up_until: refuse_at + settings.lease,
     }))
+}
+
+/// Waits until a synchronous standby has the claim. A repeated claim may only have read the row of
+/// its earlier try, whose session ended while its commit waited for the standby. A promotion would
+/// lose that row, and the caller's retry would book again.
+async fn confirm_claim(keys: &Keys, lease: &Lease, lease_ms: i64) -> Result<(), StoreError> {
+    match keys.renew(lease, lease_ms).await? {
+        Transition::Applied => Ok(()),
+        // A promotion has lost the row, or another worker has the key. The next try finds out.
+        Transition::NotApplied => Err(StoreError::claim_lost()),
+    }
 }
 
 impl FailedClaim {

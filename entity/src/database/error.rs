@@ -31,6 +31,13 @@ impl StoreError {
         Self::Unavailable(DbErr::Custom("no answer in time".into()))
     }
 
+    /// A claim was read, but was gone at the next write.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn claim_lost() -> Self {
+        Self::Unavailable(DbErr::Custom("a repeated claim lost its lease".into()))
+    }
+
     pub(super) fn no_result() -> Self {
         Self::Unavailable(DbErr::Custom("the statement ended without a result".into()))
     }

@@ -72,6 +72,17 @@ impl Keys {
         self.write_and_remove(b"{}".to_vec(), None).await
     }
 
+    /// Waits until a synchronous standby has every row that was read before this call. A commit
+    /// that waits for the standby becomes visible when its session ends or the primary restarts, so
+    /// only a later write proves that.
+    ///
+    /// # Errors
+    /// [`StoreError`]: a promotion may still undo those rows.
+    #[doc(hidden)]
+    pub async fn wait_for_standby(&self) -> Result<(), StoreError> {
+        if self.db.is_postgres() { self.check_small_write().await } else { Ok(()) }
+    }
+
     async fn write_and_remove(
         &self,
         request: Vec<u8>,

@@ -66,6 +66,13 @@ pub fn parse_cancellation_refusal(status: u16, body: &[u8]) -> Option<Refusal> {
     })
 }
 
+fn stored_status(key: &Record) -> Option<u16> {
+    match &key.state {
+        State::Completed { response, .. } => Some(response.status),
+        State::InProgress { .. } | State::Released { .. } | State::OutcomeUnknown { .. } => None,
+    }
+}
+
 #[doc(hidden)]
 impl Settler {
     /// Stops this `creation` from booking later. Returns false if it may still book.
@@ -84,8 +91,11 @@ impl Settler {
             &Refusal::withdrawn(),
         );
         let retention_ms = millis(settings.retention);
-        let stored = match creation.state {
-            State::Completed { .. } => return Ok(true),
+        let stored = match &creation.state {
+            State::Completed { response, .. } if response.status == StoredResponse::BOOKED => {
+                return Ok(true);
+            }
+            State::Completed { .. } => return self.has_durable_refusal(creation).await,
             State::Released { next_check_at_ms: None, .. } => {
                 keys.find_late(creation, &response, &ReservationEffect::Refused, retention_ms)
                     .await?
@@ -99,10 +109,21 @@ impl Settler {
             return Ok(true);
         }
         // Another cancellation may have stored its refusal first.
-        Ok(match keys.find_by_reference(&creation.reference).await?.map(|now| now.state) {
-            Some(State::Completed { response, .. }) => response.status == StoredResponse::REFUSED,
-            Some(_) | None => false,
-        })
+        match keys.find_by_reference(&creation.reference).await? {
+            Some(now) if stored_status(&now) == Some(StoredResponse::REFUSED) => {
+                self.has_durable_refusal(&now).await
+            }
+            Some(_) | None => Ok(false),
+        }
+    }
+
+    /// Whether a promotion can no longer undo the response that was read in `completed`. A standby
+    /// that lacks the refusal would book the request.
+    async fn has_durable_refusal(&self, completed: &Record) -> Result<bool, StoreError> {
+        self.keys().wait_for_standby().await?;
+        // Read again, because that write may have reached a standby that was promoted meanwhile.
+        let now = self.keys().find_by_reference(&completed.reference).await?;
+        Ok(now.is_some_and(|now| stored_status(&now) == stored_status(completed)))
     }
 
     /// Stores a refusal for a `change` that is marked as not sent, so that a cancellation can claim

@@ -23,4 +23,5 @@ mod storage_postgres;
 mod storage_refuses;
 mod storage_replicas;
 mod synchronous_commit;
+mod unreplicated_rows;
 mod write_ahead_log;

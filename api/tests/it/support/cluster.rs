@@ -115,6 +115,17 @@ impl Cluster {
         self.replication.resume();
     }
 
+    /// Ends the standby's connection, and refuses its new ones.
+    pub fn cut_replication(&self) {
+        self.replication.down();
+    }
+
+    /// Crashes the primary, and starts it again.
+    pub async fn restart_primary(&self) {
+        self.stop_primary().await;
+        self.primary.start().await;
+    }
+
     /// Waits until the standby has every commit made before this call.
     pub async fn wait_for_standby(&self) {
         let written = self
