@@ -174,6 +174,12 @@ pub async fn open(
     options.map_sqlx_postgres_opts(normalize_postgres_options);
     if let DatabaseLocation::Postgres(options) = &place {
         check_ssl_mode(url, options)?;
+        // Check before the pool connects, because its connections change settings. Behind a pooler
+        // in transaction mode, those would stay in a session that other applications use.
+        match server::connect(options, timeout).await {
+            Ok(first) => server::check(first, options, Sessions::of(url), timeout).await?,
+            Err(error) => return Err(place.diagnose_unreachable(url, &error).await),
+        }
     }
     if let DatabaseLocation::Sqlite(file) = &place {
         if let Some(reason) = notice_text(file) {
@@ -231,33 +237,10 @@ pub async fn open(
         matches!(place, DatabaseLocation::Sqlite(_))
             && (is_busy(error) || is_timeout(error) || is_file_replaced(error))
     };
-    let connection =
-        match (|| Database::connect(options.clone())).retry(backoff).when(is_locked).await {
-            Ok(connection) => connection,
-            Err(error) => {
-                return Err(postgres_advice::add_advice(
-                    url,
-                    place.diagnose_unreachable(url, &error).await,
-                ));
-            }
-        };
-    if let DatabaseLocation::Postgres(options) = &place {
-        let check =
-            server::check(options, Sessions::of(url), backoff.with_total_delay(Some(timeout)));
-        // The network may forget this connection too, and the start would wait forever.
-        let silent = || ConnectError::Unreachable {
-            place: server::address(options),
-            reason: "it does not respond".into(),
-        };
-        if let Err(error) = tokio::time::timeout(timeout + CHECK_TIMEOUT, check)
-            .await
-            .unwrap_or_else(|_elapsed| Err(silent()))
-        {
-            let _ = connection.close().await;
-            return Err(error);
-        }
+    match (|| Database::connect(options.clone())).retry(backoff).when(is_locked).await {
+        Ok(connection) => Ok(connection),
+        Err(error) => Err(place.diagnose_unreachable(url, &error).await),
     }
-    Ok(connection)
 }
 
 /// Returns the file of a SQLite database, and `None` for any other URL.
@@ -317,7 +300,7 @@ impl DatabaseLocation {
                     },
                     Err(_elapsed) => "it does not respond".into(),
                 };
-                ConnectError::Unreachable { place, reason }
+                postgres_advice::add_advice(url, ConnectError::Unreachable { place, reason })
             }
         }
     }

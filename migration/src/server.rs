@@ -2,12 +2,14 @@
 //! of it, is suitable.
 
 use std::collections::HashSet;
+use std::time::Duration;
 
-use backon::{ExponentialBuilder, Retryable};
-use sea_orm_migration::sea_orm::sqlx::postgres::{PgConnectOptions, PgConnection};
+use sea_orm_migration::sea_orm::sqlx::pool::PoolConnection;
+use sea_orm_migration::sea_orm::sqlx::postgres::{PgConnectOptions, PgConnection, PgPoolOptions};
 use sea_orm_migration::sea_orm::sqlx::{self, ConnectOptions as _, Connection as _, Row as _};
+use sea_orm_migration::sea_orm::{DbErr, RuntimeErr};
 
-use crate::connect::{ConnectError, message};
+use crate::connect::{CHECK_TIMEOUT, ConnectError, message};
 use crate::session::Sessions;
 
 /// The migrations use `CREATE OR REPLACE TRIGGER`.
@@ -21,20 +23,39 @@ const SERVER_INFO_SQL: &str = "SELECT current_setting('server_version_num')::int
      WHERE pg_class.oid = to_regclass('idempotency_key') AND EXISTS (SELECT FROM pg_class AS own \
      WHERE own.relnamespace = pg_namespace.oid AND own.relname = 'seaql_migrations'))";
 
+/// Opens a connection that changes no setting. Like every pool, it retries for `timeout` while the
+/// server does not listen, is starting, or has no free connection.
+pub(crate) async fn connect(
+    options: &PgConnectOptions,
+    timeout: Duration,
+) -> Result<PgConnection, DbErr> {
+    let pool = PgPoolOptions::new()
+        .acquire_timeout(timeout)
+        .acquire_slow_threshold(Duration::MAX)
+        .connect_lazy_with(options.clone());
+    let connection = pool.acquire().await.map(PoolConnection::detach);
+    pool.close().await;
+    connection.map_err(|error| DbErr::Conn(RuntimeErr::SqlxError(error.into())))
+}
+
 pub(crate) async fn check(
+    mut one: PgConnection,
     options: &PgConnectOptions,
     sessions: Sessions,
-    backoff: ExponentialBuilder,
+    timeout: Duration,
 ) -> Result<(), ConnectError> {
-    let unreachable = |error: sqlx::Error| ConnectError::Unreachable {
-        place: address(options),
-        reason: message(&error),
+    let unreachable = |reason| ConnectError::Unreachable { place: address(options), reason };
+    let check = async {
+        let problem = find_problem(&mut one, options, sessions).await;
+        let _ = one.close().await;
+        problem
     };
-    // All connections may be in use for a moment.
-    let mut one = (|| options.connect()).retry(backoff).await.map_err(unreachable)?;
-    let problem = find_problem(&mut one, options, sessions).await;
-    let _ = one.close().await;
-    problem.map_err(unreachable)?.map_or(Ok(()), Err)
+    // The network may forget this connection, and the start would wait forever.
+    match tokio::time::timeout(timeout + CHECK_TIMEOUT, check).await {
+        Ok(Ok(problem)) => problem.map_or(Ok(()), Err),
+        Ok(Err(error)) => Err(unreachable(message(&error))),
+        Err(_elapsed) => Err(unreachable("it does not respond".into())),
+    }
 }
 
 pub(crate) fn address(options: &PgConnectOptions) -> String {

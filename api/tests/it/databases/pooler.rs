@@ -10,6 +10,7 @@ tests!(postgres [
     three_processes_share_a_pooler_in_transaction_mode,
     the_index_is_built_and_repaired_behind_a_pooler,
     other_clients_of_a_shared_session_keep_their_settings,
+    a_refused_start_leaves_no_setting_in_the_shared_session,
     an_unsupported_pooler_mode_is_refused_by_name,
     a_pooler_that_is_slow_to_connect_is_noticed,
 ]);
@@ -137,6 +138,19 @@ async fn other_clients_of_a_shared_session_keep_their_settings(case: &Case) {
         .start()
         .await;
     service.post(&case.key(), &case.body()).await.expect_created();
+    expect_default_settings(case, &pooler).await;
+}
+
+async fn a_refused_start_leaves_no_setting_in_the_shared_session(case: &Case) {
+    let upstream = case.upstream().await;
+    let pooler = PgBouncer::start(case.database.server(), "transaction", 1).await;
+    let url = pooler.url(case.database.name(), "");
+    let ended = case.api(&upstream).set("DATABASE_URL", url).run().await;
+    assert!(ended.expect_refusal().stderr.contains("transaction mode"), "{ended:?}");
+    expect_default_settings(case, &pooler).await;
+}
+
+async fn expect_default_settings(case: &Case, pooler: &PgBouncer) {
     let mut options = sea_orm::ConnectOptions::new(pooler.url(case.database.name(), SHARED));
     // PgBouncer refuses a parameter that sqlx sends by default.
     options.map_sqlx_postgres_opts(|options| options.extra_float_digits(None));
