@@ -4,11 +4,11 @@ use humantime::format_duration;
 
 use crate::config::{SchedulerMode, Settings};
 
-/// `is_new_file` says that this start has created the SQLite file. A start in the wrong folder does
+/// `is_new` says that this start has created the tables. A start in the wrong folder or schema does
 /// that, and retries of earlier requests would then book again.
-pub(crate) fn lines(settings: &Settings, is_new_file: bool) -> [String; 3] {
+pub(crate) fn lines(settings: &Settings, is_new: bool) -> [String; 3] {
     let database = migration::database_location(&settings.database.database_url);
-    let new = if is_new_file { " (new: it knows no earlier keys)" } else { "" };
+    let new = if is_new { " (new: it knows no earlier keys)" } else { "" };
     let scheduler = match settings.http.scheduler {
         SchedulerMode::Embedded => format!(
             "releases stale leases and delivers webhooks at '{}', deletes expired keys at '{}' \

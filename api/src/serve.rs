@@ -49,8 +49,8 @@ const SANDBOX_ADDRESS: SocketAddr =
 pub async fn serve_api(settings: Settings, extra: &ExtraArgs) -> Result<(), StartError> {
     shared::check(&settings.booking, &settings.keys)?;
     let mut stop_signal = StopSignal::receive()?;
-    let is_new_file = migration::connect::missing_file(&settings.database.database_url).is_some();
-    let db = shared::open(&settings.database, &mut stop_signal).await?;
+    let shared::OpenedDatabase { db, is_new } =
+        shared::open_for_server(&settings.database, &mut stop_signal).await?;
     let has_token = settings.http.api_tokens.as_ref().is_some_and(|list| !list.0.is_empty())
         || stop_signal.unless("the tokens", api_token::any(&db)).await?;
     let open = !has_token && may_run_without_tokens(&settings)?;
@@ -113,7 +113,7 @@ pub async fn serve_api(settings: Settings, extra: &ExtraArgs) -> Result<(), Star
             jobs::booking::zone::version()
         )),
     }
-    banner::lines(&settings, is_new_file).iter().for_each(say);
+    banner::lines(&settings, is_new).iter().for_each(say);
     say(format_args!("Try         {}", first_request::curl_example(api_url, open, booking)));
     if !open && !has_token {
         say(format_args!(

@@ -52,6 +52,22 @@ pub async fn open(
     database: &DatabaseArgs,
     stop: &mut StopSignal,
 ) -> Result<Database, Box<dyn Error>> {
+    Ok(open_for_server(database, stop).await?.db)
+}
+
+#[doc(hidden)]
+pub struct OpenedDatabase {
+    pub db: Database,
+    /// The database had no tables of this service, so it knows no earlier keys.
+    pub is_new: bool,
+}
+
+/// Like [`open`], and also says whether the database is new.
+#[doc(hidden)]
+pub async fn open_for_server(
+    database: &DatabaseArgs,
+    stop: &mut StopSignal,
+) -> Result<OpenedDatabase, Box<dyn Error>> {
     open_for(OpenPurpose::Server, database, stop).await
 }
 
@@ -60,7 +76,7 @@ pub(crate) async fn open_or_create(
     database: &DatabaseArgs,
     stop: &mut StopSignal,
 ) -> Result<Database, Box<dyn Error>> {
-    open_for(OpenPurpose::CreatingCommand, database, stop).await
+    Ok(open_for(OpenPurpose::CreatingCommand, database, stop).await?.db)
 }
 
 /// Opens the database for a command that reports or changes what is in it. It creates neither a
@@ -74,7 +90,7 @@ pub async fn open_existing(
     stop: &mut StopSignal,
 ) -> Result<Database, Box<dyn Error>> {
     migration::connect::require_file(&database.database_url)?;
-    open_for(OpenPurpose::Command, database, stop).await
+    Ok(open_for(OpenPurpose::Command, database, stop).await?.db)
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -88,7 +104,7 @@ async fn open_for(
     purpose: OpenPurpose,
     database: &DatabaseArgs,
     stop: &mut StopSignal,
-) -> Result<Database, Box<dyn Error>> {
+) -> Result<OpenedDatabase, Box<dyn Error>> {
     let wait = if purpose == OpenPurpose::Server { LockWait::Unlimited } else { LockWait::Limited };
     let mut start = Start { database_url: &database.database_url, stop };
     let connect = async {
@@ -108,5 +124,5 @@ async fn open_for(
         );
     }
     start.step(due.wait_description(), Box::pin(db.migrate_within(wait))).await?;
-    Ok(db)
+    Ok(OpenedDatabase { db, is_new: due == PendingMigrations::All })
 }

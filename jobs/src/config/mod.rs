@@ -12,6 +12,8 @@ pub use booking::{BookingArgs, OctoEnvironment, OnAbsent, Protocol};
 pub(crate) use database::open_or_create;
 pub use database::{DatabaseArgs, open, open_existing};
 #[doc(hidden)]
+pub use database::{OpenedDatabase, open_for_server};
+#[doc(hidden)]
 pub use extra::ExtraArgs;
 pub(crate) use extra::RETRY_ACCEPTED_FOR;
 pub use keys::{KeyArgs, ScheduleArgs};

@@ -3,7 +3,10 @@
 use crate::support::Engine;
 use crate::support::prelude::*;
 
-tests!(both [the_banner_names_the_database_the_lease_and_the_schedules] sqlite [
+tests!(both [
+    the_banner_names_the_database_the_lease_and_the_schedules,
+    a_start_that_creates_its_tables_says_so,
+] sqlite [
     a_start_that_creates_its_file_says_so,
 ]);
 
@@ -40,5 +43,16 @@ async fn a_start_that_creates_its_file_says_so(case: &Case) {
     for remark in [" (new: it knows no earlier keys)", ""] {
         let service = case.api(&upstream).unset("DATABASE_URL").start().await;
         assert_eq!(line(&service, "Database"), format!("{}{remark}", file.display()));
+    }
+}
+
+/// The start in the default schema stands for a restored dump, whose role lacks its search path.
+async fn a_start_that_creates_its_tables_says_so(case: &Case) {
+    let upstream = case.upstream().await;
+    let (own, default) = (case.database.sibling_url("own").await, case.database.url());
+    for (url, is_new) in [(&own, true), (&own, false), (&default, true), (&default, false)] {
+        let service = case.api(&upstream).set("DATABASE_URL", url).start().await;
+        let database = line(&service, "Database");
+        assert_eq!(database.ends_with(" (new: it knows no earlier keys)"), is_new, "{database}");
     }
 }
