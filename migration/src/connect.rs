@@ -504,6 +504,7 @@ mod tests {
                 "postgres://user:s3cret@localhost/x?channel_binding=require",
                 "remove channel_binding and set sslmode=verify-full",
             ),
+            ("postgres://user:s3cret@localhost/x?channel_binding=require", "sslrootcert=FILE"),
             (
                 "postgres://user:s3cret@localhost/x?sslmode=require&sslrootcert=system",
                 "needs sslmode=verify-full",

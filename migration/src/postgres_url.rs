@@ -68,7 +68,8 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
         .is_some_and(|wanted| !matches!(wanted, "prefer" | "disable"))
     {
         return Err("channel binding is not supported: remove channel_binding and set \
-             sslmode=verify-full, which also proves that the server is the right one"
+             sslmode=verify-full, which also proves that the server is the right one. Also set \
+             sslrootcert=FILE, because pg_dump and psql then need the file of the CA"
             .into());
     }
     parameters.retain(|(name, _)| !LIBPQ_ONLY_PARAMETERS.contains(name));
