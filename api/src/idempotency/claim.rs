@@ -49,7 +49,8 @@ pub(super) struct FinishedWork {
     pub(super) has_duplicate: bool,
 }
 
-/// Claims the key. `new`: `None` if only a key that exists may be claimed.
+/// Claims the key. `new` has the preconditions that a new key has passed. Without it, the claim
+/// takes only a stored key, and inserts none.
 ///
 /// # Errors
 /// The problem that the caller gets, within `DATABASE_ACQUIRE_TIMEOUT`. This request sends nothing

@@ -75,7 +75,7 @@ pub fn app(
         format!("{}/docs", settings.public_base)
     };
     let memory = RequestMemory::new(settings.request_memory, settings.body.limit_bytes);
-    // Callers of a booking system that hangs fill theirs. Operators must get in all the same.
+    // Operators get a separate budget, because waiting callers can use up `REQUEST_MEMORY`.
     let operator_memory = RequestMemory::new(OPERATOR_MEMORY, LIST_LIMIT_BYTES);
     let routes = Route::new()
         .nest("/docs", lazy_endpoint(swagger_ui::endpoint))

@@ -95,9 +95,20 @@ impl KeyToFinalize<'_> {
     }
 }
 
-fn complete_key_sql(event: Event, owner: &str) -> String {
+/// Whether a completed key keeps the token by which its worker recognises its own response.
+#[derive(Clone, Copy)]
+enum LeaseToken {
+    Kept,
+    Cleared,
+}
+
+fn complete_key_sql(event: Event, token: LeaseToken, owner: &str) -> String {
+    let token = match token {
+        LeaseToken::Kept => "",
+        LeaseToken::Cleared => "lease_token = NULL, ",
+    };
     format!(
-        "UPDATE idempotency_key SET state = 'completed', lease_until_ms = NULL, \
+        "UPDATE idempotency_key SET {token}state = 'completed', lease_until_ms = NULL, \
          lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, \
          answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, \
          completed_at_ms = {{now}}, expires_at_ms = {{now}} + $8 WHERE {owner} AND {}",
@@ -110,12 +121,12 @@ fn complete_key_sql(event: Event, owner: &str) -> String {
 statement!(
     COMPLETE_LEASED = Event::Finalize.as_str(),
     "{}",
-    complete_key_sql(Event::Finalize, "digest = $1 AND lease_token = $2")
+    complete_key_sql(Event::Finalize, LeaseToken::Kept, "digest = $1 AND lease_token = $2")
 );
 statement!(
     COMPLETE_LATE = Event::FindLate.as_str(),
     "{}",
-    complete_key_sql(Event::FindLate, SAME_ATTEMPT)
+    complete_key_sql(Event::FindLate, LeaseToken::Kept, SAME_ATTEMPT)
 );
 // Completes a key that is still marked as not sent. This races with the worker's removal of that
 // mark, and only one of them succeeds. The lease token is cleared, so that the worker cannot
@@ -125,14 +136,14 @@ statement!(
     "{}",
     complete_key_sql(
         Event::Finalize,
+        LeaseToken::Cleared,
         &format!("digest = $1 AND reference{{by_bytes}} = $2 AND {}", guard(UNSENT))
     )
-    .replacen("SET", "SET lease_token = NULL,", 1)
 );
 statement!(
     COMPLETE_RESOLVED = Event::Finalize.as_str(),
     "{}",
-    complete_key_sql(Event::Finalize, UNKNOWN_AND_IDLE)
+    complete_key_sql(Event::Finalize, LeaseToken::Kept, UNKNOWN_AND_IDLE)
 );
 
 impl Keys {

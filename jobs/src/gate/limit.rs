@@ -87,7 +87,7 @@ pub(super) struct AdaptiveLimit {
     round: TrialRound,
 }
 
-/// How far the next trial may go.
+/// Decides by how many concurrent calls the next trial may exceed the proven limit.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum GrowthPhase {
     /// The system's capacity is unknown, so trials are as large as is safe.

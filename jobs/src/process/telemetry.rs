@@ -29,8 +29,9 @@ use tracing_subscriber::{EnvFilter, Layer as _};
 use crate::process::resources;
 use crate::process::span_export::LoggingExporter;
 
-/// Target of the spans that go into traces. The log leaves them out, so without a collector they
-/// cost nothing. Only the span of a request, which has the level ERROR, is in both.
+/// Target of the spans that go into traces. The log filters this target out, so without a collector
+/// nothing records these spans and they cost nothing. The span of a request is the exception: it
+/// has the level ERROR, which passes that filter, so log lines get its fields.
 pub const TRACE: &str = "trace";
 /// A collector that does not answer delays the end of a process by no more than this.
 const SPAN_FLUSH_TIMEOUT: Duration = Duration::from_secs(1);

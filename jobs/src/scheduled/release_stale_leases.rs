@@ -42,6 +42,9 @@ const ORDER_RECHECK_DELAY_MS: i64 = 10_000;
 /// The least time between two lookups for keys that have long waited for approval.
 const APPROVAL_LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 
+/// The share of its time limit in which a run takes keys that wait for approval.
+const APPROVAL_TIME_SHARE: f64 = 11.0 / 12.0;
+
 #[derive(Debug, Clone)]
 pub struct ReleaseStaleLeases {
     pub settler: Settler,
@@ -104,7 +107,7 @@ impl ReleaseStaleLeases {
             )),
             orders: Arc::new(Semaphore::new((self.calls / 2).max(1))),
             waiting: Arc::new(Semaphore::new(1)),
-            waiting_until: began.plus_ms(millis(self.time_limit) / 12 * 11),
+            waiting_until: began.plus_ms(millis(self.time_limit.mul_f64(APPROVAL_TIME_SHARE))),
         };
         // When the last batch was taken, and how long the next one may wait for calls to end.
         let mut taken_at = BootInstant::now();
@@ -335,7 +338,7 @@ impl ReleaseStaleLeases {
         running.spawn(self.settler.tasks().track_future(async move {
             let _permit = permit;
             if let Err(error) = check.await {
-                tracing::warn!(%error, "cannot cancel a closed order; it comes up again");
+                tracing::warn!(%error, "cannot cancel a closed order or finish a withdrawal; it comes up again");
             }
             FinishedTask::OrderChecked
         }));

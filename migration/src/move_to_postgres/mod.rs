@@ -24,7 +24,7 @@ use std::time::Duration;
 pub use error::MoveError;
 use source::Source;
 use table::Table;
-use target::{Content, Target};
+use target::{ExistingRows, Target};
 
 use crate::backup::{BackupError, resolve_symlinks};
 use crate::connect::DatabaseLocation;
@@ -72,16 +72,22 @@ pub enum Plan {
     AlreadyMoved,
 }
 
-fn plan(notice: Option<&Notice>, target: &str, content: Content) -> Result<Plan, MoveError> {
-    match (notice, content) {
-        (_, Content::ThisMove) => Ok(Plan::AlreadyMoved),
+fn plan(
+    notice: Option<&Notice>,
+    target: &str,
+    existing_rows: ExistingRows,
+) -> Result<Plan, MoveError> {
+    match (notice, existing_rows) {
+        (_, ExistingRows::OfThisMove) => Ok(Plan::AlreadyMoved),
         // The data may be live in the target that the notice names.
         (Some(notice), _) if notice.target != target => {
             Err(MoveError::OtherTarget(notice.target.clone()))
         }
-        (_, Content::RowsIn(table)) => Err(MoveError::NotEmpty { target: target.into(), table }),
-        (Some(_), Content::Empty) => Ok(Plan::CopyAgain),
-        (None, Content::Empty) => Ok(Plan::Copy),
+        (_, ExistingRows::InTable(table)) => {
+            Err(MoveError::NotEmpty { target: target.into(), table })
+        }
+        (Some(_), ExistingRows::None) => Ok(Plan::CopyAgain),
+        (None, ExistingRows::None) => Ok(Plan::Copy),
     }
 }
 
@@ -114,15 +120,15 @@ impl Move<'_> {
         let tables = table::of_this_release().await?;
         let mut target = Target::connect(self.target_url, self.connect_timeout).await?;
         // This takes no lock, so a mistaken run does not stop a service that uses the target.
-        let content = target.content(&tables, notice.as_ref()).await?;
-        let mut plan = plan(notice.as_ref(), &target.name, content)?;
+        let existing_rows = target.existing_rows(&tables, notice.as_ref()).await?;
+        let mut plan = plan(notice.as_ref(), &target.name, existing_rows)?;
 
         let retired_file = match &notice {
             Some(notice) => path.with_file_name(&notice.data_file),
             None => retire::new_name(path),
         };
         if plan != Plan::AlreadyMoved {
-            target.check_owner_and_release(&tables).await?;
+            target.check_owner_and_schema_version(&tables).await?;
             self.step("checking the source");
             let file = if notice.is_some() { &retired_file } else { path };
             let source = Source::lock_and_check(file, &tables).await?;
@@ -153,8 +159,8 @@ impl Move<'_> {
         self.step("locking the target");
         target.begin_and_lock(tables).await?;
         // A server may have started meanwhile, or the commit of an earlier run may have arrived.
-        let locked_content = target.content(tables, notice.as_ref()).await?;
-        let plan = plan(notice.as_ref(), &target.name, locked_content)?;
+        let locked_rows = target.existing_rows(tables, notice.as_ref()).await?;
+        let plan = plan(notice.as_ref(), &target.name, locked_rows)?;
         if plan == Plan::AlreadyMoved {
             return target.commit().await.map(|()| plan);
         }

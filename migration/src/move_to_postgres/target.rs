@@ -38,12 +38,12 @@ pub(super) struct Target {
     sessions: Sessions,
 }
 
-pub(super) enum Content {
+pub(super) enum ExistingRows {
     /// Our tables are missing or have no rows. Those of other applications do not count.
-    Empty,
+    None,
     /// The audit log has the id of the notice.
-    ThisMove,
-    RowsIn(String),
+    OfThisMove,
+    InTable(String),
 }
 
 impl Target {
@@ -64,11 +64,11 @@ impl Target {
         Ok(Self { name, connection, for_migrations: db, sessions: Sessions::of(url) })
     }
 
-    pub(super) async fn content(
+    pub(super) async fn existing_rows(
         &mut self,
         tables: &[Table],
         notice: Option<&Notice>,
-    ) -> Result<Content, MoveError> {
+    ) -> Result<ExistingRows, MoveError> {
         let existing = format!("SELECT tablename::text {} ORDER BY 1", from_catalog(tables));
         let mut with_rows = Vec::new();
         for table in self.values::<String>(&existing).await? {
@@ -81,13 +81,13 @@ impl Target {
         {
             let moves = format!("SELECT reference FROM operator_action WHERE said = '{MOVED}'");
             if self.values::<String>(&moves).await?.contains(&notice.id) {
-                return Ok(Content::ThisMove);
+                return Ok(ExistingRows::OfThisMove);
             }
         }
-        Ok(with_rows.into_iter().next().map_or(Content::Empty, Content::RowsIn))
+        Ok(with_rows.into_iter().next().map_or(ExistingRows::None, ExistingRows::InTable))
     }
 
-    pub(super) async fn check_owner_and_release(
+    pub(super) async fn check_owner_and_schema_version(
         &mut self,
         tables: &[Table],
     ) -> Result<(), MoveError> {

@@ -128,21 +128,24 @@ impl CreationWorker<'_, '_> {
         let Some(slot) = self.attempt.wait_for_slot(CallKind::Lookup).await else {
             return Continue(Step::Stop);
         };
-        let began = self.attempt.situation();
+        let situation = self.attempt.situation();
         let (mut found, stamp) = self.attempt.look_up(slot, self.request).await;
         // Judge the result by the time of its data. A cached response may be older than our last
         // call.
-        let began = began.as_of(stamp);
+        let situation = situation.as_of(stamp);
         // Distrust a cached "not found" even if we know of no call, because a restored database may
         // have lost one.
-        if found == Lookup::NotFound && began.no_call_in_doubt() && !stamp.may_allow_first_call() {
+        if found == Lookup::NotFound
+            && situation.no_call_in_doubt()
+            && !stamp.may_allow_first_call()
+        {
             found = Lookup::Unknown(Fault::Cached);
         }
         match found {
             Lookup::NotFound => {
                 self.attempt.accepted.is_looked_up = true;
-                self.absent = began.absence_is_certain(self.timing);
-                Continue(began.after_not_found_or_doubted(
+                self.absent = situation.absence_is_certain(self.timing);
+                Continue(situation.after_not_found_or_doubted(
                     self.is_doubted,
                     self.trigger_if_wanted,
                     self.timing,
@@ -160,12 +163,12 @@ impl CreationWorker<'_, '_> {
                     self.back_off_or_stop().await
                 }
             }
-            found => self.act_on_lookup(found, &began).await,
+            found => self.act_on_lookup(found, &situation).await,
         }
     }
 
     /// Acts on a conclusive lookup.
-    async fn act_on_lookup(&mut self, found: Lookup, began: &KeySituation) -> StepResult {
+    async fn act_on_lookup(&mut self, found: Lookup, situation: &KeySituation) -> StepResult {
         self.attempt.accepted.record_effect();
         match found {
             Lookup::Found(booking) => self.store_booking(booking).await,
@@ -173,11 +176,11 @@ impl CreationWorker<'_, '_> {
                 self.wait_for_approval(PendingSource::Lookup(booking)).await
             }
             Lookup::Held => Continue(Step::Confirm),
-            Lookup::Spent => self.after_hold_expired(began),
+            Lookup::Spent => self.after_hold_expired(situation),
             // The supplier or one of our workers cancelled the hold. Wait out the in-flight window,
             // because a delayed confirmation may still book.
             Lookup::Refused(_) | Lookup::HoldCancelled
-                if !began.refusal_is_trusted(self.timing) =>
+                if !situation.refusal_is_trusted(self.timing) =>
             {
                 Continue(Step::Stop)
             }
@@ -187,8 +190,8 @@ impl CreationWorker<'_, '_> {
         }
     }
 
-    fn after_hold_expired(&self, began: &KeySituation) -> StepResult {
-        Continue(began.after_spent(self.trigger_if_wanted, self.timing))
+    fn after_hold_expired(&self, situation: &KeySituation) -> StepResult {
+        Continue(situation.after_spent(self.trigger_if_wanted, self.timing))
     }
 
     async fn wait_for_approval(&mut self, source: PendingSource<'_>) -> StepResult {

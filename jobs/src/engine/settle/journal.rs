@@ -246,7 +246,8 @@ pub(super) fn entry_for_write<T>(result: &WriteReply<T>) -> CallEntry {
         WriteReply::Pending { status, .. } => CallEntry::new(SHOWN_PENDING, Some(*status)),
         WriteReply::Declined => CallEntry::new("refused", None),
         WriteReply::Spent => CallEntry::new("hold expired", None),
-        // The call was answered, but "refused" would tell an operator that there is no booking.
+        // The system may have refused this call because an earlier one booked. So the result says
+        // "unknown", because "refused" would tell an operator that there is no booking.
         WriteReply::NoEffect(why @ Fault::RefusedRepetition) => {
             CallEntry { class: "refused", result: format!("unknown: {why}"), status: None }
         }
