@@ -1,5 +1,5 @@
 //! The fields of a reservation in a request: `validate` checks them by hand, and `document`
-//! describes them. `ARCHITECTURE.md` lists where else a new field belongs.
+//! describes them. `docs/develop/extending.md` lists where else a new field belongs.
 
 mod change;
 mod creation;
