@@ -2,6 +2,7 @@
 //! arrives late.
 
 use crate::support::prelude::*;
+use crate::support::service::Setup;
 
 tests!(both [
     a_key_that_the_booking_system_forgot_is_not_sent_again,
@@ -13,43 +14,37 @@ tests!(both [
 /// After `BOOKING_KEY_RETENTION` the booking system no longer deduplicates by this key.
 async fn a_key_that_the_booking_system_forgot_is_not_sent_again(case: &Case) {
     let upstream = case.upstream_with(true, false).await;
-    // The service relies on the key for 6 s minus BOOKING_TIMEOUT and ABSENT_AFTER.
-    let service = case
-        .api(&upstream)
-        .set("BOOKING_KEY_RETENTION", "6s")
-        .set("LEASE", "1s")
-        .set("ANSWER_WITHIN", "1s")
-        .start()
-        .await;
+    let with_retention = |setup: Setup| setup.set("BOOKING_KEY_RETENTION", "1h");
+    let service = with_retention(case.api(&upstream)).set("SCHEDULER", "off").start().await;
+    let jobs = async |arguments: &[&str]| {
+        let jobs = with_retention(case.jobs(&upstream)).arguments(arguments.iter().copied());
+        jobs.run().await.expect_success().stdout.clone()
+    };
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Book, Silence]]);
-    service.post(&key, &body).await.expect_problem(503, "outcome-pending");
-    let shown = eventually("no recheck is planned", async || {
-        let list = case
-            .jobs(&upstream)
-            .arguments(["keys", "list", "--state", "outcome_unknown"])
-            .run()
-            .await;
-        let reference = upstream.bookings()[0].reference.clone();
-        if !list.stdout.contains(&reference) {
-            return None;
-        }
-        let shown = case.jobs(&upstream).arguments(["keys", "show", &reference]).run().await;
-        shown
-            .stdout
-            .lines()
-            .any(|line| line.starts_with("next recheck") && line.ends_with('-'))
-            .then_some(shown)
+    upstream.on_post(&body, [vec![Book, Silence], vec![Close]]);
+    let interrupted = service.post(&key, &body).in_flight();
+    upstream.wait_for_booking(&body).await;
+    service.kill_9();
+    let _ = interrupted.await;
+    case.expire_leases().await;
+    jobs(&["--once"]).await;
+    let sent = upstream.posts(&body).len();
+    assert!(sent > 1, "a young key is sent again");
+
+    // Ten seconds of the hour are left, which is less than the in-flight window.
+    let age = "UPDATE idempotency_key SET created_at_ms = created_at_ms - 3590000";
+    case.database.execute(age).await;
+    upstream.on_post(&body, [vec![Answer]]);
+    eventually("no recheck is planned", async || {
+        jobs(&["--once"]).await;
+        let shown = jobs(&["keys", "show", &key]).await;
+        let mut rechecks = shown.lines().filter(|line| line.starts_with("next recheck"));
+        rechecks.all(|line| line.ends_with('-')).then_some(())
     })
     .await;
-    shown.expect_success();
-    let sent = upstream.posts(&body).len();
-    upstream.on_post(&body, [vec![Answer]]);
-    // In this time the release job runs several times and callers retry.
-    for _ in 0..3 {
-        sleep_ms(1000).await;
-        service.post(&key, &body).await.expect_problem(409, "outcome-unknown");
-    }
+    service.restart().await;
+    service.post(&key, &body).await.expect_problem(409, "outcome-unknown");
+    jobs(&["--once"]).await;
     assert_eq!(
         upstream.posts(&body).len(),
         sent,

@@ -18,7 +18,7 @@ tests!(both [
     a_429_of_one_item_leaves_the_others_alone,
     an_outage_holds_the_queue_back,
     a_maintenance_page_holds_the_queue_back,
-    a_limiter_that_is_too_narrow_says_so,
+    a_limiter_that_is_too_narrow_says_so: "slow",
     cancellations_that_time_out_lower_the_limit_and_the_log_says_why,
     tickets_that_hang_leave_a_slot_to_those_of_another_account,
     the_429_of_a_lookup_holds_calls_back_too,
@@ -312,6 +312,7 @@ async fn a_maintenance_page_holds_the_queue_back(case: &Case) {
 }
 
 /// The first eight calls prove nothing: a system with eight workers answers them just as well.
+/// The limiter compares real latencies, so this test cannot replace its delays by events.
 async fn a_limiter_that_is_too_narrow_says_so(case: &Case) {
     let upstream = case.upstream().await;
     let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "12s").set("ANSWER_WITHIN", "60s");

@@ -1,5 +1,7 @@
 //! Tests of the test helpers: a simulated fault must really occur.
 
+use super::Engine;
+use super::wait::TIMEOUT;
 use crate::support::prelude::*;
 use sea_orm::ConnectionTrait;
 
@@ -13,12 +15,19 @@ async fn blocked_writes_wait_until_the_release(case: &Case) {
     let writer = case.database.connect_like_the_service().await;
     writer.execute_unprepared("CREATE TABLE probe (n integer)").await.unwrap();
     let blocked = case.database.block_writes().await;
-    let write = tokio::spawn(async move {
-        writer.execute_unprepared("INSERT INTO probe VALUES (4711)").await.unwrap();
-    });
-    sleep_ms(500).await;
-    assert!(!write.is_finished());
+    let insert = "INSERT INTO probe VALUES (4711)";
+    let wait_at_most = |ms: u128| match case.engine {
+        Engine::Sqlite => format!("PRAGMA busy_timeout = {ms}"),
+        Engine::Postgres => format!("SET lock_timeout = {ms}"),
+    };
+    writer.execute_unprepared(&wait_at_most(1)).await.unwrap();
+    let error = writer.execute_unprepared(insert).await.unwrap_err();
+    assert!(error.to_string().contains("lock"), "{error}");
+
+    writer.execute_unprepared(&wait_at_most(TIMEOUT.as_millis())).await.unwrap();
+    let write = tokio::spawn(async move { writer.execute_unprepared(insert).await.unwrap() });
     assert_eq!(case.database.rows_with("4711").await, 0);
+    assert!(!write.is_finished());
     blocked.release().await;
     write.await.unwrap();
     assert_eq!(case.database.rows_with("4711").await, 1);
