@@ -4,6 +4,7 @@ use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use clap::builder::ArgPredicate;
 use clap::{Parser, Subcommand};
 
 use crate::common::database::Engine;
@@ -23,12 +24,13 @@ pub struct Arguments {
         default_values = ["fresh", "ensure", "hot", "random", "conflict", "mixed"]
     )]
     pub workload: Vec<Workload>,
-    /// Callers at once
+    /// Concurrent callers; with --sustained, the default is 64
     #[arg(
         long,
         value_name = "N",
         value_delimiter = ',',
         default_values = ["1", "16", "64", "256"],
+        default_value_if("sustained", ArgPredicate::IsPresent, "64"),
         value_parser = connections
     )]
     pub connections: Vec<usize>,
@@ -106,7 +108,7 @@ pub struct Arguments {
         default_missing_value = "300",
         value_parser = seconds,
         conflicts_with_all = [
-            "workload", "connections", "rounds", "seconds", "warm_up", "desk", "database_move",
+            "workload", "rounds", "seconds", "warm_up", "desk", "database_move",
             "traces", "mapped", "waiting", "rush", "instructions"
         ]
     )]

@@ -10,7 +10,6 @@ use crate::BenchResult;
 use crate::connection::Connection;
 use crate::workload::{ExpectedResponse, new_key};
 
-pub const CALLERS: u32 = 16;
 /// How long after the end the callers still send the requests that were due before it.
 const GRACE_PERIOD: Duration = Duration::from_secs(1);
 
@@ -31,12 +30,12 @@ impl Callers {
     /// next requests, and hide how long they have waited.
     pub fn start(port: u16, plan: &Plan, began: Instant) -> Self {
         let mut callers = Self { tasks: JoinSet::new(), latencies: Arc::default() };
-        let (rate, end) = (plan.rate, began + plan.length);
-        for first in 0..u64::from(CALLERS) {
+        let (rate, connections, end) = (plan.rate, plan.connections, began + plan.length);
+        for first in 0..connections as u64 {
             let latencies = Arc::clone(&callers.latencies);
             callers.tasks.spawn(async move {
                 let mut connection = Connection::open(port).await?;
-                for number in (first..).step_by(CALLERS as usize) {
+                for number in (first..).step_by(connections) {
                     let now = Instant::now();
                     let due =
                         rate.map_or(now, |rate| began + Duration::from_secs(number) / rate.get());

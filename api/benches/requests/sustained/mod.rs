@@ -5,6 +5,7 @@ mod callers;
 mod observer;
 mod report;
 mod steal;
+mod verdict;
 
 use std::num::NonZeroU32;
 use std::time::{Duration, Instant};
@@ -13,7 +14,7 @@ use crate::BenchResult;
 use crate::arguments::Arguments;
 use crate::process::Process;
 use crate::server::{Server, Servers};
-use callers::{CALLERS, Callers};
+use callers::Callers;
 use observer::Observer;
 use report::Summary;
 
@@ -23,6 +24,8 @@ struct Plan {
     length: Duration,
     /// Bookings per second. Without it, each caller sends as soon as it has its response.
     rate: Option<NonZeroU32>,
+    /// Each has one request at a time, so few connections cap the rows of a group commit.
+    connections: usize,
     retention: Duration,
     /// The time between two cleanups.
     period: Duration,
@@ -30,11 +33,12 @@ struct Plan {
 }
 
 impl Plan {
-    fn new(arguments: &Arguments, length: Duration) -> Self {
+    fn new(arguments: &Arguments, length: Duration, connections: usize) -> Self {
         if arguments.check {
             return Self {
                 length: Duration::from_secs(8),
                 rate: NonZeroU32::new(20),
+                connections,
                 retention: Duration::from_secs(5),
                 period: Duration::from_secs(1),
                 settings: &[
@@ -48,6 +52,7 @@ impl Plan {
         Self {
             length,
             rate: arguments.rate,
+            connections,
             // The default lease and timeout allow no shorter one.
             retention: Duration::from_secs(40),
             period: Duration::from_secs(60),
@@ -64,11 +69,14 @@ impl Plan {
 }
 
 pub async fn run(arguments: &Arguments, length: Duration, servers: &Servers) -> BenchResult<()> {
-    let plan = Plan::new(arguments, length);
+    let [connections] = arguments.connections[..] else {
+        return Err("--sustained takes one number for --connections".into());
+    };
+    let plan = Plan::new(arguments, length, connections);
     let rate = plan.rate.map_or("at full speed".into(), |rate| format!("{rate} times per second"));
     println!("{}", servers.describe().await?);
     println!(
-        "{CALLERS} callers book {rate} for {:?}; KEY_RETENTION={:?}, a cleanup every {:?}, no \
+        "{connections} callers book {rate} for {:?}; KEY_RETENTION={:?}, a cleanup every {:?}, no \
          webhook",
         plan.length, plan.retention, plan.period
     );

@@ -1,22 +1,17 @@
-//! Prints a row after each cleanup, and decides whether the rate held.
+//! Prints a row after each cleanup, and a summary at the end.
 
 use std::time::Duration;
-
-use jobs::process::boot_clock::millis;
-use jobs::scheduled::delete_expired_keys::TIME_LIMIT;
 
 use super::Plan;
 use super::callers::Latency;
 use super::observer::{CallLogs, Cleanup};
 use super::steal::StealTime;
+use super::verdict::Run;
 use crate::load::percentile_ms;
 
 pub const HEAD: &str = "| after, s | cleanup took, s | bookings/s | p99 ms | peak memory of api, \
      MiB | bookings with lost log entries | expired keys that wait | old log entries that wait \
      |\n|---:|---:|---:|---:|---:|---:|---:|---:|";
-
-/// The p99 must stay below this in every minute. Over a whole run, quiet minutes would hide a stall.
-const P99_LIMIT_MS: f64 = 100.0;
 
 #[derive(Default)]
 pub struct Summary {
@@ -63,7 +58,18 @@ impl Summary {
         let minutes = self.p99_ms_by_minute();
         println!("p99 of each minute, ms: {minutes:.1?}");
         println!("steal time of each minute, s: {:.1?}", self.steal.seconds_by_minute);
-        println!("{}", self.verdict(plan, per_second, &minutes));
+        let run = Run {
+            length: plan.length,
+            retention: plan.retention,
+            period: plan.period,
+            offered_rate: plan.rate,
+            bookings: bookings as i64,
+            p99_ms_by_minute: minutes,
+            checked_logs: self.logs.checked,
+            incomplete_logs: self.logs.incomplete,
+            cleanups_ms: self.cleanups.iter().map(|it| (it.due_ms, it.ended_ms)).collect(),
+        };
+        println!("{}", run.verdict());
     }
 
     fn p99_ms_by_minute(&mut self) -> Vec<f64> {
@@ -71,42 +77,6 @@ impl Summary {
         self.latencies.sort_by_key(minute);
         self.latencies.chunk_by(|one, next| minute(one) == minute(next)).map(p99_ms).collect()
     }
-
-    fn verdict(&self, plan: &Plan, per_second: f64, minutes: &[f64]) -> String {
-        // A run ends before its time limit only if it has run out of expired rows.
-        let has_caught_up = self.cleanups.iter().any(|cleanup| {
-            had_full_load(cleanup, plan) && cleanup.ended_ms - cleanup.due_ms < millis(TIME_LIMIT)
-        });
-        let long_enough = plan.retention + plan.period * 3;
-        let offered = plan.rate.map_or(0.0, |rate| rate.get().into());
-        let too_slow = format!("the p99 of a minute reached {P99_LIMIT_MS} ms");
-        let faults = [
-            // An unsent request has no latency, so the p99 alone would miss a stall at the end.
-            (per_second < offered, "the bookings fell behind the offered rate"),
-            (minutes.iter().any(|p99| *p99 >= P99_LIMIT_MS), &too_slow),
-            (self.logs.incomplete > 0, "the call log lost entries"),
-            (!has_caught_up && plan.length >= long_enough, "the cleanup did not catch up"),
-        ];
-        let faults: Vec<_> = faults.iter().filter_map(|(is, text)| is.then_some(*text)).collect();
-        if !faults.is_empty() {
-            format!("The rate did NOT hold: {}. Try a lower --rate.", faults.join(", and "))
-        } else if !has_caught_up {
-            format!("No verdict: the cleanup needs a run of at least {long_enough:?}.")
-        } else if self.logs.checked != self.latencies.len() as i64 {
-            format!("No verdict: the logs of only {} bookings were checked.", self.logs.checked)
-        } else if plan.rate.is_none() {
-            "No verdict: at full speed no request waits for its turn. Offer a --rate.".into()
-        } else {
-            format!("The rate held: {per_second:.0} bookings per second.")
-        }
-    }
-}
-
-/// Whether this is one of the last three runs, and keys had expired for a whole period before it.
-/// An earlier run has less to delete, so it proves nothing.
-fn had_full_load(cleanup: &Cleanup, plan: &Plan) -> bool {
-    let last_three = plan.length.saturating_sub(plan.period * 3);
-    cleanup.due_ms >= millis(last_three.max(plan.retention + plan.period))
 }
 
 fn p99_ms(latencies: &[Latency]) -> f64 {

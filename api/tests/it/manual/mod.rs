@@ -3,3 +3,4 @@
 mod compose;
 mod documents;
 mod named_tests;
+mod sustained_rate;
