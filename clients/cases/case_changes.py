@@ -13,6 +13,29 @@ def change_behind_a_compressing_proxy(c: Case) -> None:
     assert (changed["result"], changed["quantity"]) == ("done", 5), changed
 
 
+ALTERED_TAGS = ['W/"{}"', '"{}-gzip"', 'W/"{}-br"', '"{};deflate"']
+
+
+@faults(*map(p.with_etag, ALTERED_TAGS))
+def received_etag_is_cleaned(c: Case) -> None:
+    last = c.call()
+    for number, form in enumerate(ALTERED_TAGS):
+        last = c.call(operation="change", intent=f"change/{number}", id=last["id"], if_match=last["etag"], body={"quantity": number + 2})
+        assert last["result"] == "done", (form, last)
+
+
+@faults()
+def etag_of_the_caller_or_the_store_is_not_cleaned(c: Case) -> None:
+    """The caller gives up after the 412, so `resume` must not apply its change."""
+    made = c.call()
+    for form in ALTERED_TAGS[:2]:
+        tag = form.format(made["etag"].strip('"'))
+        refused = c.call(operation="change", intent=form, id=made["id"], if_match=tag, body={"quantity": 5})
+        assert refused.get("code") == "version-stale", refused
+        assert c.call(operation="resume", wanted=[form])["outcomes"] == {form: "needs-correction"}
+    assert c.call(operation="get", id=made["id"])["quantity"] == 1
+
+
 @faults(p.pass_through, p.cut_after, p.text_502)
 def change_with_a_lost_response(c: Case) -> None:
     made = c.call()

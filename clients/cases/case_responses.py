@@ -6,6 +6,7 @@ from typing import Any
 
 import proxy as p
 from case import PROBLEM, Case, faults
+from helpers import first_line
 
 
 @faults()
@@ -130,6 +131,14 @@ def invalid_retry_after_is_ignored(c: Case) -> None:
 @faults(p.respond_with(503, b"busy", **{"Retry-After": "9" * 400}))
 def enormous_retry_after(c: Case) -> None:
     c.check(c.call(), "unknown", requests=1, bookings=0)
+
+
+@faults(p.respond_with(503, b"busy", **{"Retry-After": "1000000"}))
+def jitter_does_not_push_a_long_retry_after_past_the_deadline(c: Case) -> None:
+    """A library warns only if it will try again, so the test need not wait for that."""
+    task = {"operation": "cancel-order", "intent": "order/1", "base_url": c.proxy.url, "store": str(c.store)}
+    said = first_line(c.language, task | {"deadline": 1_000_100, "attempt_timeout": 60, "pause": 1})
+    assert "status 503" in said and "trying again" in said, said
 
 
 @faults(p.redirect)

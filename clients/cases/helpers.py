@@ -2,6 +2,7 @@
 
 import json
 import os
+import select
 import subprocess
 import sys
 import threading
@@ -37,6 +38,20 @@ LANGUAGES = ["python", "typescript", "rust"]
 @cache
 def python_parent() -> socket:
     return start_parent(command("python", "one")[-1], ENVIRONMENT)
+
+
+def first_line(language: str, task: dict[str, Any]) -> str:
+    """Runs the task of a `Run` only until the program prints a warning or its outcome."""
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command(language, "one"), stdin=pipe, stdout=pipe, stderr=subprocess.STDOUT, text=True, env=ENVIRONMENT) as run:
+        assert run.stdin and run.stdout
+        try:
+            with run.stdin:
+                json.dump(task, run.stdin)
+            assert select.select([run.stdout], [], [], 90)[0], "the program printed nothing"
+            return str(run.stdout.readline())
+        finally:
+            run.kill()
 
 
 class Run:

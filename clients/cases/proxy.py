@@ -257,6 +257,16 @@ def compress(x: Exchange) -> None:
     x.respond(status, headers, body)
 
 
+def with_etag(form: str) -> Fault:
+    """Alters the ETag, whatever the client accepts. ``{}`` stands for the text inside its quotes."""
+
+    def fault(x: Exchange) -> None:
+        status, headers, body = x.forward()
+        x.respond(status, headers | {"etag": form.format(headers["etag"].strip('"'))}, body)
+
+    return fault
+
+
 def steal(x: Exchange) -> None:
     """Uses the client's key for another request first."""
     body = json.loads(x.body) | {"quantity": 77}

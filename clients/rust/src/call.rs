@@ -16,6 +16,8 @@ use crate::{Error, Problem, Record};
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 /// Keeps a `pause` of zero and `Retry-After: 0` from causing a busy loop.
 const SHORTEST_PAUSE: Duration = Duration::from_millis(100);
+/// A long `Retry-After` that fits the deadline should still fit with its jitter.
+const LONGEST_JITTER: Duration = Duration::from_secs(5);
 const LONGEST_DEADLINE: Duration = Duration::from_secs(366 * 24 * 3600);
 const LARGEST_RESPONSE: usize = 1 << 20;
 
@@ -124,10 +126,13 @@ impl<'a> Call<'a> {
         let is_from_server = accepted || problem.is_some();
         self.last_problem = problem.or(self.last_problem.take());
         let backoff = self.pauses.next().unwrap_or(LONGEST_PAUSE);
-        let least = after.map_or(backoff, |after| after.max(self.settings.pause));
+        let least =
+            after.map_or(backoff, |after| after.max(self.settings.pause)).max(SHORTEST_PAUSE);
         // Adds jitter, so that many clients do not retry at once. It only lengthens the pause.
-        let pause = least.max(SHORTEST_PAUSE).mul_f64(1.0 + fastrand::f64() / 2.0);
+        let pause = least.saturating_add((least / 2).min(LONGEST_JITTER).mul_f64(fastrand::f64()));
         let left = self.end.saturating_duration_since(Instant::now());
+        // A pause is never cut to fit the deadline: that last attempt could book with no time
+        // left to hear it.
         if pause >= left {
             return Err(Error::OutcomeUnknown {
                 intent: None,

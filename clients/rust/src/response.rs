@@ -74,7 +74,7 @@ pub(crate) fn read(
     let body: Value = serde_json::from_slice(content).unwrap_or_default();
     if status == success && is_expected(&body) {
         return Ok(Success {
-            answer: SavedAnswer { status, etag: text(headers, &ETAG).map(str::to_owned), body },
+            answer: SavedAnswer { status, etag: text(headers, &ETAG).map(original_tag), body },
             replayed: headers.get("idempotent-replayed").is_some_and(|value| value == "true"),
         });
     }
@@ -99,6 +99,22 @@ pub(crate) fn read(
         after,
     )
     .into())
+}
+
+/// The server's tag, without the `W/` or the suffix, such as `-gzip`, of a proxy that compresses.
+///
+/// Only a received tag is cleaned. Cleaning a stored `if_match` would let `resume` apply a change
+/// that its caller gave up after a 412.
+fn original_tag(received: &str) -> String {
+    let strong = received.strip_prefix("W/").unwrap_or(received);
+    let is_ours = |digits: &str| {
+        !digits.is_empty() && digits.chars().all(|digit| matches!(digit, '0'..='9' | 'a'..='f'))
+    };
+    let inside = strong.strip_prefix('"').unwrap_or_default();
+    match inside.split_once(|character: char| !character.is_ascii_alphanumeric()) {
+        Some((digits, _)) if is_ours(digits) => format!("\"{digits}\""),
+        _ => strong.to_owned(),
+    }
 }
 
 /// The server's time, or our own if the response shows no valid `Date`.

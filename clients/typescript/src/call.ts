@@ -9,6 +9,8 @@ import type { Settings } from "./settings.js";
 const LONGEST_PAUSE = 30_000;
 // Keeps `pause: 0` and `Retry-After: 0` from causing a busy loop.
 const SHORTEST_PAUSE = 100;
+// A long `Retry-After` that fits the deadline should still fit with its jitter.
+const LONGEST_JITTER = 5000;
 const LONGEST_TIMER = 2 ** 31 - 1;
 const LARGEST_RESPONSE = 1 << 20;
 
@@ -124,9 +126,11 @@ export class Call {
 
   #pause(after: number | undefined, steps: number): number {
     const { pause } = this.#settings;
-    const least = after === undefined ? Math.min(LONGEST_PAUSE, pause * 2 ** Math.min(steps - 1, 16)) : Math.max(after, pause);
+    const wanted = after === undefined ? Math.min(LONGEST_PAUSE, pause * 2 ** Math.min(steps - 1, 16)) : Math.max(after, pause);
+    const least = Math.max(wanted, SHORTEST_PAUSE);
     // Adds jitter, so that many clients do not retry at once. It only lengthens the pause.
-    return Math.max(least, SHORTEST_PAUSE) * (1 + Math.random() / 2);
+    // A pause is never cut to fit the deadline: that last attempt could book with no time left to hear it.
+    return least + Math.random() * Math.min(least / 2, LONGEST_JITTER);
   }
 
   /** Seconds that the server may hold a poll, sent as `Prefer: wait=N`. */

@@ -96,7 +96,9 @@ export class NeedsCorrection extends ReservationError {}
 /**
  * The key or the reference belongs to a different request, which may have taken effect.
  *
- * Repeat that request, and then change its reservation. A new intent or reference could book twice.
+ * If that is this same order, repeat that request, and change its reservation once confirmed. For another item or name, cancel it
+ * by its id, and then use a new intent or reference. Before the cancellation succeeds, a new one could book twice. If it is
+ * another order, leave it alone: each order needs its own intent or reference.
  */
 export class KeyReused extends ReservationError {}
 

@@ -49,9 +49,7 @@ export function read<T>(success: number, isExpected: Check<T>, received: Receive
   const after = retryAfter(headers);
   if (status === 202) throw new Inconclusive("accepted but not finished", { after, accepted: true });
   if (status === success && isExpected(body)) {
-    // The server's tags are strong. A proxy that compresses makes them weak, and pages cannot ask it not to.
-    const etag = headers.get("ETag")?.replace(/^W\//, "") ?? null;
-    return { status, etag, replayed: headers.get("Idempotent-Replayed") === "true", body };
+    return { status, etag: etagOf(headers), replayed: headers.get("Idempotent-Replayed") === "true", body };
   }
   if (isProblem(body) && body.status === status) {
     switch (body.retry) {
@@ -66,6 +64,16 @@ export function read<T>(success: number, isExpected: Check<T>, received: Receive
   }
   // A gateway's error page, a truncated body, a redirect or an unknown `retry` says nothing about the booking.
   throw new Inconclusive(`status ${status}, but not a valid response of the reservation server`, { after });
+}
+
+/**
+ * The server's tag, without the `W/` or the suffix, such as `-gzip`, of a proxy that compresses.
+ *
+ * Only a received tag is cleaned. Cleaning a stored `if_match` would let `resume` apply a change that its caller gave up after a 412.
+ */
+function etagOf(headers: Headers): string | null {
+  const strong = headers.get("ETag")?.replace(/^W\//, "");
+  return strong?.replace(/^("[0-9a-f]+)[^0-9A-Za-z].*/, '$1"') ?? null;
 }
 
 export function parse(content: Uint8Array): unknown {

@@ -21,6 +21,8 @@ _LOG = logging.getLogger("reservation_client")
 _LONGEST_PAUSE = 30.0
 # Keeps ``pause=0`` and ``Retry-After: 0`` from causing a busy loop.
 _SHORTEST_PAUSE = 0.1
+# A long ``Retry-After`` that fits the deadline should still fit with its jitter.
+_LONGEST_JITTER = 5.0
 _RECENT = 60.0
 
 
@@ -145,5 +147,7 @@ class Call:
             after = min(_LONGEST_PAUSE, self._settings.pause * 2 ** min(state.attempt_number - 1, 16))
         else:
             after = max(after, self._settings.pause)
+        least = max(after, _SHORTEST_PAUSE)
         # Adds jitter, so that many clients do not retry at once. It only lengthens the pause.
-        return max(after, _SHORTEST_PAUSE) * random.uniform(1.0, 1.5)
+        # A pause is never cut to fit the deadline: that last attempt could book with no time left to hear it.
+        return least + random.uniform(0, min(least / 2, _LONGEST_JITTER))

@@ -1,5 +1,6 @@
 """Decides what a response means: success, a final refusal, or try again under the same key."""
 
+import re
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -44,7 +45,7 @@ def read(success: int, is_expected: Callable[[Any], bool], status: int, headers:
     if status == 202:
         raise Inconclusive("accepted but not finished", after=after, accepted=True)
     if status == success and (success == 204 or is_expected(body)):
-        return Success(status, headers.get("ETag"), headers.get("Idempotent-Replayed") == "true", body)
+        return Success(status, _etag(headers), headers.get("Idempotent-Replayed") == "true", body)
     if is_problem(body) and body["status"] == status:
         problem = cast(Problem, body)
         match problem["retry"]:
@@ -59,6 +60,15 @@ def read(success: int, is_expected: Callable[[Any], bool], status: int, headers:
 def date(headers: httpx.Headers) -> datetime:
     """The server's time, or our own if the response has no valid ``Date``."""
     return _date(headers.get("Date", "")) or datetime.now(UTC)
+
+
+def _etag(headers: httpx.Headers) -> str | None:
+    """The server's tag, without the ``W/`` or the suffix, such as ``-gzip``, of a proxy that compresses.
+
+    Only a received tag is cleaned. Cleaning a stored ``if_match`` would let `resume` apply a change that its caller gave up after a 412.
+    """
+    tag = headers.get("ETag")
+    return None if tag is None else re.sub(r'^("[0-9a-f]+)[^0-9A-Za-z].*', r'\1"', tag.removeprefix("W/"))
 
 
 def _body(content: bytes) -> Any:
