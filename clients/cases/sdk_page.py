@@ -16,6 +16,8 @@ from service import ROOT, Service
 PRINTED_URL = "http://127.0.0.1:8000"
 #: Longer than any delay of a loop that ignores Retry-After.
 RETRY_AFTER = 2
+#: How each program passes its key to its function, and what a careless caller passes instead.
+CALLS = {"Python": ("(sys.argv[1], ", ["None", '""']), "TypeScript": ("(key, ", ["undefined as any", '""'])}
 
 
 def shell(script: str, folder: Path) -> subprocess.CompletedProcess[str]:
@@ -36,9 +38,9 @@ def follow(language: str, service: Service, folder: Path) -> None:
 
     *compile_, _, _, start = run_twice.splitlines()
 
-    def run(*faults: p.Fault, script: str = run_twice) -> tuple[subprocess.CompletedProcess[str], list[p.Seen]]:
+    def run(*faults: p.Fault, script: str = run_twice, source: str = program) -> tuple[subprocess.CompletedProcess[str], list[p.Seen]]:
         with p.Proxy(service.port, list(faults)) as proxy:
-            (folder / name).write_text(program.replace(PRINTED_URL, proxy.url))
+            (folder / name).write_text(source.replace(PRINTED_URL, proxy.url))
             return shell(script, folder), proxy.seen
 
     running = p.problem(409, "key-in-progress", "same_key", RETRY_AFTER)
@@ -57,9 +59,15 @@ def follow(language: str, service: Service, folder: Path) -> None:
     done, seen = run(script="\n".join([*compile_, start.removesuffix(' "$key"')]))
     assert done.returncode != 0 and "usage" in done.stderr and not seen, ([each.key for each in seen], done)
 
+    # A caller that copies only the function has no such check of its arguments.
+    call, missing_keys = CALLS[language]
+    for key in missing_keys:
+        done, seen = run(source=program.replace(call, f"({key}, "))
+        assert done.returncode != 0 and "non-empty string" in done.stderr and not seen, ([each.key for each in seen], done)
+
     # The request books, but the program gives up. Its advice must name the limit, and lead to that booking.
     with_key = "\n".join([*compile_, "key=a-key-that-was-saved", start])
-    done, _ = run(p.then(p.forward_only, p.problem(503, "outcome-pending", "same_key", 181)), script=with_key)
+    done, _ = run(p.then(p.forward_only, p.problem(503, "outcome-pending", "same_key", 301)), script=with_key)
     assert done.returncode != 0 and "KEY_RETENTION" in done.stderr and "book twice" in done.stderr, done
     done, _ = run(script=with_key)
     booked = [event["booking"]["reference"] for event in service.events("booked")]
@@ -71,12 +79,14 @@ def change(service: Service, folder: Path) -> None:
     """Needs the SDK that the section for Python has installed. It sends the change twice."""
     book_name, (_, book, _) = read_section("Python")
     name, (program, commands) = read_section("Change a reservation")
+    ((hint, model),) = re.findall(r"Build `metadata` with `((\w+).+?)`", (ROOT / "docs/api/sdks.md").read_text())
+    book = f"from reservation_api_client.models import {model}\n" + book.replace('"taro"', f'"taro", metadata={hint}')
     for file, text in [(book_name, book), (name, program)]:
         (folder / file).write_text(text.replace(PRINTED_URL, service.url))
     done = shell(commands + commands.splitlines()[-1], folder)
     assert done.stdout == "quantity 2\n" * 2 and len(service.events("changed")) == 1, done
     assert service.events("booked")[-1]["booking"]["metadata"] == {"channel": "web"}
-    print("Python: the page's programs send metadata, and change a reservation once", flush=True)
+    print("Python: the page's hint sends metadata, and its programs change a reservation once", flush=True)
 
 
 def generate_with_pipx(folder: Path) -> None:

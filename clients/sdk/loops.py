@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from importlib.resources import files
 from pathlib import Path
 
 import httpx
@@ -76,6 +77,19 @@ def go(source: Path) -> Command:
     return [folder / "loop"]
 
 
+def java(source: Path) -> Command:
+    """Needs no Maven: the generator's own jar has Jackson, but not the module that `openApiNullable` needs."""
+    only = "apis,models,supportingFiles,apiTests=false,modelTests=false,apiDocs=false,modelDocs=false"
+    folder = openapi_generator("java", "openApiNullable=false", "--library", "native", "--global-property", only)
+    classes, generator = folder / "classes", files("openapi_generator_cli") / "openapi-generator.jar"
+    debian = [f"/usr/share/java/{name}.jar" for name in ["jsr305", "geronimo-annotation-1.3-spec", "httpmime", "httpcore"]]
+    path = os.pathsep.join([str(classes), str(generator), *debian])
+    javac: Command = ["javac", "-encoding", "UTF-8", "-proc:none", "-cp", path, "-d", classes]
+    run(*javac, *folder.glob("generated/src/main/**/*.java"))
+    run(*javac, "-Xlint:all,-path", "-Werror", source)
+    return ["java", "-XX:TieredStopAtLevel=1", "-cp", path, source.stem]
+
+
 #: The program that has the loop, and how it is made ready to run.
 LOOPS: dict[str, tuple[Path, Callable[[Path], Command]]] = {
     "openapi-python-client": (HERE / "loops/python_client.py", python_client),
@@ -85,7 +99,13 @@ LOOPS: dict[str, tuple[Path, Callable[[Path], Command]]] = {
     "openapi-generator for Ruby": (HERE / "loops/loop.rb", ruby),
     "progenitor": (CLIENTS / "rust/sdk/examples/ensure.rs", rust),
     "openapi-generator for Go": (HERE / "loops/go/loop.go", go),
+    "openapi-generator for Java": (HERE / "loops/Loop.java", java),
 }
+
+
+def command_file(name: str) -> Path:
+    """Holds the command of a prepared loop, so that kill_server.py need not generate its SDK again."""
+    return BUILD / f"{name}.json"
 
 
 @dataclass(frozen=True)
@@ -183,8 +203,9 @@ def keeps_the_order_open_if_it_has_other_values(loop: Loop) -> None:
 
 
 def keeps_the_order_open_at_the_deadline(loop: Loop) -> None:
-    pending = p.then(p.forward_only, p.problem(503, "outcome-pending", "same_key", 2 * RETRY_AFTER))
-    loop.expect_stop(OPEN, pending, bookings=1, seconds=2 * RETRY_AFTER - 1)
+    """A loop that sleeps, for the hour or until its deadline, does not end."""
+    pending = p.then(p.forward_only, p.problem(503, "outcome-pending", "same_key", 3600))
+    loop.expect_stop(OPEN, pending, bookings=1, seconds=3000)
     loop.expect_booked()
 
 
@@ -205,6 +226,7 @@ def check(name: str, service: Service) -> int:
     """Returns the number of histories that failed."""
     source, prepare = LOOPS[name]
     command = prepare(source)
+    command_file(name).write_text(json.dumps(command, default=str))
     with ThreadPoolExecutor(3) as pool:  # the loops mostly wait
         results = {each.__name__: pool.submit(each, Loop(command, service, f"{name} {each.__name__}")) for each in HISTORIES}
     failures = {history: error for history, result in results.items() if (error := result.exception())}

@@ -55,7 +55,10 @@ def ensure_order(order, deadline)
       return found
     end
     stop_if_final(found) if found.is_a?(String)
-    sleep [headers&.[]("Retry-After").to_i, 1].max * rand(1.0..1.5)
+    wait = [headers&.[]("Retry-After").to_i, 1].max
+    pause = wait + rand * [wait / 2.0, 5].min
+    break if now + pause >= deadline
+    sleep pause
   end
   raise "the order may be booked: send it again later, or cancel it"
 end

@@ -38,7 +38,9 @@ async function ensure(order: EnsureReservation, deadline: number) {
     }
     stopIfFinal(result?.data);
     const wait = Number(result?.headers.get("Retry-After")) || 1;
-    await new Promise((wake) => setTimeout(wake, wait * (1000 + 500 * Math.random())));
+    const pause = 1000 * (wait + Math.random() * Math.min(wait / 2, 5));
+    if (performance.now() + pause >= deadline) break;
+    await new Promise((wake) => setTimeout(wake, pause));
   }
   throw new Error("the order may be booked: send it again later, or cancel it");
 }

@@ -65,7 +65,11 @@ def ensure(order: EnsureReservation, deadline: float) -> Reservation:
             wait = (error.headers or {}).get("Retry-After", "")
         except (urllib3.exceptions.HTTPError, ValueError):  # no response, or an unreadable one
             pass
-        time.sleep((int(wait) if wait.isdigit() else 1) * random.uniform(1, 1.5))
+        least = int(wait) if wait.isdigit() else 1
+        pause = least + random.uniform(0, min(least / 2, 5))
+        if time.monotonic() + pause >= deadline:
+            break
+        time.sleep(pause)
     raise TimeoutError("the order may be booked: send it again later, or cancel it")
 
 

@@ -37,7 +37,9 @@ async function ensure(body: components["schemas"]["EnsureReservation"], deadline
     }
     stopIfFinal(result?.error);
     const wait = Number(result?.response.headers.get("Retry-After")) || 1;
-    await new Promise((wake) => setTimeout(wake, wait * (1000 + 500 * Math.random())));
+    const pause = 1000 * (wait + Math.random() * Math.min(wait / 2, 5));
+    if (performance.now() + pause >= deadline) break;
+    await new Promise((wake) => setTimeout(wake, pause));
   }
   throw new Error("the order may be booked: send it again later, or cancel it");
 }

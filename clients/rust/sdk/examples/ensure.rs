@@ -1,6 +1,6 @@
 //! The loop for progenitor. `clients/sdk/loops.py` runs it.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::TryStreamExt as _;
 use reqwest::header::HeaderMap;
@@ -17,9 +17,11 @@ enum Outcome {
     Refused(String),
     /// The request or the token is wrong, but an earlier attempt may have booked.
     Open(String),
+    /// The next attempt would begin after the deadline. An earlier one may have booked.
+    Unknown,
 }
 
-async fn ensure(api: &Client, order: EnsureReservation) -> Outcome {
+async fn ensure(api: &Client, order: EnsureReservation, deadline: Instant) -> Outcome {
     loop {
         let (wait, body) = match api.ensure_reservation().body(order.clone()).send().await {
             Ok(accepted) if accepted.status() == 202 => (retry_after(accepted.headers()), None),
@@ -40,7 +42,12 @@ async fn ensure(api: &Client, order: EnsureReservation) -> Outcome {
         if let Some(outcome) = final_outcome(body).await {
             return outcome;
         }
-        tokio::time::sleep(wait.mul_f64(1.0 + fastrand::f64() / 2.0)).await;
+        let jitter = (wait / 2).min(Duration::from_secs(5)).mul_f64(fastrand::f64());
+        let pause = wait.saturating_add(jitter);
+        if pause >= deadline.saturating_duration_since(Instant::now()) {
+            return Outcome::Unknown;
+        }
+        tokio::time::sleep(pause).await;
     }
 }
 
@@ -79,17 +86,16 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let order = serde_json::json!({
         "item_code": "ROOM", "quantity": 1, "reserved_by": number, "client_reference": number
     });
-    let booking = ensure(&api, serde_json::from_value(order)?);
-    let outcome = tokio::time::timeout(Duration::from_secs(seconds.parse()?), booking).await;
-    let failure = match outcome {
-        Ok(Outcome::Booked(reservation)) => {
+    let deadline = Instant::now() + Duration::from_secs(seconds.parse()?);
+    let failure = match ensure(&api, serde_json::from_value(order)?, deadline).await {
+        Outcome::Booked(reservation) => {
             println!("{}", reservation.id.as_str());
             return Ok(());
         }
-        Ok(Outcome::Cancelled) => "the order is cancelled".to_owned(),
-        Ok(Outcome::Refused(detail)) => format!("the order was refused: {detail}"),
-        Ok(Outcome::Open(reason)) => format!("the order may be booked, so keep it open: {reason}"),
-        Err(_) => "the order may be booked: send it again later, or cancel it".to_owned(),
+        Outcome::Cancelled => "the order is cancelled".to_owned(),
+        Outcome::Refused(detail) => format!("the order was refused: {detail}"),
+        Outcome::Open(reason) => format!("the order may be booked, so keep it open: {reason}"),
+        Outcome::Unknown => "the order may be booked: send it again later, or cancel it".to_owned(),
     };
     Err(failure.into())
 }

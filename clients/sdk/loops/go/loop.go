@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"math"
 	"math/rand"
 	"net/http"
 	"os"
@@ -59,6 +60,10 @@ func finalError(err error) error {
 	return nil
 }
 
+func stillOpen(cause error) error {
+	return fmt.Errorf("the order may be booked: send it again later, or cancel it: %w", cause)
+}
+
 func ensure(ctx context.Context, client *sdk.APIClient,
 	order sdk.EnsureReservation) (*sdk.Reservation, error) {
 	for ctx.Err() == nil {
@@ -73,15 +78,22 @@ func ensure(ctx context.Context, client *sdk.APIClient,
 		if final := finalError(err); final != nil {
 			return nil, final
 		}
-		wait := 1
+		wait := 1.0
 		if response != nil {
 			if after, _ := strconv.Atoi(response.Header.Get("Retry-After")); after > 0 {
-				wait = after
+				wait = float64(after)
 			}
 		}
-		time.Sleep(time.Duration(wait*(1000+rand.Intn(500))) * time.Millisecond)
+		pause := wait + rand.Float64()*math.Min(wait/2, 5)
+		if deadline, ok := ctx.Deadline(); ok && pause >= time.Until(deadline).Seconds() {
+			return nil, stillOpen(context.DeadlineExceeded)
+		}
+		select {
+		case <-time.After(time.Duration(pause * float64(time.Second))):
+		case <-ctx.Done():
+		}
 	}
-	return nil, fmt.Errorf("the order may be booked: send it again later, or cancel it: %w", ctx.Err())
+	return nil, stillOpen(ctx.Err())
 }
 
 func main() {
