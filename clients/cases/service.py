@@ -20,16 +20,24 @@ def target(workspace: Path) -> Path:
     return Path(os.environ.get("CARGO_TARGET_DIR", workspace / "target"))
 
 
-def free_port() -> int:
-    """Chosen below the ephemeral range, so that no outgoing connection takes the port before the server binds it."""
+def hold_port() -> socket.socket:
+    """Binds a port below the ephemeral range, so that no outgoing connection takes it before the server binds it.
+
+    While the socket is open, no other test chooses the port, but a server can listen on it.
+    """
+    holder = socket.socket()
     while True:
-        port = random.randrange(20000, 32000)
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-                return port
-            except OSError:
-                continue
+        try:
+            holder.bind(("127.0.0.1", random.randrange(20000, 32000)))
+        except OSError:
+            continue
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        return holder
+
+
+def free_port() -> int:
+    with hold_port() as holder:
+        return int(holder.getsockname()[1])
 
 
 class Service:
@@ -38,7 +46,9 @@ class Service:
     def __init__(self, **settings: str) -> None:
         self._folder = tempfile.TemporaryDirectory(prefix="clients.")
         self.folder = Path(self._folder.name)
-        self.port, self.sandbox_port = free_port(), free_port()
+        self._holder = hold_port()
+        self.port: int = self._holder.getsockname()[1]
+        self.sandbox_port = free_port()
         self.url = f"http://127.0.0.1:{self.port}"
         self._environment = os.environ | {
             "DATABASE_URL": f"sqlite://{self.folder}/reservations.db?mode=rwc",
@@ -80,6 +90,7 @@ class Service:
             self._process.wait(25)
         except subprocess.TimeoutExpired:
             self._process.kill()
+        self._holder.close()
         self._folder.cleanup()
 
     def get(self, path: str) -> Any:
