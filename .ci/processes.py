@@ -83,16 +83,18 @@ class Link:
     def __init__(self, to):
         self.to, self.whole = to, threading.Event()
         self.whole.set()
+        # Takes the port of a client, and says whether the data of its connection is lost.
+        self.loses = lambda client_port: False
         self.listener = socket.create_server((ADDRESS, 0))
         self.port = self.listener.getsockname()[1]
         threading.Thread(target=self.accept, daemon=True).start()
 
     def accept(self):
         while True:
-            client = self.listener.accept()[0]
-            threading.Thread(target=self.connect, args=(client,), daemon=True).start()
+            client, (_, client_port) = self.listener.accept()
+            threading.Thread(target=self.connect, args=(client, client_port), daemon=True).start()
 
-    def connect(self, client):
+    def connect(self, client, client_port):
         self.whole.wait()
         try:
             server = socket.create_connection((ADDRESS, self.to))
@@ -101,13 +103,14 @@ class Link:
             return
         for source, target in (client, server), (server, client):
             source.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            threading.Thread(target=self.pass_on, args=(source, target), daemon=True).start()
+            threading.Thread(target=self.pass_on, args=(source, target, client_port), daemon=True).start()
 
-    def pass_on(self, source, target):
+    def pass_on(self, source, target, client_port):
         try:
             while data := source.recv(65536):
                 self.whole.wait()
-                target.sendall(data)
+                if not self.loses(client_port):
+                    target.sendall(data)
         except OSError:
             pass
         for end in source, target:
@@ -165,15 +168,22 @@ class Callers:
             thread.join(200)
 
 
-def compare(*groups):
-    """Every key must have one booking, and still the same response. Returns the exit status."""
-    bookings = collections.Counter()
+def count_bookings() -> collections.Counter[str]:
+    """Returns how often the booking system has booked for each key."""
+    bookings: collections.Counter[str] = collections.Counter()
     for line in open(folder / "sandbox.sandbox.jsonl", encoding="utf-8"):
         event = json.loads(line)
         bookings[event["booking"]["reserved_by"]] += event["event"] == "booked"
+    return bookings
+
+
+def compare(*groups):
+    """Every key must have one booking, and still the same response. Returns the exit status."""
     done = {key: (callers, body) for callers in groups for key, body in callers.done.items()}
-    wrong = [key for key in done if bookings[key] != 1]
     changed = [key for key, (callers, body) in done.items() if callers.post(key)[1] != body]
+    # Only the retries above make the second booking of a lost key.
+    bookings = count_bookings()
+    wrong = [key for key in done if bookings[key] != 1]
     orphans = [key for key in bookings if key not in done]
     print(f"\n{len(done)} keys: {len(wrong)} without exactly one booking, {len(changed)} with another response now, {len(orphans)} bookings without a response")
     return 1 if wrong or changed or orphans or not done else 0
