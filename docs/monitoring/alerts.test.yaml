@@ -221,3 +221,21 @@ tests:
       - { series: 'reservation_api_keys_waiting_for_approval', values: "1x80" }
     alert_rule_test:
       - { eval_time: 15m, alertname: ReservationBookingsSlow }
+
+  - name: two processes keep restarting, and two others are upgraded and rolled back
+    interval: 15s
+    input_series:
+      - { series: 'reservation_api_sql_statements_total{job="reservation-api",instance="a"}', values: "900+30x20 70 62 stale 75 58 90+30x80" }
+      - { series: 'reservation_api_sql_statements_total{job="reservation-api",instance="b"}', values: "900+30x10 50+30x10 50+30x80" }
+      - { series: 'reservation_api_process_cpu_seconds_total{job="reservation-jobs",instance="c"}', values: "90+1x10 1+1x10 1+1x80" }
+      - { series: 'reservation_api_process_cpu_seconds_total{job="reservation-jobs",instance="d"}', values: "90+1x20 0.3 0.2 0.4 0.3 1+1x80" }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: ReservationProcessRestarts }
+      - eval_time: 7m
+        alertname: ReservationProcessRestarts
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: reservation-api, instance: a }
+            exp_annotations: { summary: a (reservation-api) keeps restarting }
+          - exp_labels: { severity: ticket, job: reservation-jobs, instance: d }
+            exp_annotations: { summary: d (reservation-jobs) keeps restarting }
+      - { eval_time: 25m, alertname: ReservationProcessRestarts }

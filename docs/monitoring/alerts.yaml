@@ -16,6 +16,15 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.instance }} ({{ $labels.job }}) does not answer" }
 
+      - alert: ReservationProcessRestarts
+        # The rules above miss a process that is back within a minute. Each start sets its counters to zero.
+        # Two short lives often count equally many statements. Processor time shows more restarts, but only Linux reports it.
+        expr: >
+          resets(reservation_api_process_cpu_seconds_total[15m]) >= 3
+          or resets(reservation_api_sql_statements_total[15m]) >= 3
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} ({{ $labels.job }}) keeps restarting" }
+
       - alert: ReservationBookingsSlow
         # A caller who waits for a manager's approval is no fault. The next rules see a slow system meanwhile.
         expr: >
