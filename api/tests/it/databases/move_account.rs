@@ -1,8 +1,11 @@
 //! `docs/deployment/cells/move-account` between two schemas. `make cells` runs it behind HAProxy
 //! while callers book.
 
+use std::fs::Permissions;
+use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
-use std::process::Command;
+use std::os::unix::net::UnixStream;
+use std::process::{Child, Command};
 
 use crate::support::prelude::*;
 use crate::support::service::Exit;
@@ -11,13 +14,41 @@ tests!(postgres [
     the_script_knows_every_table,
     an_account_moves_whole_into_a_cell_that_is_in_use,
     the_old_cell_keeps_what_the_new_one_does_not_take,
+    nothing_moves_unless_the_router_can_keep_the_route,
 ]);
 
-/// Plays the admin socket of HAProxy, with a file for each entry of the map.
-const SOCAT: &str = r#"#!/bin/sh
-read -r command _ map token cell
-if [ "$command" != get ]; then echo "$cell" >"$map/$token"; elif [ -e "$map/$token" ]; then echo "found=yes, value=\"$(cat "$map/$token")\""; fi
-"#;
+/// The lines of the map file that belong to no moving account.
+const OTHER_ROUTES: &str = "# a comment\n\nabc\tcell-1\n";
+
+/// A real HAProxy with the configuration that we ship. It ends with the test.
+struct Router(Child);
+
+impl Router {
+    async fn start(case: &Case) -> Self {
+        let path = |name: &str| case.folder().join(name).display().to_string();
+        let configuration = include_str!("../../../../docs/deployment/cells/haproxy.cfg")
+            .replace("ADDRESS:API_PORT", "unix@front.sock")
+            .replace("ADDRESS:CELL_", "unix@CELL_")
+            .replace("SOCKET", "unix@admin.sock")
+            .replace("CELLS", &path("map"));
+        std::fs::write(path("haproxy.cfg"), configuration).unwrap();
+        std::fs::write(path("map"), OTHER_ROUTES).unwrap();
+        std::fs::set_permissions(path("map"), Permissions::from_mode(0o640)).unwrap();
+        let mut haproxy = Command::new("haproxy");
+        haproxy.args(["-db", "-n", "10", "-f", "haproxy.cfg"]).current_dir(case.folder());
+        haproxy.env("PATH", format!("{}:/usr/sbin", std::env::var("PATH").unwrap()));
+        let router = Self(haproxy.spawn().expect("HAProxy (Debian: haproxy and socat)"));
+        eventually("HAProxy listens", async || UnixStream::connect(path("admin.sock")).ok()).await;
+        router
+    }
+}
+
+impl Drop for Router {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
 
 /// Gives the account a row in every table that moves. Its reservation has two later references, and
 /// its webhook has two events.
@@ -61,21 +92,19 @@ async fn two_cells(case: &Case) -> String {
             .execute(&format!("SET search_path = {schema}; {}", ACCOUNT.replace("{a}", account)))
             .await;
     }
-    let socat = case.folder().join("socat");
-    std::fs::write(&socat, SOCAT).unwrap();
-    std::fs::set_permissions(socat, std::fs::Permissions::from_mode(0o755)).unwrap();
-    std::fs::create_dir(case.folder().join("map")).unwrap();
     new
 }
 
 fn move_account(case: &Case, account: &str, to: &str) -> Exit {
+    run_script(case, [account, &case.database.url(), to, "cell-2"], "map")
+}
+
+fn run_script(case: &Case, arguments: [&str; 4], map: &str) -> Exit {
     let mut script =
         Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/deployment/cells/move-account"));
-    script
-        .args([account, &case.database.url(), to, "cell-2"])
-        .env("CELLS", case.folder().join("map"));
-    script.env("PATH", format!("{}:{}", case.folder().display(), std::env::var("PATH").unwrap()));
-    let ended = script.env("SOCKET", "unused").env("CLAIM_WITHIN", "0").output().unwrap();
+    script.args(arguments).env("CELLS", case.folder().join(map));
+    script.env("SOCKET", case.folder().join("admin.sock"));
+    let ended = script.env("CLAIM_WITHIN", "0").output().unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
     Exit { status: ended.status.code(), stdout: text(ended.stdout), stderr: text(ended.stderr) }
 }
@@ -104,17 +133,25 @@ async fn rows(case: &Case, schema: &str, account: &str) -> Vec<String> {
     rows
 }
 
+/// Returns the routes that the script has made. HAProxy and its file must agree on them.
 fn routes(case: &Case) -> Vec<String> {
-    let entries = std::fs::read_dir(case.folder().join("map")).unwrap();
-    entries
-        .map(|entry| std::fs::read_to_string(entry.unwrap().path()).unwrap().trim().to_owned())
-        .collect()
+    let map = case.folder().join("map");
+    assert_eq!(map.metadata().unwrap().permissions().mode() & 0o777, 0o640);
+    let file = std::fs::read_to_string(&map).unwrap();
+    let saved: Vec<_> = file.strip_prefix(OTHER_ROUTES).expect("the other lines").lines().collect();
+
+    let mut admin = UnixStream::connect(case.folder().join("admin.sock")).unwrap();
+    admin.write_all(format!("show map {}\n", map.display()).as_bytes()).unwrap();
+    let shown = std::io::read_to_string(admin).unwrap();
+    let live: Vec<_> = shown.lines().filter_map(|line| Some(line.split_once(' ')?.1)).collect();
+    assert_eq!(live[1..], saved, "a restart of HAProxy would change the routes");
+    saved.iter().map(|line| line.split_once(' ').unwrap().1.to_owned()).collect()
 }
 
 /// If this fails after a new migration, the script's message says what to do. A table that moves
 /// also needs a row in `ACCOUNT` and a query in `rows`.
 async fn the_script_knows_every_table(case: &Case) {
-    let new = two_cells(case).await;
+    let (new, _router) = (two_cells(case).await, Router::start(case).await);
     case.database.execute("CREATE TABLE loyalty (account text)").await;
     let refused = move_account(case, "moving", &new);
     assert!(
@@ -132,7 +169,7 @@ async fn the_script_knows_every_table(case: &Case) {
 
 /// The numbers of its references, its webhook and its events are taken there.
 async fn an_account_moves_whole_into_a_cell_that_is_in_use(case: &Case) {
-    let new = two_cells(case).await;
+    let (new, _router) = (two_cells(case).await, Router::start(case).await);
     let before = [
         rows(case, "public", "moving").await,
         rows(case, "public", "staying").await,
@@ -172,7 +209,7 @@ async fn an_account_moves_whole_into_a_cell_that_is_in_use(case: &Case) {
 }
 
 async fn the_old_cell_keeps_what_the_new_one_does_not_take(case: &Case) {
-    let new = two_cells(case).await;
+    let (new, _router) = (two_cells(case).await, Router::start(case).await);
     let before = rows(case, "public", "moving").await;
     let swallow = "CREATE RULE swallow AS ON INSERT TO new.booking_reference DO INSTEAD NOTHING";
     let conflict = "UPDATE new.reservation SET id = 'moving-1', version = 2";
@@ -189,4 +226,22 @@ async fn the_old_cell_keeps_what_the_new_one_does_not_take(case: &Case) {
             (before.clone(), vec!["moving".to_owned()])
         );
     }
+}
+
+async fn nothing_moves_unless_the_router_can_keep_the_route(case: &Case) {
+    let (new, _router) = (two_cells(case).await, Router::start(case).await);
+    let before = rows(case, "public", "moving").await;
+    let expect_refusal = |cell: &str, map: &str, complaint: &str| {
+        let ended = run_script(case, ["moving", &case.database.url(), &new, cell], map);
+        assert!(ended.expect_refusal().stderr.contains(complaint), "{ended:?}");
+    };
+    for cell in ["cell", "cell.2", "moving", ""] {
+        expect_refusal(cell, "map", "HAProxy has no backend");
+    }
+    let (map, elsewhere) = (case.folder().join("map"), case.folder().join("elsewhere"));
+    std::fs::rename(&map, &elsewhere).unwrap();
+    expect_refusal("cell-2", "map", "cannot replace");
+    expect_refusal("cell-2", "elsewhere", "HAProxy has no map");
+    std::fs::rename(&elsewhere, &map).unwrap();
+    assert_eq!((rows(case, "public", "moving").await, routes(case)), (before, vec![]));
 }
