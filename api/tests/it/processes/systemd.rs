@@ -9,6 +9,7 @@ tests!(
         systemd_learns_when_a_program_is_ready,
         the_journal_learns_the_severity_of_each_line: "needs Linux",
         a_slow_start_is_a_warning_in_the_journal: "needs Linux",
+        sighup_ends_a_program_and_its_unit_asks_for_a_restart: "needs Linux",
         a_person_runs_commands_as_the_service
     ]
 );
@@ -35,6 +36,24 @@ async fn systemd_learns_when_a_program_is_ready(case: &Case) {
             assert_eq!(process.get("/health/ready").await.status, 200);
         }
     }
+}
+
+/// `make test-package` shows the restart under systemd.
+async fn sighup_ends_a_program_and_its_unit_asks_for_a_restart(case: &Case) {
+    for unit in [
+        include_str!("../../../../docs/deployment/debian/reservation-api.service"),
+        include_str!("../../../../docs/deployment/debian/reservation-jobs.service"),
+    ] {
+        assert!(unit.contains("\nRestartForceExitStatus=SIGHUP\n"), "{unit}");
+    }
+    let upstream = case.upstream().await;
+    // Under `nohup`, the server would inherit that the signal is ignored.
+    let wrapper = r#"echo $$ >pid; exec env --default-signal=HUP "$@""#;
+    let service = case.api(&upstream).wrapped_by(wrapper).start().await;
+    let mut kill = std::process::Command::new("sh");
+    kill.args(["-c", "kill -HUP $(cat pid)"]).current_dir(case.folder());
+    assert!(kill.status().unwrap().success());
+    assert_eq!(service.wait_for_exit().await, None, "that line covers only a death by the signal");
 }
 
 /// `journalctl -p err` shows errors only.
