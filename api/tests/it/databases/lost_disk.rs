@@ -12,6 +12,8 @@ use tempfile::TempDir;
 tests!(postgres [
     the_printed_steps_survive_a_lost_disk,
     the_same_steps_book_twice_with_an_asynchronous_standby,
+    a_returning_standby_is_named_only_if_it_streams,
+    the_last_step_checks_the_role_of_the_service,
 ]);
 
 const PAGE: &str = include_str!("../../../../docs/operate/postgresql.md");
@@ -41,14 +43,26 @@ impl Machine {
         Self { server, programs, port, folder }
     }
 
-    /// Runs a line in a shell of PostgreSQL's user, and returns its output.
+    /// Starts a new server, and follows step 1.
+    async fn primary() -> Self {
+        let primary = Self::new();
+        primary.server.init().await;
+        primary.server.start().await;
+        primary.run("CREATE ROLE").await;
+        primary.run("wal_keep_size").await;
+        primary
+    }
+
+    /// Runs a line in a shell of PostgreSQL's user, and returns its output. As on Debian, that shell
+    /// knows neither the service's URL nor the data folder. Its variables only select this server.
     async fn shell(&self, line: &str) -> String {
         let mut shell = self.programs.command_at("sh".as_ref());
         shell
             .args(["-ec", &format!("PATH=\"$PROGRAMS:$PATH\"; {line}")])
             .current_dir(self.folder.path())
             .env("PROGRAMS", self.programs.path_of(""))
-            .env("PGDATA", self.server.data())
+            .env_remove("DATABASE_URL")
+            .env_remove("PGDATA")
             .env("PGPORT", self.port.to_string())
             .envs([("PGHOST", "127.0.0.1"), ("PGUSER", "postgres"), ("PGDATABASE", "postgres")]);
         let output = tokio::task::spawn_blocking(move || shell.output()).await.unwrap().unwrap();
@@ -64,21 +78,46 @@ impl Machine {
     async fn add_standby(&self, replication: Replication) -> (Self, Link) {
         let (standby, link) = (Self::new(), Link::to(self.server.address()).await);
         let primary = format!("127.0.0.1 port={} sslmode=disable gssencmode=disable", link.port());
-        standby.shell(&printed("pg_basebackup").0.replace("PRIMARY", &primary)).await;
+        let copy = printed("pg_basebackup").0.replace("PRIMARY", &primary);
+        standby.shell(&copy.replace("DATA_FOLDER", &standby.server.data())).await;
         standby.server.start().await;
+        self.wait_for_standby(replication).await;
+        (standby, link)
+    }
+
+    /// Runs the first command of step 3, which fails unless the standby streams.
+    async fn try_to_name_standby(&self) {
+        let command = printed("synchronous_standby_names = 'standby1'").0;
+        self.shell(&format!("{command} || true")).await;
+    }
+
+    async fn wait_for_standby(&self, replication: Replication) {
         let (check, output) = printed("sync_state");
-        let output = match replication {
-            Replication::Synchronous => {
-                self.run("synchronous_standby_names = 'standby1'").await;
-                output.to_owned()
-            }
-            Replication::Asynchronous => output.replace("sync", "async"),
-        };
         eventually("the standby follows", async || {
+            let output = match replication {
+                Replication::Synchronous => {
+                    self.try_to_name_standby().await;
+                    output.to_owned()
+                }
+                Replication::Asynchronous => output.replace("sync", "async"),
+            };
             (self.shell(check).await == output).then_some(())
         })
         .await;
-        (standby, link)
+    }
+
+    async fn passes_the_last_step(&self, url: &str) -> bool {
+        let (check, output) = printed("SHOW synchronous_commit");
+        self.shell(&check.replace("postgres://USER@HOST/NAME", url)).await == output
+    }
+
+    /// Stops the standby, and writes until only `wal_keep_size` keeps the WAL that it needs.
+    async fn go_on_without(&self, standby: &Self) {
+        standby.server.stop("fast").await;
+        self.run("synchronous_standby_names = ''").await;
+        for _ in 0..3 {
+            self.shell("psql -c 'SELECT pg_switch_wal()' -c CHECKPOINT").await;
+        }
     }
 
     async fn lose_disk(self) {
@@ -97,18 +136,14 @@ struct Damage {
 async fn lose_the_primary_under_traffic(case: &Case, replication: Replication) -> Damage {
     const WAITING_COMMITS: &str = "SELECT count(*) AS n FROM pg_stat_activity \
          WHERE wait_event = 'SyncRep' AND clock_timestamp() - query_start > interval '0.5 seconds'";
-    let primary = Machine::new();
-    primary.server.init().await;
-    primary.server.start().await;
+    let primary = Machine::primary().await;
     let db = Database::create_on(format!("postgres://postgres@{}", primary.server.address())).await;
     let address = Link::to(primary.server.address()).await;
     let url = db.url(Some(address.port()));
     let (upstream, services) = start_services(case, &url).await;
 
-    primary.run("CREATE ROLE").await;
     let (mut standby, mut link) = primary.add_standby(replication).await;
-    let (check, output) = printed("SHOW synchronous_commit");
-    assert_eq!(primary.shell(&format!("DATABASE_URL='{url}'; {check}")).await, output);
+    assert!(primary.passes_the_last_step(&url).await);
     if replication == Replication::Synchronous {
         // Only a replacement inherits `synchronous_standby_names`, which the promotion must clear.
         standby.lose_disk().await;
@@ -156,4 +191,37 @@ async fn the_same_steps_book_twice_with_an_asynchronous_standby(_: &Case) {
     let unchecked = Case::empty(Engine::Sqlite).await;
     let damage = lose_the_primary_under_traffic(&unchecked, Replication::Asynchronous).await;
     assert!(damage.second_bookings > 0 && damage.orphans > 0, "{damage:?}");
+}
+
+async fn a_returning_standby_is_named_only_if_it_streams(_: &Case) {
+    let primary = Machine::primary().await;
+    let (standby, _link) = primary.add_standby(Replication::Synchronous).await;
+    primary.go_on_without(&standby).await;
+    standby.server.start().await;
+    primary.wait_for_standby(Replication::Synchronous).await;
+
+    // This stands for an absence that outlasts the kept WAL.
+    primary.shell("psql -c 'ALTER SYSTEM SET wal_keep_size = 0'").await;
+    primary.go_on_without(&standby).await;
+    standby.server.start().await;
+    eventually("the standby's log has the words of the page", async || {
+        let log = std::fs::read_to_string(standby.server.data() + ".log").unwrap();
+        log.contains("has already been removed").then_some(())
+    })
+    .await;
+    primary.try_to_name_standby().await;
+    let named = "psql -Atc \"SELECT count(*) FROM pg_file_settings WHERE setting = 'standby1'\"";
+    assert_eq!(primary.shell(named).await, "0", "every commit would wait");
+
+    standby.lose_disk().await;
+    primary.add_standby(Replication::Synchronous).await;
+}
+
+async fn the_last_step_checks_the_role_of_the_service(_: &Case) {
+    let primary = Machine::primary().await;
+    let url = format!("postgres://app@{}/postgres", primary.server.address());
+    primary.shell("psql -c 'CREATE ROLE app LOGIN'").await;
+    assert!(primary.passes_the_last_step(&url).await);
+    primary.shell("psql -c 'ALTER ROLE app SET synchronous_commit = local'").await;
+    assert!(!primary.passes_the_last_step(&url).await);
 }
