@@ -3,14 +3,9 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 
 import { launch } from "./chromium.mjs";
+import { authorize, CANCEL, CHANGE, CREATE, ENSURE, execute, KEY, keyInput, setBody, TICKET, tryItOut } from "./docs-fixture.mjs";
 import { freePort, startProxy, startService, TOKEN } from "./service.mjs";
 
-const CREATE = "#operations-Reservations-createReservation";
-const KEY = "#operations-Reservations-getIdempotencyKey";
-const CHANGE = "#operations-Reservations-changeReservation";
-const ENSURE = "#operations-Reservations-ensureReservation";
-const TICKET = "#operations-Reservations-getBooking";
-const CANCEL = "#operations-Reservations-cancelOrder";
 const PICTURES = process.env.SCREENSHOTS;
 
 let browser;
@@ -37,44 +32,6 @@ async function open(address, options = {}) {
   await page.goto(address);
   await page.waitForSelector(CREATE);
   return { page, faults };
-}
-
-async function authorize(page) {
-  await page.click(".auth-wrapper .authorize");
-  await page.fill(".modal-ux input", TOKEN);
-  await page.click(".modal-ux .auth-btn-wrapper .authorize");
-  await page.click(".modal-ux .btn-done");
-}
-
-async function tryItOut(page, operation = CREATE) {
-  await page.click(`${operation} .opblock-summary-control`);
-  await page.click(`${operation} .try-out__btn`);
-  const isInSight = (button) => button.getBoundingClientRect().bottom <= innerHeight;
-  await page.waitForFunction(isInSight, await page.waitForSelector(`${operation} .btn.execute`));
-}
-
-const keyInput = (page, operation = CREATE) => page.locator(`${operation} input[placeholder="Idempotency-Key"]`);
-
-async function setBody(page, change, operation = CREATE) {
-  const text = page.locator(`${operation} textarea.body-param__text`);
-  await text.fill(JSON.stringify({ ...JSON.parse(await text.inputValue()), ...change }, null, 2));
-}
-
-/** Presses Execute and returns the request as sent and the response as the page shows it. */
-async function execute(page, operation = CREATE) {
-  const clear = page.locator(`${operation} .btn-clear`);
-  if (await clear.isVisible()) await clear.click(); // otherwise this would read the previous response
-  const responded = page.waitForResponse((response) => /\/(reservations|idempotency-keys)/.test(response.url()));
-  await page.click(`${operation} .btn.execute`);
-  const response = await responded;
-  const shown = page.locator(`${operation} .live-responses-table`);
-  await shown.waitFor();
-  return {
-    request: response.request(),
-    status: Number(/^\d+/.exec(await shown.locator("tbody .response-col_status").innerText())?.[0]),
-    text: await shown.innerText(),
-    headers: response.headers(),
-  };
 }
 
 async function picture(page, name) {
@@ -145,8 +102,15 @@ test("the line beside Execute describes only the latest click", async (t) => {
   await setBody(page, { item_code: "SOLD-OUT" });
   await clickShows("422 · booking-rejected · not a replay");
   await clickShows("422 · booking-rejected · a replay of the stored response");
-  await page.route("**/reservations", (route) => route.fulfill({ status: 502, json: { code: { gateway: 7 } } }), { times: 1 });
-  await clickShows("502 · not a replay");
+  for (const [response, line] of [
+    [{ status: 504, body: "<h1>Gateway Timeout</h1>" }, "504 from a gateway · No response.*send it again unchanged.*Do not reload.*"],
+    [{ status: 502, json: { code: { gateway: 7 } } }, "502 from a gateway · No response.*"],
+    [{ status: 500, json: { code: "UPSTREAM" } }, "500 from a gateway · No response.*"],
+    [{ status: 503, json: { code: "booking-system-busy", retry: "same_key" } }, "503 · booking-system-busy · not a replay"],
+  ]) {
+    await page.route("**/reservations", (route) => route.fulfill(response), { times: 1 });
+    await clickShows(line);
+  }
 
   const held = new Promise((resolve) => page.route("**/reservations", resolve, { times: 1 }));
   await clickShows("");
@@ -412,6 +376,20 @@ test("with a booking system of its own, the page says that it really books", asy
     await service.stop();
     await other.stop();
   }
+});
+
+test("the guide is in Japanese if the browser prefers that, and has the same steps", async (t) => {
+  const service = await startService();
+  t.after(() => service.stop());
+  const guides = [];
+  for (const [locale, title] of [["de-DE", /^Try it/], ["ja-JP", /^試してみる/]]) {
+    const { page } = await open(`${service.url}/docs`, { locale });
+    assert.match(await page.innerText(".try"), title);
+    const parts = await page.locator(".try :is(p, li)").evaluateAll((all) => all.map((part) => part.outerHTML));
+    guides.push(parts.map((html) => new Set(html.match(/class="\w+"|<(em|code)>[^<]+|\b\d{3}\b/g))));
+    await page.close();
+  }
+  assert.deepEqual(guides[1], guides[0]);
 });
 
 test("SLOW-5 twice, in two tabs with one key", async () => {

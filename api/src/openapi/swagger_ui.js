@@ -1,7 +1,9 @@
 // Starts Swagger UI, and adds what the steps of the page need.
-/* global SwaggerUIBundle */
+// The server sends swagger_ui_prefill.js and this file as one module.
+/* global SwaggerUIBundle, BODY, beginRequest, formOf, offer, prefillOf, prefills */
 const newKey = () => '"' + (crypto.randomUUID ? crypto.randomUUID() : Date.now() + '-' + Math.random().toString(36).slice(2)) + '"';
 const ui = document.getElementById('ui');
+if (navigator.language.startsWith('ja')) document.querySelector('.try').replaceWith(document.getElementById('japanese').content);
 document.querySelector('.try details').open = matchMedia('(min-width: 1100px)').matches;
 
 // Execute appears below a long form, often outside the window.
@@ -9,30 +11,6 @@ ui.addEventListener('click', ({ target }) => {
   const operation = target.closest('.try-out__btn')?.closest('.opblock');
   setTimeout(() => operation?.querySelector('.execute')?.scrollIntoView({ block: 'nearest' }));
 }, true);
-
-// The last reservation and key, by the names of the fields that they fill in.
-const last = {};
-let lastOrder;
-const filledIn = new Set();
-const versions = new Map();
-
-// A replay repeats the ETag of its first response, although the reservation may have changed since.
-function newestEtag({ body, headers }) {
-  const [known, updatedAt] = [versions.get(body.id), Date.parse(body.updated_at)];
-  const isOutdated = String(headers['idempotent-replayed']) === 'true' && updatedAt < known?.updatedAt;
-  if (!isOutdated) versions.set(body.id, { etag: headers.etag, updatedAt });
-  return versions.get(body.id).etag;
-}
-
-function remember(response) {
-  if (response.ok && response.body?.id && response.headers.etag) {
-    Object.assign(last, { id: response.body.id, 'If-Match': newestEtag(response) });
-    lastOrder = response.body.client_reference ?? lastOrder;
-    [...Object.values(last), lastOrder].forEach((value) => value && filledIn.add(value));
-    ui.dispatchEvent(new Event('reservation'));
-  }
-  return response;
-}
 
 // A browser sends nothing if a header has a character outside Latin-1.
 function unsendableHeader(headers = {}) {
@@ -49,45 +27,65 @@ function unsendableHeader(headers = {}) {
 // The key comes from the request, so that its state can be read before the response arrives.
 function rememberKey(request) {
   const key = request.method === 'POST' && request.headers['Idempotency-Key'];
-  if (key && !unsendableHeader(request.headers)) {
-    last.key = key.replace(/^"([\w-]+)"$/, '$1');
-    filledIn.add(last.key);
-    ui.dispatchEvent(new Event('reservation'));
-  }
+  if (key && !unsendableHeader(request.headers)) offer({ key: key.replace(/^"([\w-]+)"$/, '$1') });
   return request;
 }
 
+// Writes the prefilled values of one operation into the store of Swagger UI.
+function fillIn({ pathMethod, parameters, specSelectors, specActions, oas3Selectors, oas3Actions }) {
+  const form = formOf(...pathMethod);
+  for (const parameter of parameters) {
+    const value = prefillOf(form, parameter.get('name'));
+    const shown = specSelectors.parameterWithMetaByIdentity(pathMethod, parameter).get('value') ?? '';
+    if (value !== undefined && value !== shown) specActions.changeParamByIdentity(pathMethod, parameter, value || null);
+  }
+  const value = pathMethod[0] === '/reservations/cancel' && prefillOf(form, BODY);
+  if (value && value !== oas3Selectors.requestBodyValue(...pathMethod)) oas3Actions.setRequestBodyValue({ value, pathMethod });
+}
+
+function prefilling({ React, fn: { execute } }) {
+  const FormContext = React.createContext();
+  return {
+    fn: { execute: (request) => execute({ ...request, responseInterceptor: beginRequest(request.pathName, request.method) }) },
+    wrapComponents: {
+      parameters: (Parameters) => (props) => {
+        const form = formOf(...props.pathMethod);
+        const refill = () => fillIn(props);
+        React.useEffect(() => {
+          refill();
+          prefills.addEventListener('change', refill);
+          return () => prefills.removeEventListener('change', refill);
+        });
+        // Only the user causes this event. Swagger UI also calls `onChange` by itself, and only after a pause in the typing.
+        const onInput = ({ target }) => {
+          const name = target.matches('.body-param__text') ? BODY : target.closest('[data-param-name]')?.dataset.paramName;
+          if (name) form.edited[name] = target.value;
+          if (name === 'id') refill();
+        };
+        const onResetClick = (pathMethod) => {
+          delete form.edited[BODY];
+          props.onResetClick(pathMethod);
+        };
+        return React.createElement(FormContext.Provider, { value: form },
+          React.createElement('div', { onInput }, React.createElement(Parameters, { ...props, onResetClick })));
+      },
+      // After folding, Swagger UI would put its example into a body that the user has emptied.
+      RequestBodyEditor: (Editor) => (props) => {
+        const defaultValue = React.useContext(FormContext)?.edited[BODY] ?? props.defaultValue;
+        return React.createElement(Editor, { ...props, defaultValue });
+      },
+    },
+  };
+}
+
 // Wraps the input of each parameter. Its description is the name of the parameter.
-const fields = () => ({
+const newKeyButton = () => ({
   wrapComponents: {
     JsonSchemaForm: (Input, { React }) => (props) => {
-      const { description: name, value, disabled, onChange } = props;
-      const fillIn = () => {
-        if (last[name] && (!value || filledIn.has(value))) onChange(last[name]); // what the user typed stays
-      };
-      React.useEffect(fillIn, []);
-      React.useEffect(() => {
-        ui.addEventListener('reservation', fillIn);
-        return () => ui.removeEventListener('reservation', fillIn);
-      });
+      const { description: name, disabled, onChange } = props;
       const button = name === 'Idempotency-Key' && !disabled
         && React.createElement('button', { type: 'button', className: 'btn new-key', onClick: () => onChange(newKey()) }, 'New key');
       return React.createElement(React.Fragment, null, React.createElement(Input, props), button);
-    },
-    // Only the body of a cancellation has nothing but an order number.
-    RequestBodyEditor: (Editor, { React }) => (props) => {
-      const fillIn = () => {
-        const [, number] = /^\{\s*"client_reference":\s*("(?:[^"\\]|\\["\\])*")\s*\}$/.exec(props.value) ?? [];
-        const body = JSON.stringify({ client_reference: lastOrder }, null, 2);
-        const isOurs = [...filledIn].some((value) => JSON.stringify(value) === number);
-        if (lastOrder && isOurs && body !== props.value) props.onChange(body);
-      };
-      React.useEffect(fillIn, [Boolean(props.value)]);
-      React.useEffect(() => {
-        ui.addEventListener('reservation', fillIn);
-        return () => ui.removeEventListener('reservation', fillIn);
-      });
-      return React.createElement(Editor, props);
     },
   },
 });
@@ -111,12 +109,16 @@ const folds = () => ({
 
 function problemCode(response) {
   try {
-    const { code } = JSON.parse(response.get('text'));
-    return typeof code === 'string' ? code : undefined;
+    // A gateway's own JSON may have a `code` too.
+    const { code, retry } = JSON.parse(response.get('text'));
+    return typeof code === 'string' && retry ? code : undefined;
   } catch {
     return undefined; // a gateway may send any text
   }
 }
+
+// A gateway's 5xx does not tell whether the service has acted.
+const isAnswered = (response) => response?.get('status') < 500 || Boolean(response && problemCode(response));
 
 function describeFailure(request, hasKey) {
   const header = unsendableHeader(request?.toJS().headers);
@@ -128,6 +130,7 @@ function describeFailure(request, hasKey) {
 function describeResponse(response, request, hasKey) {
   const status = response?.get('status');
   if (!status) return response?.get('error') ? describeFailure(request, hasKey) : '';
+  if (!isAnswered(response)) return `${status} from a gateway · ${describeFailure(request, hasKey)}`;
   const isReplay = String(response.getIn(['headers', 'idempotent-replayed'])) === 'true';
   const replay = isReplay ? 'a replay of the stored response' : hasKey && 'not a replay';
   return [status, status >= 400 && problemCode(response), replay].filter(Boolean).join(' · ');
@@ -146,7 +149,7 @@ const resultLine = () => ({
       };
       // Each click validates the form. An invalid one sends nothing, so the warning for no response still holds.
       const validateParams = (...which) => {
-        if (response?.get('status')) setOutdated(response);
+        if (isAnswered(response)) setOutdated(response);
         return props.specActions.validateParams(...which);
       };
       const hasKey = props.operation.get('parameters')?.some((parameter) => parameter.get('name') === 'Idempotency-Key');
@@ -185,7 +188,6 @@ function renumberOrders(spec) {
   if (fitting) [CreateReservation.example, EnsureReservation.example] = [fitting, { ...fitting }];
   EnsureReservation.example.client_reference = order;
   CancelOrder.example = { client_reference: order };
-  filledIn.add(order);
 }
 
 const root = new URL('..', import.meta.url).href;
@@ -211,7 +213,7 @@ fetch(`${root}openapi.json`).then((response) => response.json()).then((spec) => 
     }
   }
   SwaggerUIBundle({
-    domNode: ui, spec, plugins: [fields, folds, resultLine], requestInterceptor: rememberKey, responseInterceptor: remember,
+    domNode: ui, spec, plugins: [prefilling, newKeyButton, folds, resultLine], requestInterceptor: rememberKey,
     operationsSorter: (one, other) => place(one) - place(other),
     deepLinking: true, persistAuthorization: true, displayRequestDuration: true,
   });

@@ -13,6 +13,8 @@ const STYLE: (&str, &str) = ("<style charset=\"UTF-8\">", "</style>");
 const SCRIPT: (&str, &str) = ("<script charset=\"UTF-8\">", "</script>");
 const CSS: &str = "text/css; charset=utf-8";
 const JAVASCRIPT: &str = "text/javascript; charset=utf-8";
+const PAGE_SCRIPT: &str =
+    concat!(include_str!("swagger_ui_prefill.js"), include_str!("swagger_ui.js"));
 const ONE_DAY: &str = "public, max-age=86400";
 /// The bundled script needs inline styles.
 const CONTENT_SECURITY_POLICY: &str = "default-src 'self'; script-src 'self'; \
@@ -31,10 +33,7 @@ pub fn endpoint() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
     Route::new()
         .at("/", get(make_sync(|request| page(&request))))
         .at("/page.css", static_file_endpoint(CSS, "no-cache", || include_str!("swagger_ui.css")))
-        .at(
-            "/page.js",
-            static_file_endpoint(JAVASCRIPT, "no-cache", || include_str!("swagger_ui.js")),
-        )
+        .at("/page.js", static_file_endpoint(JAVASCRIPT, "no-cache", || PAGE_SCRIPT))
         .at("/swagger-ui.css", static_file_endpoint(CSS, ONE_DAY, || bundled_asset(STYLE)))
         .at(
             "/swagger-ui-bundle.js",

@@ -1,0 +1,103 @@
+// Decides what the page fills into the forms of Swagger UI. A wrong value can cancel another booking, so two rules hold:
+// what the user has edited stays, and a request that may need a retry stays as it was sent.
+
+/** @typedef {Record<string, string | undefined>} Values By the name of the parameter, or `BODY`. */
+/**
+ * @typedef {object} Form One operation. Folding it destroys its components, so they keep nothing.
+ * @property {Values} offered The latest values that have reached this form.
+ * @property {Values} edited What the user has typed or pasted, even if it is empty or equals our value.
+ * @property {Values} [sent] The values of a write that has no final response yet.
+ */
+/**
+ * @typedef {object} Received A response, as Swagger UI has parsed it.
+ * @property {boolean} ok
+ * @property {number} status
+ * @property {Values} headers
+ * @property {{ id?: string, updated_at: string, client_reference?: string | null }} [body]
+ */
+
+export const BODY = 'request body';
+
+/** Fires `change` when a form may need other values. */
+export const prefills = new EventTarget();
+
+/** @type {Values} The last reservation, order and key. */
+const last = {};
+/** @type {Map<string, Form>} */
+const forms = new Map();
+/** @type {Map<string | undefined, { etag: string, updatedAt: number }>} By the id of the reservation. */
+const versions = new Map();
+
+/** @type {(path: string, method: string) => Form} */
+export function formOf(path, method) {
+  const form = forms.get(`${method} ${path}`) ?? { offered: { ...last }, edited: {} };
+  forms.set(`${method} ${path}`, form);
+  return form;
+}
+
+/**
+ * A form that waits for a final response never gets these values, not even afterwards. One more click on Execute would
+ * otherwise hit another booking.
+ * @param {Values} values
+ */
+export function offer(values) {
+  Object.assign(last, values);
+  for (const form of forms.values()) if (!form.sent) Object.assign(form.offered, values);
+  prefills.dispatchEvent(new Event('change'));
+}
+
+/** @param {Form} form */
+const idIn = ({ edited, offered }) => edited.id ?? offered.id;
+
+/** @param {Form} form */
+function etagFor(form) {
+  if (form.sent) return idIn(form) === form.sent.id ? form.sent['If-Match'] : '';
+  return versions.get(idIn(form))?.etag ?? '';
+}
+
+/**
+ * The value for a field, or nothing if the page must leave it alone.
+ * @type {(form: Form, name: string) => string | undefined}
+ */
+export function prefillOf(form, name) {
+  if (name in form.edited) return undefined;
+  return name === 'If-Match' ? etagFor(form) : form.offered[name];
+}
+
+/**
+ * A proxy that compresses adds `W/` or a suffix such as `-gzip` to our tag, and `If-Match` then never matches.
+ * @param {string} etag
+ */
+const withoutProxyMarks = (etag) => `${etag}`.replace(/^(?:W\/)?"([0-9a-f]{32})(?![0-9a-f]).*$/, '"$1"');
+
+/** @param {Received} response */
+function remember({ ok, body, headers }) {
+  if (!ok || !body?.id || !headers.etag) return;
+  const { id, client_reference } = body;
+  const [known, updatedAt] = [versions.get(id), Date.parse(body.updated_at)];
+  // A replay repeats the ETag of its first response, although the reservation may have changed since.
+  const isOutdated = headers['idempotent-replayed'] === 'true' && known && updatedAt < known.updatedAt;
+  if (!isOutdated) versions.set(id, { etag: headers.etag, updatedAt });
+  offer(client_reference ? { id, [BODY]: JSON.stringify({ client_reference }, null, 2) } : { id });
+}
+
+/** @param {number} status */
+const isFinal = (status) => status < 500 && ![202, 409, 429].includes(status);
+
+/**
+ * Notes that a form is being sent, and returns the interceptor of its response.
+ * @type {(path: string, method: string) => (response: Received) => Received}
+ */
+export function beginRequest(path, method) {
+  const form = formOf(path, method);
+  const sent = { id: idIn(form), 'If-Match': etagFor(form) };
+  if (method !== 'get') form.sent = sent;
+  return (response) => {
+    // The late response to an earlier click says nothing about the latest request.
+    if (form.sent === sent && isFinal(response.status)) delete form.sent;
+    // The page shows this header too, and users copy it from there.
+    response.headers.etag &&= withoutProxyMarks(response.headers.etag);
+    remember(response);
+    return response;
+  };
+}

@@ -1,0 +1,66 @@
+/** Works the forms of Swagger UI. */
+import { TOKEN } from "./service.mjs";
+
+export const CREATE = "#operations-Reservations-createReservation";
+export const KEY = "#operations-Reservations-getIdempotencyKey";
+export const CHANGE = "#operations-Reservations-changeReservation";
+export const ENSURE = "#operations-Reservations-ensureReservation";
+export const TICKET = "#operations-Reservations-getBooking";
+export const CANCEL = "#operations-Reservations-cancelOrder";
+export const READ = "#operations-Reservations-getReservation";
+export const DELETE = "#operations-Reservations-cancelReservation";
+
+export async function authorize(page) {
+  await page.click(".auth-wrapper .authorize");
+  await page.fill(".modal-ux input", TOKEN);
+  await page.click(".modal-ux .auth-btn-wrapper .authorize");
+  await page.click(".modal-ux .btn-done");
+}
+
+export async function tryItOut(page, operation = CREATE) {
+  await page.click(`${operation} .opblock-summary-control`);
+  await page.click(`${operation} .try-out__btn`);
+  const isInSight = (button) => button.getBoundingClientRect().bottom <= innerHeight;
+  await page.waitForFunction(isInSight, await page.waitForSelector(`${operation} .btn.execute`));
+}
+
+export const keyInput = (page, operation = CREATE) => page.locator(`${operation} input[placeholder="Idempotency-Key"]`);
+
+export async function setBody(page, change, operation = CREATE) {
+  const text = page.locator(`${operation} textarea.body-param__text`);
+  await text.fill(JSON.stringify({ ...JSON.parse(await text.inputValue()), ...change }, null, 2));
+}
+
+/** Presses Execute and returns the request as sent and the response as the page shows it. */
+export async function execute(page, operation = CREATE) {
+  const clear = page.locator(`${operation} .btn-clear`);
+  if (await clear.isVisible()) await clear.click(); // otherwise this would read the previous response
+  const responded = page.waitForResponse((response) => /\/(reservations|idempotency-keys)/.test(response.url()));
+  await page.click(`${operation} .btn.execute`);
+  const response = await responded;
+  const shown = page.locator(`${operation} .live-responses-table`);
+  await shown.waitFor();
+  return {
+    request: response.request(),
+    status: Number(/^\d+/.exec(await shown.locator("tbody .response-col_status").innerText())?.[0]),
+    text: await shown.innerText(),
+    headers: response.headers(),
+  };
+}
+
+export const field = (page, operation, name) => page.locator(`${operation} ${name === "body" ? ".body-param__text" : `input[placeholder="${name}"]`}`);
+
+/** Opens the page with a token, and with these operations ready for Execute. */
+export async function openForms(t, browser, url, operations) {
+  const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
+  t.after(() => page.close());
+  page.setDefaultTimeout(60_000);
+  // Swagger UI draws all documented responses again after every input, which would take most of a test's time.
+  const json = await (await fetch(`${url}/openapi.json`)).json();
+  for (const operation of Object.values(json.paths).flatMap(Object.values)) operation.responses = { default: { description: "" } };
+  await page.route("**/openapi.json", (route) => route.fulfill({ json }));
+  await page.goto(`${url}/docs`);
+  await authorize(page);
+  for (const operation of operations) await tryItOut(page, operation);
+  return page;
+}

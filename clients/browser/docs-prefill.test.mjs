@@ -1,0 +1,179 @@
+/** What Swagger UI fills in never sends a request to another booking than the user meant. */
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { after, before, test } from "node:test";
+
+import { launch } from "./chromium.mjs";
+import { CANCEL, CHANGE, DELETE, ENSURE, execute, field, openForms, READ, setBody } from "./docs-fixture.mjs";
+import { startService, TOKEN } from "./service.mjs";
+
+let browser, service;
+before(async () => {
+    [browser, service] = await Promise.all([launch(), startService()]);
+});
+after(() => Promise.all([browser?.close(), service?.stop()]));
+
+const open = (t, ...operations) => openForms(t, browser, service.url, [ENSURE, ...operations]);
+
+/** Books a new order, and returns what the fields need to name it. */
+async function book(page) {
+    const order = { client_reference: randomUUID() };
+    await setBody(page, order, ENSURE);
+    const { status, headers } = await execute(page, ENSURE);
+    assert.equal(status, 201);
+    return { id: headers.location.split("/").pop(), etag: headers.etag, body: JSON.stringify(order, null, 2) };
+}
+
+const statuses = (...bookings) => Promise.all(bookings.map(async ({ id }) => {
+    const response = await fetch(`${service.url}/reservations/${id}`, { headers: { Authorization: `Bearer ${TOKEN}` } });
+    return (await response.json()).status;
+}));
+
+async function setFolded(page, operation, isFolded) {
+    const button = page.locator(`${operation} .execute`);
+    if (await button.isVisible() === isFolded) await page.click(`${operation} .opblock-summary-control`);
+    await button.waitFor({ state: isFolded ? "detached" : "visible" });
+}
+
+async function foldAndUnfold(page, operation) {
+    for (const isFolded of [true, false]) await setFolded(page, operation, isFolded);
+}
+
+/** Presses Execute, and returns the route of its request, which has not reached the server. */
+async function holdRequest(page, operation) {
+    let hold;
+    const held = new Promise((resolve) => (hold = resolve));
+    await page.route("**/reservations/*", (route) => hold(route), { times: 1 });
+    await page.click(`${operation} .execute`);
+    return held;
+}
+
+const contentOf = (request) => [request.url(), request.postData(), request.headers()["if-match"], request.headers()["idempotency-key"]];
+
+for (const [operation, name] of [[CANCEL, "body"], [DELETE, "id"]]) {
+    test(`a pasted ${name} cancels its own booking, and an emptied one stays empty`, async (t) => {
+        const page = await open(t, operation);
+        const input = field(page, operation, name);
+        const [a, b] = [await book(page), await book(page)];
+        await input.clear();
+        await input.fill(a[name]);
+        const c = await book(page);
+        await foldAndUnfold(page, operation);
+        assert.equal((await execute(page, operation)).status, 204);
+        assert.deepEqual(await statuses(a, b, c), ["cancelled", "confirmed", "confirmed"]);
+
+        await input.clear();
+        await foldAndUnfold(page, operation);
+        await book(page);
+        assert.equal(await input.inputValue(), "");
+    });
+
+    test(`an untouched ${name} follows the last booking, also while it is folded`, async (t) => {
+        const page = await open(t, operation);
+        const a = await book(page);
+        await execute(page, operation);
+        const b = await book(page);
+        await setFolded(page, operation, true);
+        const c = await book(page);
+        await setFolded(page, operation, false);
+        await execute(page, operation);
+        assert.deepEqual(await statuses(a, b, c), ["cancelled", "confirmed", "cancelled"]);
+    });
+}
+
+test("pasting the value that is shown keeps it, until Reset", async (t) => {
+    const page = await open(t, CANCEL);
+    const a = await book(page);
+    await field(page, CANCEL, "body").fill(a.body);
+    await book(page);
+    assert.equal((await execute(page, CANCEL)).request.postData(), a.body);
+    await page.click(`${CANCEL} .reset`);
+    const c = await book(page);
+    assert.equal((await execute(page, CANCEL)).request.postData(), c.body);
+});
+
+for (const [operation, failures] of [[CANCEL, ["lost", 504]], [DELETE, [409, 429]], [CHANGE, [202]]]) {
+    test(`${operation.split("-").pop()} stays as it was sent until a final response: ${failures}`, async (t) => {
+        const page = await open(t, operation);
+        await book(page);
+        const sent = [];
+        for (const status of failures) {
+            const route = await holdRequest(page, operation);
+            sent.push(contentOf(route.request()));
+            if (status === "lost") await book(page);
+            await (status === "lost" ? route.abort() : route.fulfill({ status, json: {} }));
+            await page.locator(`${operation} .result-line`, { hasText: /./ }).waitFor();
+            await book(page);
+        }
+        await foldAndUnfold(page, operation);
+        const retry = await execute(page, operation);
+        for (const content of sent) assert.deepEqual(contentOf(retry.request), content);
+        assert.equal(retry.status, operation === CHANGE ? 200 : 204);
+
+        const target = async () => contentOf((await execute(page, operation)).request).slice(0, 2).join();
+        assert.equal(await target(), sent[0].slice(0, 2).join(), "one more click hits no later booking");
+        const next = await book(page);
+        assert.ok((await target()).includes(operation === CANCEL ? next.body : next.id));
+    });
+}
+
+test("a prefilled If-Match belongs to the id beside it, and a typed one is sent as it is", async (t) => {
+    const page = await open(t, DELETE);
+    const [a, b] = [await book(page), await book(page)];
+    const tagSentWith = async (id) => {
+        await field(page, DELETE, "id").fill(id);
+        return (await execute(page, DELETE)).request.headers()["if-match"];
+    };
+    assert.equal(await tagSentWith(a.id), a.etag);
+    assert.equal(await tagSentWith(randomUUID()), undefined);
+    assert.equal(await tagSentWith(b.id), b.etag);
+    await (await holdRequest(page, DELETE)).abort();
+    assert.equal(await tagSentWith(a.id), undefined, "the tag of the lost request is not that of this id");
+    await field(page, DELETE, "If-Match").fill(`W/${a.etag}`);
+    assert.equal(await tagSentWith(b.id), `W/${a.etag}`);
+});
+
+const SEED = Number(process.env.SEED ?? 1);
+
+test(`in a random order, each request carries what the user last entered (SEED=${SEED})`, async (t) => {
+    let state = SEED;
+    const pick = (choices) => {
+        state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
+        return choices[Math.floor((state / 2 ** 32) * choices.length)];
+    };
+    const operations = [READ, CHANGE, DELETE, CANCEL];
+    const page = await open(t, ...operations);
+    const bookings = [await book(page), await book(page)];
+    const [entered, log] = [new Map(), []];
+    let last = bookings[1];
+
+    async function send(operation) {
+        await setFolded(page, operation, false);
+        if (operation === CHANGE) await page.click(`${CHANGE} .new-key`);
+        const meant = entered.get(operation) ?? last;
+        const { request, status, headers } = await execute(page, operation);
+        const carried = operation === CANCEL ? request.postData() : request.url().split("/").pop();
+        assert.equal(carried, operation === CANCEL ? meant.body : meant.id, log.join("\n"));
+        if ([CHANGE, DELETE].includes(operation)) assert.equal(request.headers()["if-match"], meant.etag, log.join("\n"));
+        if (status === 200) last = Object.assign(meant, { etag: headers.etag });
+    }
+    const steps = {
+        send,
+        book: async () => bookings.push(last = await book(page)),
+        read: () => send(READ),
+        fold: (operation) => setFolded(page, operation, true),
+        async paste(operation) {
+            const name = operation === CANCEL ? "body" : "id";
+            await setFolded(page, operation, false);
+            entered.set(operation, pick(bookings));
+            if (pick([true, false])) await field(page, operation, name).clear();
+            await field(page, operation, name).fill(entered.get(operation)[name]);
+        },
+    };
+    while (log.length < 40) {
+        const [step, operation] = [pick(Object.keys(steps)), pick(operations)];
+        log.push(`${step} ${operation}`);
+        await steps[step](operation);
+    }
+    for (const operation of operations) await send(operation);
+});
