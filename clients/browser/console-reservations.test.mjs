@@ -299,7 +299,7 @@ test("a refused cancellation needs a person, and its history says that the booki
         await page.keyboard.press("Enter");
         await page.locator("#attention").getByText("<b>Too late</b> to cancel").waitFor();
         await page.getByRole("link", { name: "order-1042" }).click();
-        await page.locator("#notice").getByText("the booking stands").waitFor();
+        await page.locator("#notice").getByText("the booking is still active").waitFor();
         assert.deepEqual((await history(page)).slice(1), [
             "The shop asked to cancel the order",
             "The cancellation was refused",
@@ -328,7 +328,7 @@ test("an empty day shows the latest reservations, and an empty filter says so", 
     await page.getByLabel("Day", { exact: true }).fill("2032-01-10");
     await page.getByLabel("Item").fill("boat");
     await page.keyboard.press("Enter");
-    await page.getByText("fits the filter “boat”").waitFor();
+    await page.getByText("matches the filter “boat”").waitFor();
     assert.equal(await page.locator('#items [value="BOAT"]').count(), 1);
     await page.getByRole("button", { name: "Clear the filter" }).click();
     await page.locator("#list-note", { hasText: "1 reservation, quantity 2" }).waitFor();

@@ -163,3 +163,101 @@ test("a key that waits for approval shows its stale lease", async (t) => {
     assert.equal(await page.textContent("#result .badge"), "stale lease");
     assert.match(await page.textContent("#facts"), /waits for approval · stale lease/);
 });
+
+/** A gateway answers 502 to the operator API, until the result is called. */
+async function breakGateway(page) {
+    let isBroken = true;
+    await page.route("**/operator/**", (route) => (isBroken ? route.fulfill({ status: 502, body: "Bad Gateway" }) : route.fallback()));
+    for (const [part, hasText] of [["#none", "could not be read"], ["#message", "502"]]) await page.locator(part, { hasText }).waitFor();
+    return async () => {
+        isBroken = false;
+        await page.locator("#none").waitFor({ state: "hidden" });
+        // The message is the last thing that a poll draws.
+        await page.waitForResponse("**/operator/summary");
+    };
+}
+
+test("a failed poll keeps the ticks, the text and the focus, and disables the buttons", async (t) => {
+    const { service, get, page, a } = await twoUnknownKeys(t);
+    const attemptOfA = async () => (await get(`/operator/keys/${a}`)).key.attempt;
+    await openKey(page, a);
+    await rowOf(page, a).getByRole("checkbox").check();
+    const seen = await attemptOfA();
+    for (const form of ["#many", "#settle"]) await page.fill(`${form} [name=reason]`, "checked");
+    await page.fill("#settle [name=booking]", "BK-12");
+    const repair = await breakGateway(page);
+    await page.keyboard.type("34");
+    assert.equal(await page.inputValue("#settle [name=booking]"), "BK-1234");
+    await page.getByText("The key could not be read.").waitFor();
+    assert.equal(await page.locator("#keys tbody :checked").count(), 1);
+    for (const button of await page.locator("#many button, #settle button").all()) assert.equal(await button.isDisabled(), true);
+    for (const part of ["#settle-yes", "#many [name=reason]", "#many-no"]) await page.press(part, "Enter");
+    assert.equal(await page.isVisible("#confirm"), false);
+
+    // Parking begins a new attempt.
+    service.run("keys", "park");
+    assert.ok(await attemptOfA() > seen);
+    await repair();
+    await page.locator("#message:empty").waitFor({ state: "attached" });
+    assert.equal(await page.isEnabled("#settle-yes"), true);
+    const [request] = await Promise.all([page.waitForRequest("**/settle"), page.keyboard.press("Enter")]);
+    assert.deepEqual(request.postDataJSON().keys, [{ reference: a, attempt: seen, not_booked: true }]);
+});
+
+test("a filter that cannot be read shows no rows of the filter before", async (t) => {
+    const { page } = await twoUnknownKeys(t);
+    await page.focus("#filter [name=state]:visible");
+    await breakGateway(page);
+    await page.selectOption("#filter [name=state]", "released");
+    await page.locator("#keys").waitFor({ state: "hidden" });
+});
+
+test("the error of a decision outlasts the polls", async (t) => {
+    const { page, a } = await twoUnknownKeys(t);
+    await answerBooked(page, a);
+    await page.locator("#yes:enabled").waitFor();
+    const repair = await breakGateway(page);
+    await Promise.all([page.waitForResponse("**/resolve"), page.click("#yes")]);
+    await page.waitForResponse("**/operator/summary");
+    await repair();
+    assert.match(await page.textContent("#message"), /502.*may have taken effect/);
+    await page.click("#settle-yes");
+    await page.click("#yes");
+    await page.locator("#message.good").waitFor();
+});
+
+// Chromium restores a form after Back, as Firefox does after a reload.
+test("the browser restores no filter that would hide keys", async (t) => {
+    const { page, service, a } = await twoUnknownKeys(t);
+    await page.fill("#filter [name=account]", "nobody");
+    await page.selectOption("#filter [name=state]", "released");
+    await page.getByText("No key matches the filter.").waitFor();
+    await page.goto(`${service.url}/console/reservations`);
+    await page.goBack();
+    await page.locator("#latest").waitFor();
+    for (const name of ["account", "state"]) assert.equal(await page.inputValue(`#filter [name=${name}]`), "");
+    await rowOf(page, a).waitFor();
+});
+
+test("Back closes the open key, and Forward opens it again", async (t) => {
+    const { page, service, a, b } = await twoUnknownKeys(t);
+    await page.check("#all");
+    for (const reference of [a, b]) await openKey(page, reference);
+    await page.goBack();
+    assert.equal(page.url(), `${service.url}/console`);
+    await page.locator("#detail").waitFor({ state: "hidden" });
+    assert.equal(await page.textContent("#selected"), "2 selected");
+    await page.goForward();
+    await page.locator("#name:focus", { hasText: b }).waitFor();
+});
+
+test("after Close, Back leaves the page, and Close never does", async (t) => {
+    const { page, service, a } = await twoUnknownKeys(t);
+    for (const open of [() => openKey(page, a), () => page.goto(`${service.url}/console#${a}`)]) {
+        await open();
+        await page.click("#close");
+        await page.waitForURL(`${service.url}/console`);
+        await page.goBack();
+        assert.equal(page.url(), "about:blank");
+    }
+});

@@ -46,7 +46,8 @@ test("an operator finds the stuck keys and settles them", async () => {
   await page.keyboard.press("Enter");
   await page.getByText("None is stuck.").waitFor();
 
-  for (const item of ["ROOM-101", "DROP", "ERROR", "DROP"]) await book(`${item}-${Math.random()}`, item);
+  const stay = { starts_at: "2031-05-02T15:00:00Z", ends_at: "2031-05-04T10:00:00Z" };
+  for (const [n, item] of ["ROOM-101", "DROP", "ERROR", "DROP"].entries()) await book(`${item}-${Math.random()}`, item, { ...stay, client_reference: `order-${1041 + n}` });
   await page.locator("#keys tbody tr", { hasText: "outcome unknown" }).nth(2).waitFor();
   assert.deepEqual(await page.locator("#keys .item strong").allTextContents(), ["DROP", "ERROR", "DROP"]);
   await page.locator("#health li.bad", { hasText: "Booking system" }).getByText("calls failed").waitFor();

@@ -43,7 +43,7 @@ export const CAUSES = {
   // A reservation stays as it is.
   reservation_busy: ["a change or a cancellation is not settled yet", "変更またはキャンセルが未確定です"],
   blocked_by_change: [
-    "the change {value} has an unknown outcome, and blocks every cancellation. If it always fails, open it on the page Keys, and record what the booking system shows",
+    "the change {value} has an unknown outcome, and blocks every cancellation. If it always fails, open it on the Keys tab, and record what the booking system shows",
     "変更 {value} の結果が不明のため、この予約はキャンセルできません。毎回失敗する場合は、「キー」ページでその変更を開き、予約システムの状態を記録してください",
   ],
   reservation_changed: ["the reservation has changed meanwhile", "その間に予約が変更されました"],
@@ -55,7 +55,7 @@ export const CAUSES = {
   ],
   cancellation_refused: ["the booking system refused the cancellation", "キャンセルを拒否されました"],
   refused_because: ["the booking system refused: “{value}”", "予約システムが拒否しました:「{value}」"],
-  not_dismissible: ["the list has no cancellation and no broken promise of this reservation", "この予約には、一覧から外せる項目がありません"],
+  not_dismissible: ["the list has no entry for this reservation that can be dismissed", "この予約には、一覧から外せる項目がありません"],
   no_entry_of_kind: ["the entry has changed, or is no longer on the list", "この項目は内容が変わったか、すでに一覧にありません"],
 
   // A release may be wrong.
@@ -85,7 +85,7 @@ export const CAUSES = {
     "承認待ちだった予約が、照会で見つからなくなりました。スタッフが移動または削除した可能性があります",
   ],
   approved_otherwise: [
-    "the booking was approved with other times or another quantity than were asked for",
+    "the booking was approved with times or a quantity that differ from the request",
     "リクエストとは異なる日時または数量で承認されました",
   ],
   not_withdrawn: [
@@ -98,7 +98,7 @@ export const CAUSES = {
     "別のキーで再送済みでなければ、呼び出し元に再送を依頼してください",
   ],
   order_has_reservation: [
-    "its order has the reservation {value} of the same item, so first compare its times and quantity with what the caller wants",
+    "its order has the reservation {value} for the same item, so first compare its times and quantity with what the caller wants",
     "この注文には同じ商品の予約 {value} があります。まず日時と数量を、呼び出し元の希望と照合してください",
   ],
   request_under_way: [
@@ -145,7 +145,7 @@ export const CAUSES = {
   list_not_text: ["the file is neither CSV nor JSON; save the list as CSV", "CSV でも JSON でもないファイルです。一覧を CSV で保存してください"],
   list_encoding: ["line {value} is in another encoding; name the encoding of the list", "{value} 行目の文字コードが違います。一覧の文字コードを指定してください"],
   list_has_nul: ["the list has NUL characters; if it is UTF-16, name the encoding utf-16le", "一覧に NUL 文字があります。UTF-16 の場合は、文字コードに utf-16le を指定してください"],
-  list_not_json: ["the list begins like JSON, but is not: {value}", "一覧を JSON として読み取れません: {value}"],
+  list_not_json: ["the list is not valid JSON: {value}", "一覧を JSON として読み取れません: {value}"],
   quote_not_closed: ["a quotation mark after line {value} is never closed", "{value} 行目以降に、閉じられていない引用符があります"],
   no_columns: ["no line names the columns, and none begins with a reference", "見出しの行も、参照番号で始まる行もありません"],
   no_reference_column: ["name the column with the references; the list has {value}", "参照番号の列を指定してください。一覧の列: {value}"],
@@ -154,18 +154,18 @@ export const CAUSES = {
   nothing_of_ours: ["no row has a reference of this service; name the column with the references", "このサービスの参照番号がどの行にもありません。参照番号の列を指定してください"],
   list_is_a_page: ["the list is not complete: it is one page of several ({value})", "一覧は複数ページのうちの 1 ページだけで、完全ではありません（{value}）"],
   list_lacks_booking: ["the list is not complete: it lacks the confirmed booking {value}", "確定済みの予約 {value} がないため、一覧は完全ではありません"],
-  list_of_the_future: ["the list cannot have been made at a time that has not come yet", "一覧の作成日時が未来になっています"],
+  list_of_the_future: ["the time of the export is in the future", "一覧の作成日時が未来になっています"],
 
   // A row is skipped.
-  row_fields: ["it has {value} fields, which is not the number of the columns", "項目が {value} 個あり、列の数と合いません"],
+  row_fields: ["its {value} fields do not match the number of columns", "項目が {value} 個あり、列の数と合いません"],
   row_without_booking_id: ["it has no readable booking id", "予約システムの ID を読み取れません"],
   row_id_rounded: ["a program has rounded the booking id {value}; export the ids as text", "ID {value} は数値として丸められています。ID を文字列として書き出してください"],
   row_several_references: ["it has several references in one place", "1 つの項目に参照番号が複数あります"],
-  row_broken_reference: ["its reference is cut or broken", "参照番号が途中で切れています"],
+  row_broken_reference: ["its reference is truncated or malformed", "参照番号が途中で切れています"],
 
   // A request had no effect.
   no_connection: ["there was no connection to the booking system", "予約システムに接続できませんでした"],
-  not_sent: ["the request waited for the booking system in vain, and was not sent", "予約システムへの順番が回ってこなかったため、リクエストは送信されていません"],
+  not_sent: ["the request waited too long for the booking system, and was not sent", "予約システムへの順番が回ってこなかったため、リクエストは送信されていません"],
   booking_system_busy: ["the booking system was too busy", "予約システムが混雑していました"],
   call_not_accepted: ["the booking system did not accept our call (status {value})", "予約システムが呼び出しを受け付けませんでした（ステータス {value}）"],
 

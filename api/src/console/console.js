@@ -5,16 +5,17 @@ import { chartMetrics } from "./charts.js";
 import { decide, dropDecision, valueList } from "./decision.js";
 import { showFirstBooking } from "./first-booking.js";
 import { READ_WITHIN_MS, showHealth } from "./health.js";
+import { addKeyToAddress, onAddressChange, removeKeyFromAddress } from "./key-address.js";
 import { closeKey, drawKey, drawUnreadKey, revealKey } from "./key-detail.js";
 import { showKeys } from "./key-table.js";
 import { ageInSeconds } from "./key.js";
 import { $, duration, element, fill, group, t, time } from "./page.js";
 import { CREATION, describeLookup } from "./question.js";
-import { ask, query, say, showSignedIn, start } from "./session.js";
+import { ask, query, say, sayUnread, showSignedIn, start } from "./session.js";
 import { settleByList, settleOne, settleSelected, sharedWording } from "./settle.js";
 import { showSummary } from "./summary.js";
 import { TEXTS } from "./texts.js";
-import { setHidden, update } from "./update.js";
+import { setButtonsDisabled, setHidden, update } from "./update.js";
 
 const EVERY_MS = 3000;
 
@@ -74,9 +75,16 @@ function listState(state) {
   $("waiting").focus();
 }
 
+/** Names the filter and the page. It is empty for the default. */
+function chosen() {
+  const filter = $("filter").elements;
+  return [filter.state.value, filter.account.value.trim(), filter.older.value, after.keys].filter(Boolean).join();
+}
+
+let listedFor = ""; // what was chosen when the rows were read
+
 async function readKeys() {
   const filter = $("filter").elements;
-  const chosen = () => [filter.state.value, filter.account.value.trim(), filter.older.value, after.keys].filter(Boolean).join();
   const asked = chosen();
   const list = (state) => read(`keys?${query({ state, account: filter.account.value.trim(), older_than_s: filter.older.value, after: after.keys, limit: PAGE })}`);
   const keys = await list(filter.state.value || "outcome_unknown");
@@ -85,6 +93,15 @@ async function readKeys() {
   const stuck = running.filter((key) => key.stale_lease || ageInSeconds(key) >= SLOW_S);
   showEmptiness("none", [...keys, ...stuck], asked ? "noMatch" : "none");
   showUnsettled(keys, stuck);
+  listedFor = asked;
+  setButtonsDisabled($("many"), false);
+}
+
+/** The rows stay with their ticks, unless they belong to another filter. No decision begins until they are read again. */
+function showUnreadKeys() {
+  if (listedFor !== chosen()) showUnsettled([], []);
+  showEmptiness("none", [], $("keys").hidden ? "listNotRead" : "listOutdated");
+  setButtonsDisabled($("many"), true);
 }
 
 function checkbox(key) {
@@ -187,22 +204,30 @@ function chooseAnew() {
 
 const isOpen = (reference) => !$("detail").hidden && shownDetail.reference === reference;
 
+/** A cancellation stores no guest, so its question needs the reservation. The key can also be settled without it. */
+async function withReservation(detail) {
+  const { state, operation, reservation_id: id } = detail.key ?? {};
+  if (state !== "outcome_unknown" || operation === CREATION) return detail;
+  const found = await read(`reservations/${id}`).catch(() => (isOpen(detail.reference) ? shownDetail : {}));
+  return { ...detail, reservation: found.reservation };
+}
+
 async function show(name) {
   const signal = chooseAnew();
   try {
-    const detail = await ask(`keys/${encodeURIComponent(name)}`);
+    const detail = await ask(`keys/${encodeURIComponent(name)}`).then(withReservation);
     if (signal.aborted) return;
     // The id would belong to the key that was shown before.
     if (!isOpen(detail.reference)) $("settle").elements.booking.value = "";
     [shownDetail, openedAs] = [detail, name];
+    addKeyToAddress(detail.reference);
     drawKey(detail);
-    // A link to this key, for a colleague.
-    window.history.replaceState(null, "", `#${encodeURIComponent(detail.reference)}`);
     say("");
     revealKey();
   } catch (error) {
     if (signal.aborted) return;
-    $("detail").hidden = true;
+    if (isOpen(name)) drawUnreadKey();
+    else $("detail").hidden = true;
     say(error.message);
   }
 }
@@ -211,7 +236,7 @@ async function readOpenKey() {
   const [{ signal }, { reference }] = [choice, shownDetail];
   const isStillOpen = () => !signal.aborted && isOpen(reference);
   try {
-    const detail = await read(`keys/${encodeURIComponent(reference)}`);
+    const detail = await read(`keys/${encodeURIComponent(reference)}`).then(withReservation);
     if (!isStillOpen()) return;
     shownDetail = detail;
     drawKey(detail);
@@ -264,8 +289,6 @@ function showSent(references) {
   return refresh();
 }
 
-let complaint = ""; // of the last refresh
-
 /** Each part is read by itself, and shows "unknown" if that fails. */
 async function refresh() {
   const errors = [];
@@ -279,14 +302,13 @@ async function refresh() {
     showSummary(summary ?? {}, listState);
     await Promise.all([
       part(read("attention")).then((list) => showAttention(list, refresh)),
-      part(readKeys(), () => { showEmptiness("none"); showUnsettled([], []); }),
+      part(readKeys(), showUnreadKeys),
       part(readLatest(), () => { showLatest(); showFirstBooking(false); }),
       part(readDeliveries(), showDeliveries),
       $("detail").hidden || part(readOpenKey()),
     ]);
   }
-  if (errors.length > 0) say(complaint = errors[0].message);
-  else if ($("message").textContent === complaint) say("");
+  sayUnread(errors[0]?.message ?? "");
   await health;
 }
 
@@ -317,7 +339,7 @@ $("toggle-tools").addEventListener("click", () => {
 });
 // The filters must not close under the operator's hands when the list becomes empty.
 for (const type of ["focusin", "input"]) $("tools").addEventListener(type, () => { wantsTools = true; });
-$("close").addEventListener("click", () => { chooseAnew(); closeKey(); });
+$("close").addEventListener("click", () => { chooseAnew(); closeKey(); removeKeyFromAddress(); });
 $("by-list").addEventListener("input", () => $("list-preview").replaceChildren());
 $("webhooks").addEventListener("toggle", refresh);
 $("all").addEventListener("change", (event) => {
@@ -332,7 +354,12 @@ $("settle-no").addEventListener("click", () => settle({ not_booked: true }));
 async function openLink() {
   if (location.hash) await show(decodeURIComponent(location.hash.slice(1)));
 }
-addEventListener("hashchange", () => { dropDecision(); openLink(); });
+onAddressChange(() => {
+  dropDecision();
+  chooseAnew();
+  if (location.hash) openLink();
+  else closeKey();
+});
 
 start(TEXTS, {
   signedIn: () => { refresh(); openLink(); },

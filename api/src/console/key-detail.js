@@ -5,7 +5,7 @@ import { resultBadge } from "./key.js";
 import { $, element, ROOT, t, time } from "./page.js";
 import { showQuestion } from "./question.js";
 import { timeline } from "./timeline.js";
-import { setHidden, update } from "./update.js";
+import { setButtonsDisabled, setHidden, update } from "./update.js";
 
 /**
  * @typedef {object} KeyDetail `KeyDetail` of the operator API.
@@ -64,6 +64,7 @@ export function drawKey(detail) {
     setHidden($("to-reservation"), !key && !detail.reservation_status);
     $("to-reservation").setAttribute("href", `${ROOT}/console/reservations#${key?.reservation_id ?? detail.reference}`);
     setHidden($("settle"), key?.state !== "outcome_unknown");
+    setButtonsDisabled($("settle"), false);
     $("help").textContent = t(detail.waits_for_approval ? "checkWaiting" : key?.next_at ? "checkEarlier" : "checkThere");
     setHidden($("look-again"), !key?.next_at);
     setHidden($("ask"), detail.without_lookups === true);
@@ -71,11 +72,11 @@ export function drawKey(detail) {
     markOpenRows();
 }
 
-/** The result that was shown may be outdated. */
+/** The result that was shown may be outdated. The form stays, because the operator may be typing in it. */
 export function drawUnreadKey() {
-    update($("result"), []);
+    update($("result"), [element("strong", t("keyNotRead"))]);
     update($("facts"), [element("dt", t("state")), element("dd", t("notRead"))]);
-    setHidden($("settle"), true);
+    setButtonsDisabled($("settle"), true);
 }
 
 /** Beside a long list, the key appears where the reader is. It scrolls with the page, so it needs no scrollbar. */
@@ -89,7 +90,6 @@ export function revealKey() {
 export function closeKey() {
     const opener = document.querySelector(".keys [aria-current=true]")?.querySelector("button");
     $("detail").hidden = true;
-    history.replaceState(null, "", location.pathname);
     markOpenRows();
     (opener ?? $("search").querySelector("input"))?.focus();
 }

@@ -22,6 +22,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/decision.js", SCRIPT, include_str!("decision.js")),
     ("/first-booking.js", SCRIPT, include_str!("first-booking.js")),
     ("/health.js", SCRIPT, include_str!("health.js")),
+    ("/key-address.js", SCRIPT, include_str!("key-address.js")),
     ("/key-detail.js", SCRIPT, include_str!("key-detail.js")),
     ("/key-table.js", SCRIPT, include_str!("key-table.js")),
     ("/key.js", SCRIPT, include_str!("key.js")),

@@ -72,11 +72,29 @@ export function duration(seconds) {
   return `${Math.max(0, Math.floor(seconds))} ${t("seconds")}`;
 }
 
+/** @type {Intl.DateTimeFormatOptions} */
+const DAY = { weekday: "short", day: "numeric", month: "short", year: "numeric" };
+
+/** @type {Map<string, Intl.DateTimeFormat>} Making a format is slow, and a list has thousands of times. */
+const formats = new Map();
+
+/** @type {(at: Date, parts: Intl.DateTimeFormatOptions) => string} */
+function formatDate(at, parts) {
+  const name = JSON.stringify([language, parts]);
+  const format = formats.get(name) ?? new Intl.DateTimeFormat(language === "ja" ? "ja-JP" : "en-GB", parts);
+  formats.set(name, format);
+  return Number.isNaN(at.getTime()) ? t("notRead") : format.format(at);
+}
+
+/** @param {Date} at */
+export const calendarDay = (at) => formatDate(at, DAY);
+
 /**
- * The same in every region: 2026-12-20 10:42:20, and the time zone of this computer.
- * @param {string | number} at
+ * Every time of the console, in the time zone of this computer: Fri, 2 May 2031, 15:00 CEST. It has seconds unless they are zero.
+ * @param {string | number | Date} at
  */
-export function time(at) {
-  const zone = new Date(at).toLocaleTimeString("en", { timeZoneName: "short" }).split(" ").pop();
-  return `${new Date(at).toLocaleString("sv-SE")} ${zone}`;
+export function time(at, { withDay = true } = {}) {
+  const date = new Date(at);
+  const second = date.getSeconds() ? "2-digit" : undefined;
+  return formatDate(date, { ...(withDay && DAY), hour: "2-digit", minute: "2-digit", second, timeZoneName: "short" });
 }

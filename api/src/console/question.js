@@ -1,10 +1,19 @@
 // What an operator is asked about an unknown key. The API only knows `booking_id` and `not_booked`, but an active
 // booking shows that a creation took effect, that a cancellation did not, and nothing about a change.
+import { valueList } from "./decision.js";
 import { $, element, fill, t, time } from "./page.js";
+import { update } from "./update.js";
 
 /** @typedef {{ name: string, before: unknown, requested: unknown }} ChangedField */
 /** @typedef {import("./key.js").Key} Key */
-/** @typedef {{ key: Key, booking_id: string | null, changed_fields?: ChangedField[] }} Detail */
+/**
+ * @typedef {object} Detail
+ * @property {Key} key
+ * @property {string | null} booking_id
+ * @property {ChangedField[]} [changed_fields]
+ * @property {Record<string, unknown> | null} request
+ * @property {Record<string, unknown>} [reservation] The page adds it to a change or a cancellation.
+ */
 
 export const CREATION = "createReservation";
 export const CANCELLATION = "cancelReservation";
@@ -43,7 +52,7 @@ const QUESTIONS = {
         yesAction: ["Record as changed", "変更済みとして登録"],
         noAction: ["Record as unchanged", "変更なしとして登録"],
         yesConfirm: [
-            "Record that the booking {id} was changed? The reservation gets the new values, and nothing is sent to the booking system. If that still has the old values, the two will differ.",
+            "Record that the booking {id} was changed? The reservation gets the new values, and nothing is sent to the booking system. If the booking still has the old values, the two will differ.",
             "予約 {id} が変更されていたと登録しますか？ このシステムの記録を新しい内容にしますが、予約システムには何も送信しません。予約システムが変更前のままだと、内容が食い違います。",
         ],
         noConfirm: [
@@ -54,7 +63,7 @@ const QUESTIONS = {
         noCount: ["Changes: {n} would be recorded as unchanged", "変更 {n} 件: 変更されていないと登録されます"],
         yesDone: ["The reservation has the new values.", "記録を新しい内容に更新しました。"],
         noDone: [
-            "Ask the caller to send the change again, under a new key. It must first correct a value that always fails, or the reservation is blocked again.",
+            "Ask the caller to send the change again, under a new key. The caller must first correct a value that always fails, or the reservation is blocked again.",
             "呼び出し元に、新しいキーで変更を送り直すよう依頼してください。毎回エラーになる値がある場合は、先に修正が必要です。そのまま送ると、再びこの予約を変更もキャンセルもできなくなります。",
         ],
         partly: [
@@ -80,7 +89,7 @@ const QUESTIONS = {
         yesCount: ["Cancellations: {n} would be recorded as cancelled", "キャンセル {n} 件: キャンセル済みとして登録されます"],
         noCount: ["Cancellations: {n} would be recorded as still active", "キャンセル {n} 件: 予約が残っていると登録されます"],
         yesDone: ["The reservation is cancelled.", "記録をキャンセル済みにしました。"],
-        noDone: ["Cancel the reservation again on the page Reservations, or ask the caller to.", "「予約」ページでもう一度キャンセルするか、呼び出し元に依頼してください。"],
+        noDone: ["Cancel the reservation again on the Reservations tab, or ask the caller to cancel it.", "「予約」ページでもう一度キャンセルするか、呼び出し元に依頼してください。"],
     },
 };
 
@@ -91,6 +100,19 @@ export const wording = (operation, name, values = {}) => fill(name, values, QUES
 function formatValue(name, value) {
     if (value == null) return "–";
     return name.endsWith("_at") ? time(`${value}`) : `${value}`;
+}
+
+const IDENTIFYING = ["reserved_by", "item_code", "quantity", "starts_at", "ends_at", "client_reference"];
+
+/**
+ * The values by which the operator finds the booking. A value that a change may have altered is left to `comparison`.
+ * @type {(detail: Detail) => Record<string, string>}
+ */
+export function bookingValues({ key, request, reservation, changed_fields: changed = [] }) {
+    /** @type {Record<string, unknown>} */
+    const values = { ...key, ...request, ...reservation };
+    const names = IDENTIFYING.filter((name) => values[name] != null && !changed.some((field) => field.name === name));
+    return Object.fromEntries(names.map((name) => [name, formatValue(name, values[name])]));
 }
 
 /**
@@ -114,7 +136,8 @@ export function comparison({ key, changed_fields: fields }) {
 export function showQuestion(detail) {
     const { operation, reservation_id: reservationId } = detail.key;
     for (const name of ["question", "id", "yes", "no"]) $(`settle-${name}`).textContent = wording(operation, name);
-    $("comparison").replaceChildren(...comparison(detail));
+    update($("sought"), [valueList(bookingValues(detail))]);
+    update($("comparison"), comparison(detail));
     const { booking } = /** @type {HTMLFormElement} */ ($("settle"));
     // The server needs an id to know the answer, but stores it only for a creation.
     booking.readOnly = operation !== CREATION;

@@ -2,9 +2,9 @@
 import { explain } from "./causes.js";
 import { decide, dropDecision, DRY_RUN, valueList } from "./decision.js";
 import { READ_WITHIN_MS } from "./health.js";
-import { $, capitalized, element } from "./page.js";
-import { keptFor, when, word, WORDS } from "./reservation-texts.js";
-import { ask, say } from "./session.js";
+import { $, capitalized, element, time } from "./page.js";
+import { keptFor, word, WORDS } from "./reservation-texts.js";
+import { ask, say, sayUnread } from "./session.js";
 import { update } from "./update.js";
 
 /**
@@ -50,8 +50,6 @@ let wanted = "";
 let shown;
 /** @type {Detail | undefined} Unlike `shown`, it outlasts a reading that fails. */
 let lastRead;
-/** The message of the reading that failed last. */
-let complaint = "";
 /** @type {Set<string>} The ids of the reservations with an action on its way. */
 const busy = new Set();
 /** @type {Answer | undefined} What the booking system said about it. */
@@ -75,7 +73,7 @@ export const badge = (status) => element("span", word(status), { className: `bad
 /** @type {(member: string, value: unknown) => string} */
 function valueOf(member, value) {
     if (value == null) return word("empty");
-    return member.endsWith("_at") ? when(`${value}`) : `${value}`;
+    return member.endsWith("_at") ? time(`${value}`) : `${value}`;
 }
 
 /** The members that a refresh can take over. */
@@ -103,7 +101,7 @@ function historyItem(step) {
     // The title of a refresh says all that its reason does.
     const lines = [...linesOf(values ?? {}), result !== "refresh" && why(step)];
     if (step.booking_stands) lines.push(word("bookingStands"));
-    const footer = element("small", [when(at), by_account ? `${by_account} (${by})` : by].filter(Boolean).join(" · "));
+    const footer = element("small", [time(at), by_account ? `${by_account} (${by})` : by].filter(Boolean).join(" · "));
     if (step.key) footer.append(" · ", element("a", word("toKey"), { href: `./#${step.key}` }));
     item.append(
         element("strong", title),
@@ -244,7 +242,7 @@ async function readAndDraw() {
     const path = `reservations/${encodeURIComponent(id)}`;
     /** @type {Detail | undefined} */
     const detail = await (id ? ask(path, undefined, limit) : Promise.resolve()).catch((error) => {
-        if (reading === readings) say((complaint = error.message));
+        if (reading === readings) sayUnread(error.message);
     });
     const open = detail?.history.find(isOpen);
     const request = open && (await ask(`keys/${open.key}`, undefined, limit).catch(() => undefined));
@@ -254,7 +252,7 @@ async function readAndDraw() {
     /** @param {Detail} [one] */
     const state = (one) => `${one?.version} ${one?.reservation.status}`;
     if (detail && isAgain && state(detail) !== state(lastRead)) changed();
-    if (detail && $("message").textContent === complaint) say("");
+    if (detail) sayUnread("");
     [shown, lastRead] = [detail, detail ?? lastRead];
     drawDetail();
     if (detail ? open : isAgain) timer = setTimeout(read, AGAIN_MS);
@@ -317,7 +315,7 @@ async function act(one, action, body, { show, describe }) {
 
 /** @param {Reservation} one */
 function identify({ reserved_by, item_code, quantity, starts_at, client_reference, id }) {
-    const [item, start] = [`${quantity} × ${item_code}`, starts_at && when(starts_at)];
+    const [item, start] = [`${quantity} × ${item_code}`, starts_at && time(starts_at)];
     return valueList({ reserved_by, item, starts_at: start, client_reference, reservation: id });
 }
 

@@ -1,8 +1,8 @@
 // The table of the page for reservations: the matches of a search, or the arrivals of a day.
 import { explain } from "./causes.js";
-import { $, element } from "./page.js";
+import { $, calendarDay, element, time } from "./page.js";
 import { badge } from "./reservation-detail.js";
-import { CLOCK, counted, DAY, keptFor, when, word } from "./reservation-texts.js";
+import { counted, keptFor, word } from "./reservation-texts.js";
 
 /** @typedef {import("./reservation-detail.js").Listed} Listed */
 /**
@@ -41,9 +41,9 @@ function cell({ account, reservation: one }, column) {
                 ...small(one.client_reference),
             ];
         case "starts_at":
-            return [when(one.starts_at ?? "", CLOCK)];
+            return [time(one.starts_at ?? "", { withDay: false })];
         case "itemAndStart":
-            return [one.item_code, ...small(one.starts_at && when(one.starts_at))];
+            return [one.item_code, ...small(one.starts_at && time(one.starts_at))];
         case "contact":
             return [one.contact?.email ?? "", ...small(one.contact?.phone)];
         case "status":
@@ -108,7 +108,7 @@ function aboutTheOrder({ closed_in = [], unsent }) {
     const closed = closed_in.length ? [word("closedIn", { accounts: closed_in.join(", ") })] : [];
     if (!unsent) return closed;
     const { account, at, why, reference } = unsent;
-    const text = word("unsent", { account, at: when(at), why: explain(unsent, why) });
+    const text = word("unsent", { account, at: time(at), why: explain(unsent, why) });
     return [...closed, ` ${text} `, element("a", word("showKey"), { href: `./#${reference}` })];
 }
 
@@ -125,7 +125,7 @@ function note({ items, more, day, filters = [], rest }) {
 export function drawList(list) {
     const { items = [], more = false, day, filters = [], latest = [], open = 0 } = list ?? {};
     const title = day
-        ? word("arrivals", { day: when(day, DAY) })
+        ? word("arrivals", { day: calendarDay(day) })
         : counted(list?.rest ? "exactMatches" : "matches", items.length);
     $("list-title").textContent = list ? title : word("listNotRead");
     $("closed").replaceChildren(...(list ? aboutTheOrder(list) : []));

@@ -12,7 +12,7 @@ export const WORDS = {
     exactMatches: ["{n} exact matches so far", "現時点の完全一致: {n} 件"],
     exactMatches_one: ["1 exact match so far", "現時点の完全一致: 1 件"],
     stillSearching: [
-        "Still searching for other matches, and whether the order is closed…",
+        "Still searching for other matches, and checking whether the order is closed…",
         "ほかの該当予約と、注文の取り下げの有無を検索しています…",
     ],
     searchFailed: [
@@ -44,7 +44,7 @@ export const WORDS = {
         "この日に始まる確定済みの予約はありません。",
     ],
     noFit: [
-        "No arrival of this day fits the filter “{filter}”. It must be exact, also in upper and lower case.",
+        "No arrival on this day matches the filter “{filter}”. The filter must match exactly, including case.",
         "この日の予約に、絞り込み「{filter}」に合うものはありません。大文字と小文字も区別されます。",
     ],
     noFilter: ["Clear the filter", "絞り込みを解除"],
@@ -154,9 +154,9 @@ export const WORDS = {
     ],
     close_done: ["The shop asked to cancel the order", "ショップが注文のキャンセルを依頼しました"],
     cancel_failed: ["The cancellation failed", "キャンセルできませんでした"],
-    bookingStands: ["The booking stands.", "予約は残っています。"],
+    bookingStands: ["The booking is still active.", "予約は残っています。"],
     is_not_cancelled: [
-        "A cancellation was asked for, but the booking stands. It is not cancelled.",
+        "A cancellation was requested, but the booking is still active. It is not cancelled.",
         "キャンセルの依頼がありましたが、予約は残っています。キャンセルされていません。",
     ],
     operator_dismissed: [
@@ -215,7 +215,7 @@ export const WORDS = {
         "予約システムの内容が異なります: {members}",
     ],
     says_not_found: [
-        "The booking system does not find it. Check there before you cancel it here only.",
+        "The booking system cannot find this booking. Check there before you cancel it here only.",
         "予約システムで見つかりません。このシステムの記録だけをキャンセルする前に、予約システムで確認してください。",
     ],
     says_changed: [
@@ -247,7 +247,7 @@ export const WORDS = {
     forGood: ["This cannot be undone.", "元に戻すことはできません。"],
     hereOnly: ["Cancel here only", "このシステムの記録だけをキャンセル"],
     hereOnlyHelp: [
-        "For a booking that you know is gone. Nothing is cancelled in the booking system.",
+        "Use this only if you know that the booking is gone. Nothing is cancelled in the booking system.",
         "予約システムに予約がないと確認できた場合に使います。予約システムでは何もキャンセルしません。",
     ],
     keepIt: ["Keep it", "やめる"],
@@ -284,15 +284,3 @@ export function keptFor() {
     const count = Math.floor(retentionMs / ms);
     return count.toLocaleString(language, { style: "unit", unit, unitDisplay: "long" });
 }
-
-/**
- * A time as a person says it, in the time zone of this computer.
- * @type {(at: string | Date, parts?: Intl.DateTimeFormatOptions) => string}
- */
-export const when = (at, parts = { ...DAY, ...CLOCK }) =>
-    new Date(at).toLocaleString(language === "ja" ? "ja-JP" : "en-GB", parts);
-
-/** @type {Intl.DateTimeFormatOptions} */
-export const DAY = { weekday: "short", day: "numeric", month: "short", year: "numeric" };
-/** @type {Intl.DateTimeFormatOptions} */
-export const CLOCK = { hour: "2-digit", minute: "2-digit" };

@@ -8,7 +8,7 @@ import { saveCsv } from "./reservation-csv.js";
 import { drawDetail, showDetail } from "./reservation-detail.js";
 import { drawList, markOpenRow, rowOf } from "./reservation-list.js";
 import { readRetention, word, WORDS } from "./reservation-texts.js";
-import { ask, query, say, showSignedIn, start } from "./session.js";
+import { ask, query, say, sayUnread, showSignedIn, start } from "./session.js";
 
 /** @typedef {import("./reservation-list.js").List} List */
 /**
@@ -137,7 +137,7 @@ async function readMatches(text, signal) {
         return { ...(await ask("search", { text }, signal)), text };
     } catch (error) {
         if (!exact || signal.aborted) throw error;
-        say(/** @type {Error} */ (error).message);
+        sayUnread(/** @type {Error} */ (error).message);
         return { ...exact, rest: "searchFailed" };
     } finally {
         isOver = true;
@@ -153,7 +153,7 @@ async function readList() {
     if (text) $("list-title").textContent = word("searching");
     const read = text ? readMatches(text, signal) : readDay(signal);
     const found = await read.catch((error) => {
-        if (!signal.aborted) say(error.message);
+        if (!signal.aborted) sayUnread(error.message);
         return undefined;
     });
     if (!signal.aborted) showList(found);

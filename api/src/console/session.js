@@ -14,6 +14,22 @@ export function say(text, good = false) {
     $("message").className = good ? "good" : "";
 }
 
+const unread = element("span");
+
+/**
+ * Says why a reading failed, or takes that back if `text` is empty. The page reads by itself, so this must never remove
+ * the error or the warning of an action.
+ * @param {string} text
+ */
+export function sayUnread(text) {
+    unread.remove();
+    if (text && $("message").className === "good") say("");
+    const said = $("message").textContent ?? "";
+    if (said.includes(text)) return;
+    unread.textContent = said ? ` ${text}` : text;
+    $("message").append(unread);
+}
+
 /**
  * Before the sign-in only its form is shown, so nobody types a token into another field.
  * @param {boolean} yes
@@ -36,7 +52,9 @@ export async function ask(path, body, signal) {
     if (body) headers.set("Content-Type", isFile ? "application/octet-stream" : "application/json");
     const post = body && { method: "POST", body: isFile ? body : JSON.stringify(body) };
     const request = fetch(`${ROOT}/operator/${path}`, { headers, signal, ...post });
-    const response = await request.catch(() => Promise.reject(new Error(t("away"))));
+    const isWrite = body && !isFile && path !== "search" && !("dry_run" in body && body.dry_run);
+    const doubt = isWrite ? ` ${t("mayBeDone")}` : "";
+    const response = await request.catch(() => Promise.reject(new Error(t("away") + doubt)));
     const answer = await response.json().catch(() => null);
     if (response.ok && answer) return answer;
     if ([401, 403].includes(response.status)) showSignedIn(false);
@@ -48,7 +66,7 @@ export async function ask(path, body, signal) {
     }
     const missing = path.startsWith("deliveries") ? "noEvent" : "notFound";
     if (response.status === 404) throw new Error(t(missing));
-    const message = answer?.detail ? explainProblem(answer) : `${t("away")} (${response.status})`;
+    const message = answer?.detail ? explainProblem(answer) : `${t("away")} (${response.status})${doubt}`;
     throw new Error(message, { cause: answer });
 }
 
@@ -102,6 +120,7 @@ export function start(texts, { signedIn, translated }) {
         token = `${new FormData(login).get("token")}`.replace(/[^ -~]/g, "").trim();
         save("token", token);
         hasLostAction = false;
+        say("");
         login.hidden = true;
         login.reset();
         signedIn();

@@ -4,7 +4,7 @@ import { explain, explainWarning, stays } from "./causes.js";
 import { decide, valueList } from "./decision.js";
 import { keyList, listReading, rowOfProposal } from "./list-preview.js";
 import { $, element, fill, t, time } from "./page.js";
-import { comparison, wording } from "./question.js";
+import { bookingValues, comparison, wording } from "./question.js";
 import { ask, query, say } from "./session.js";
 
 /** @typedef {import("./causes.js").Warning} Warning */
@@ -37,7 +37,7 @@ const answerOf = (finding) => (finding.booking_id ? "yes" : "no");
  * @param {(message: string, isDone: boolean, isGood: boolean) => Promise<unknown>} report
  */
 export function settleOne(detail, finding, reason, report) {
-    const { reference, attempt, operation, item_code, client_reference, account } = detail.key;
+    const { reference, attempt, operation, account } = detail.key;
     const { look_again: looksAgain, ...outcome } = finding;
     const answer = answerOf(finding);
     /** @type {(name: string, dry_run: boolean, signal?: AbortSignal) => Promise<{ state: string, warning?: Warning }>} */
@@ -50,7 +50,7 @@ export function settleOne(detail, finding, reason, report) {
         return report(warning ? `${result} ${explainWarning(warning)}` : result, true, !warning);
     }, (error) => report(error.message, false, false));
 
-    const values = valueList({ item_code, client_reference, account, reference, booking: finding.booking_id, reasonGiven: reason });
+    const values = valueList({ ...bookingValues(detail), account, reference, booking: finding.booking_id, reasonGiven: reason });
     const chosen = element("strong", fill("yourAnswer", { answer: wording(operation, answer) }));
     const texts = looksAgain ? { title: t("askLook"), subject: [values], action: t("lookAgain") } : {
         title: wording(operation, "question"),

@@ -25,7 +25,7 @@ const STEPS = {
     attempt: ["Attempt {n}", "試行 {n}"],
     interrupted: ["Attempt {n} was interrupted", "試行 {n} が中断"],
     unfinished: ["Attempt {n} is running or was interrupted", "試行 {n} は実行中または中断"],
-    mayHaveCalled: ["It has logged no end, and may have called the booking system.", "終了の記録がありません。予約システムを呼び出した可能性があります。"],
+    mayHaveCalled: ["Its end was not logged. It may have called the booking system.", "終了の記録がありません。予約システムを呼び出した可能性があります。"],
     book: ["Call to book", "予約の呼び出し"],
     confirm: ["Call to confirm", "確定の呼び出し"],
     change: ["Call to change", "変更の呼び出し"],
@@ -57,7 +57,7 @@ const STEPS = {
     expiryOver: ["Key has expired", "キーは期限切れ"],
     expiryNote: ["The cleanup job deletes an expired key.", "期限切れのキーは削除ジョブが削除します。"],
     countsAsNew: [
-        "From its expiry, the same key counts as new, even before the cleanup job deletes it.",
+        "From its expiry on, the same key counts as new, even before the cleanup job deletes it.",
         "期限が切れた時点から、削除ジョブが削除する前でも、同じキーは新しいキーとして扱われます。",
     ],
 };

@@ -44,6 +44,24 @@ export function setHidden(part, isHidden) {
     part.hidden = isHidden;
 }
 
+/** @param {Event} event */
+function ignore(event) {
+    event.preventDefault();
+    event.stopImmediatePropagation();
+}
+
+/**
+ * Disables the buttons of a form, also for Enter in a field. The attribute `disabled` would take the focus from them.
+ * @type {(form: HTMLElement, isDisabled: boolean) => void}
+ */
+export function setButtonsDisabled(form, isDisabled) {
+    for (const button of form.querySelectorAll("button")) {
+        button.ariaDisabled = `${isDisabled}`;
+        if (isDisabled) button.addEventListener("click", ignore, { capture: true });
+        else button.removeEventListener("click", ignore, { capture: true });
+    }
+}
+
 /**
  * Makes the children of `parent` equal to `wanted`. They are matched by `data-id`, or else by position, and their only
  * handler may be `onclick`. If the focused element goes, the heading of its section gets the focus.
