@@ -43,7 +43,8 @@ impl SearchQuery {
         let mut numbers = if is_number { phone_digit_variants(&address.plain) } else { Vec::new() };
         numbers.retain(|number| number.len() >= MIN_PHONE_DIGITS);
         if !numbers.is_empty() {
-            // Its groups of digits are no words, which could appear anywhere.
+            // Join the groups of a telephone number. As separate words, they would match any name
+            // that contains them in any order.
             name.plain.retain(|c| c != ' ');
         }
         let id = without_hash(&address.plain).to_owned();

@@ -64,7 +64,7 @@ pub(crate) enum ValuesComparison {
     /// Those before the change.
     Old,
     Other,
-    /// None that tell the change from what was before.
+    /// The shown values do not tell whether the request took effect.
     Nothing,
 }
 

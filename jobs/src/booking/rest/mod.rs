@@ -595,7 +595,8 @@ impl Adapter for RestBookingSystem {
 
     fn form_of(&self, reference: &str) -> String {
         match &self.mapping.reference {
-            // An operator may have adopted a booking under the reference that the system shows.
+            // Only our UUIDs have hyphens. Any other reference is a hash under which an operator
+            // has adopted a booking, and hashing it again would miss that booking.
             Some(form) if reference.contains('-') => form.hash_uuid(reference),
             _ => reference.to_owned(),
         }

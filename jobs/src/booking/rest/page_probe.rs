@@ -34,7 +34,7 @@ impl ProbedList {
 pub(crate) struct PagingAdvice {
     /// The line for the file, if the list is a full page.
     pub(crate) line: String,
-    /// `rows` has a filter, which the line's count ignores.
+    /// `rows` filters the list. The advised line counts the unfiltered rows, which fill the page.
     pub(crate) has_filter: bool,
     /// That line also tests a sign of a further page that the file ignores.
     pub(crate) adds_sign: bool,

@@ -1,5 +1,5 @@
-//! Reads a row of a system that decides later. With a mapping, `pending` may also mean unpaid,
-//! permanently. So a change waits only if it is what the system has to decide about.
+//! Interprets the rows of a system with approvals. A mapping may also call an unpaid booking
+//! `pending`, and that state may never end. So a change waits only if it may need approval itself.
 
 use entity::key::BeforeChange;
 

@@ -21,7 +21,7 @@ pub(super) struct EvaluationNotes {
 
 tokio::task_local! {
     static REMARKS: RefCell<EvaluationNotes>;
-    static DAY: Cell<Option<Day>>;
+    static LAST_PARSED_DAY: Cell<Option<Day>>;
 }
 
 pub(super) fn collect<T>(build: impl FnOnce() -> T) -> (T, EvaluationNotes) {
@@ -58,9 +58,9 @@ pub(super) fn is_building_request() -> bool {
 
 /// Returns the latest day that `read_time` has read.
 pub(super) fn capture_parsed_day<T>(read: impl FnOnce() -> T) -> (T, Option<Day>) {
-    DAY.sync_scope(Cell::default(), || (read(), DAY.with(Cell::take)))
+    LAST_PARSED_DAY.sync_scope(Cell::default(), || (read(), LAST_PARSED_DAY.with(Cell::take)))
 }
 
 pub(super) fn record_day(day: Day) {
-    let _ = DAY.try_with(|latest| latest.set(Some(day)));
+    let _ = LAST_PARSED_DAY.try_with(|latest| latest.set(Some(day)));
 }
