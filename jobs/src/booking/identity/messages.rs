@@ -9,10 +9,10 @@ pub(super) const NEW_DATABASE_ADVICE: &str = "use a new database, such as \
      DATABASE_URL='sqlite://data/new.db?mode=rwc'. It knows no earlier keys, so retries of real \
      orders would book again";
 pub(super) const NEW_PROJECT_ADVICE: &str = "stop this Compose project, and start one with a new project \
-     name (docs/operate/install.md#compose). Its database knows no earlier keys, so retries of \
+     name (docs/operate/containers.md#compose). Its database knows no earlier keys, so retries of \
      real orders would book again";
 const FALLEN_BACK: &str = "this real database has fallen back to the sandbox \
-     (docs/operate/install.md#if-compose-has-fallen-back-to-the-sandbox)";
+     (docs/operate/containers.md#if-compose-has-fallen-back-to-the-sandbox)";
 const FORCE: &str =
     "run `reservation-ctl booking moved --force --reason ...` with the new settings";
 const SETTLE: &str = "Start with the earlier BOOKING_URL, and let the release job settle the keys";
@@ -26,7 +26,7 @@ pub enum Mismatch {
     #[error(
         "BOOKING_URL leads to the sandbox (BOOKING_SANDBOX_URL), but this database was used with \
          {0}. The sandbox would confirm orders without booking them. Set the real BOOKING_URL and \
-         its credentials; with Compose, pass your --env-file (docs/operate/install.md#compose). If this \
+         its credentials; with Compose, pass your --env-file (docs/operate/containers.md#compose). If this \
          is only a trial, start it under a new project name"
     )]
     SandboxForRealDatabase(RealUse),

@@ -152,7 +152,7 @@ fn describe_doubt(lists: &[(ProbedList, String)], longest: usize) -> Option<Stri
             "The check advises no line, because `rows` filters, slices or joins lists in a way \
                  that hides the size of a page. Let `complete` count the list as the system sends \
                  it, or write `rows` as that list with only `| without(...)` after it and repeat \
-                 the check (docs/reference/mapping.md#lists)."
+                 the check (docs/reference/mapping-lists.md)."
                 .into()
         }
     };
@@ -185,7 +185,7 @@ fn describe_advice(advice: &PagingAdvice, longest: usize, scope: &str) -> String
          {longest}, copy the line below into the `list` rule. If you count fewer, also correct the \
          search, because the system ignores one of its filters.{otherwise}\n\
          A list of {longest} rows then proves no absence, so the search must be narrow enough to \
-         stay below that (docs/reference/mapping.md#lists).\n\
+         stay below that (docs/reference/mapping-lists.md).\n\
          {line}"
     )
 }

@@ -46,7 +46,7 @@ pub async fn run(database_url: &str, command: &DatabaseCommand) -> Result<String
                 "the database is restored from {}\n{kept}\
                  it knows nothing newer than the backup, and erased names and deleted webhooks \
                  are back: before you start any process, run `reservation-ctl keys park`, and go on \
-                 with \"After a restore\" in docs/operate/backups.md\n\
+                 with \"After a restore\" in docs/operate/restore.md\n\
                  stop cron lines and timers too: a job that runs before `keys park` can book twice \
                  or undo a later change\n\
                  a copy for practice still has the live webhooks: follow \"Practise a restore\" on \

@@ -33,7 +33,7 @@ pub(super) async fn run(keys: &Keys, park: &Park) -> Result<String, StoreError> 
     let are = if park.dry_run { "would be" } else { "are" };
     let _ = writeln!(
         text,
-        "{} keys {are} parked; go on with `bookings compare`, but after a restore first follow docs/operate/backups.md#after-a-restore",
+        "{} keys {are} parked; go on with `bookings compare`, but after a restore first follow docs/operate/restore.md",
         parked.len()
     );
     Ok(text)
