@@ -9,6 +9,7 @@ tests!(both [
     a_new_token_works_and_is_never_stored_in_clear_text,
     the_first_token_counts_before_the_restart_and_after_it,
     the_first_token_warns_about_local_only_if_it_has_data,
+    a_token_for_a_new_account_says_so,
     the_list_shows_the_last_use_of_a_token,
     a_revoked_token_is_refused_and_stays_revoked,
     checks_run_in_the_documented_order,
@@ -413,4 +414,22 @@ async fn an_open_server_does_nothing_for_a_page_of_another_origin(case: &Case) {
         let request = service.request(method, target).header("Sec-Fetch-Site", site);
         assert_eq!(request.header("Origin", origin).await.status, status, "{site} {origin}");
     }
+}
+
+async fn a_token_for_a_new_account_says_so(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("API_TOKENS", "shop:shop-token-1").start().await;
+    let is_new = async |account: &str| {
+        let created =
+            case.program("api").arguments(["token", "create", "--account", account]).run().await;
+        assert_eq!(created.expect_success().stdout.split_whitespace().count(), 1, "{created:?}");
+        created.stderr.contains(&format!("The account `{account}` is new"))
+    };
+    assert!(!is_new("shop").await && !is_new("local").await);
+    assert!(is_new("Shop").await);
+    service.settle(&case.key(), &case.body()).await.expect_reserved();
+    case.program("api").arguments(["token", "revoke", "--all"]).run().await.expect_success();
+    assert!(!is_new("Shop").await, "it has a revoked token");
+    case.database.execute("UPDATE reservation SET account = 'adopted'").await;
+    assert!(!is_new("adopted").await, "it has a reservation");
 }

@@ -10,6 +10,9 @@ use entity::timestamp::Timestamp;
 
 use crate::config::account;
 
+const FIRST_TOKEN: &str = "This is the first token. After its next start, the server is no longer \
+     open: every request needs a token.";
+
 #[derive(Debug, Subcommand)]
 pub enum TokenCommand {
     /// Create a token and print it on standard output; it is never shown again
@@ -64,13 +67,12 @@ pub async fn run(
         TokenCommand::Create { account, role } => {
             let first = !api_token::any(db).await?;
             let stranded = stranded_local_warning(db, &[account]).await?;
+            let new_account = new_account_warning(db, account).await?;
             let token = new_token();
             api_token::add(db, &token, account, *role).await?;
-            let note = first.then(|| {
-                let closed = "This is the first token. After its next start, the server is no \
-                     longer open: every request needs a token.";
-                stranded.map_or_else(|| closed.to_owned(), |local| format!("{closed} {local}"))
-            });
+            let notes = [first.then_some(FIRST_TOKEN), stranded, new_account.as_deref()];
+            let notes = Vec::from_iter(notes.into_iter().flatten());
+            let note = (!notes.is_empty()).then(|| notes.join(" "));
             Ok((format!("{token}\n"), note))
         }
         TokenCommand::List => {
@@ -150,12 +152,29 @@ pub async fn stranded_local_warning(
     ))
 }
 
+/// Call it before the token is added. It reads no keys, because they have no index by account. Only
+/// `local`, which always exists, can have keys without a token, and revoked tokens stay stored. But
+/// an adoption can give any account a reservation.
+async fn new_account_warning(db: &Database, account: &str) -> Result<Option<String>, StoreError> {
+    let is_known = account == LOCAL_ACCOUNT
+        || api_token::all(db).await?.iter().any(|token| token.account == account)
+        || has_reservations(db, account).await?;
+    Ok((!is_known).then(|| {
+        format!(
+            "The account `{account}` is new in this database. If its caller has booked before, \
+             compare the name with `token list`, because a retry under another account books again."
+        )
+    }))
+}
+
+async fn has_reservations(db: &Database, account: &str) -> Result<bool, StoreError> {
+    let first = reservation::Filter { limit: 1, ..Default::default() };
+    Ok(!reservation::list(db, account, first).await?.is_empty())
+}
+
 async fn has_data(db: &Database, account: &str) -> Result<bool, StoreError> {
-    let reservations =
-        reservation::list(db, account, reservation::Filter { limit: 1, ..Default::default() })
-            .await?;
     let keys = KeyFilter { account: Some(account.to_owned()), limit: 1, ..KeyFilter::default() };
-    Ok(!reservations.is_empty() || !Keys::new(db.clone()).list(&keys).await?.is_empty())
+    Ok(has_reservations(db, account).await? || !Keys::new(db.clone()).list(&keys).await?.is_empty())
 }
 
 fn new_token() -> String {
