@@ -4,6 +4,7 @@ pub(crate) mod adapters;
 mod calendars;
 mod certificates;
 mod content_codings;
+mod day_tickets;
 mod django;
 mod expressions;
 mod ignored_times;
