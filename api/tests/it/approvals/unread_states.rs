@@ -17,6 +17,8 @@ tests!(sqlite [
     fewer_places_than_requested_get_no_201,
     only_a_system_with_approvals_costs_a_lookup,
     a_state_that_gives_pending_must_name_it,
+    the_check_says_that_a_when_must_prove_the_approval,
+    the_advised_rules_confirm_no_pending_booking_while_the_search_lags,
 ]);
 
 const ONLY_ID: (&str, &str) = ("is = \"booked\"", "is = \"booked\", id = \"= body.id\"");
@@ -167,4 +169,36 @@ async fn a_state_that_gives_pending_must_name_it(case: &Case) {
         office.rooms.on(method, ScriptedAction::Set(json!({"state": "ok"})));
     }
     check().await.expect_success();
+}
+
+async fn the_check_says_that_a_when_must_prove_the_approval(case: &Case) {
+    let unreadable = (ONLY_ID.0, "is = 'booked', row = '= body.data'");
+    for (edits, command, warns) in [
+        (&[ONLY_ID, NAMES_PENDING, CONDITION][..], "booking check", true),
+        (&[ONLY_ID, NAMES_PENDING], "booking check", false),
+        (&[ONLY_ID, ("= row.state", "booked"), CONDITION], "booking check", false),
+        // Here the check itself advises an `id` with a `when`.
+        (&[unreadable, NAMES_PENDING, ("10m", "0s")], "booking check --book ROOM", true),
+    ] {
+        let case = &Case::new(case.engine).await;
+        let office = office_with(case, edits).await;
+        let check = office.rooms.program(case, "reservation-ctl").set("BOOKING_TIMEOUT", "20s");
+        let exit = check.arguments(command.split(' ')).run().await;
+        assert_eq!(exit.status == Some(0), !edits.contains(&unreadable), "{exit:?}");
+        assert_eq!(exit.stdout.contains("hold only for an approved booking"), warns, "{exit:?}");
+    }
+}
+
+async fn the_advised_rules_confirm_no_pending_booking_while_the_search_lags(case: &Case) {
+    let rules = "is = 'booked', id = '= body.id', when = \"= body.state == 'booked'\" }, \
+         { status = 200, is = 'undecided'";
+    let office = office_with(case, &[(ONLY_ID.0, rules), NAMES_PENDING]).await;
+    office.rooms.lag();
+    office.confirmed().await;
+    assert!(!office.book().await.is_final());
+    office.rooms.decide(1, "booked");
+    office.rooms.state().search = None;
+    office.look_despite_warnings().await;
+    office.book().until_final().await.expect_reserved();
+    assert_eq!(office.rooms.states(), ["booked"; 2]);
 }

@@ -3,6 +3,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use super::advice::WHEN_PROVES_APPROVAL;
 use super::rows::{BookingRow, State};
 use super::rules::RuleMeaning;
 use super::{Mapping, MappingError, RestBookingSystem, lookup_fault, warnings};
@@ -140,6 +141,17 @@ impl Mapping {
                  201{unless_seen}; add a `when` that only an approved booking meets, or name \
                  `pending` in `state` of a file with [find]"
             ))),
+            _ => None,
+        })
+    }
+
+    /// Names each rule whose `when` counts as proof of approval. Only `booking check` prints this,
+    /// because the `when` may be right, and a server would then warn at every start.
+    pub(crate) fn unproven_approvals(&self) -> impl Iterator<Item = MappingError> {
+        self.create.rules.iter().filter_map(|rule| match &rule.meaning {
+            RuleMeaning::BookedAs { id, has_condition: true } if self.booking.names_pending => {
+                Some(id.place.error(format_args!("reads no `state`: {WHEN_PROVES_APPROVAL}")))
+            }
             _ => None,
         })
     }

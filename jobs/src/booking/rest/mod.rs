@@ -379,7 +379,7 @@ impl RestBookingSystem {
             transcript::print_note("default rule for 401: misconfigured");
             return Err(CallFailure::NoEffect(Fault::NotAccepted { status }));
         }
-        advice::for_response_without_rule(&response);
+        advice::for_response_without_rule(&self.mapping, &response);
         Err(CallFailure::Unknown(reply.status_fault()))
     }
 
@@ -419,7 +419,7 @@ impl RestBookingSystem {
                     &scope,
                     &COMPARED_FIELDS,
                 )
-                .inspect_err(|_| advice::for_booked_rule(meaning, &response))?
+                .inspect_err(|_| advice::for_booked_rule(&self.mapping, meaning, &response))?
             {
                 BookingRow { state: State::Booked, booking, .. } => booking,
                 BookingRow { state: State::Pending, booking, .. } => {

@@ -135,9 +135,10 @@ pub(crate) async fn run(
     }
     wrong.splice(0..0, noticed.problems);
     findings.unproven.extend(noticed.unproven);
-    findings
-        .unproven
-        .extend(mapping.and_then(Mapping::pagination_warning).map(|it| it.to_string()));
+    if let Some(mapping) = mapping {
+        let doubts = mapping.pagination_warning().into_iter().chain(mapping.unproven_approvals());
+        findings.unproven.extend(doubts.map(|doubt| doubt.to_string()));
+    }
     findings.unverified_cancellations =
         trials.and_then(|trials| check.describe_unverified_cancellations(&trials));
     if wrong.is_empty() {

@@ -53,7 +53,7 @@ pub fn profile(seed: u64) -> Profile {
         lease: Duration::from_secs(3),
         ..Profile::of(protocol)
     };
-    // With such a rule, a pending booking gets 201 if the search lags or fails.
+    // A search that lags keeps the rule without `when`, because it tests the wait for an unseen id.
     let is_current = matches!(search, SearchBehaviour::Current | SearchBehaviour::ConstantAge(_));
     let id_has_condition = protocol == Mapping && is_current && rng.percent(50);
     Profile {
@@ -75,9 +75,6 @@ pub fn faults(seed: u64, system: &mut System) {
         (CallKind::Cancel, [25, 50, 70]),
     ] {
         let rate = *rng.one_of(&rates);
-        if kind == CallKind::Lookup && system.profile.id_has_condition {
-            continue;
-        }
         system.on_each(kind, move |system, order| {
             let number = system.order(order).count(kind);
             let mut rng = SeededRng::of(seed, &format!("{order} {kind:?} {number}"));

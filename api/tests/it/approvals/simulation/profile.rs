@@ -61,7 +61,7 @@ pub struct Profile {
     pub passes_states_on: bool,
     /// The mapping reads only the id from the response to a new booking.
     pub reads_only_id: bool,
-    /// That rule has a `when` which a pending booking meets too, so only a lookup shows the state.
+    /// That rule has a `when` which only an approved booking meets. Any other is `undecided`.
     pub id_has_condition: bool,
     pub timeout: Duration,
     pub absent_after: Duration,
@@ -174,7 +174,10 @@ impl Profile {
             !self.deletes_cancelled,
         );
         let id = match (self.reads_only_id, self.id_has_condition) {
-            (true, true) => ", id = '= body.id', when = '= body.id is defined'",
+            (true, true) => {
+                ", id = '= body.id', when = \"= body.status == 'accepted'\" }, \
+                 { status = 200, is = 'undecided'"
+            }
             (true, false) => ", id = '= body.id'",
             (false, _) => "",
         };
