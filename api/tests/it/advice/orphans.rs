@@ -301,10 +301,16 @@ async fn a_removed_item_is_counted_once(case: &Case) {
     // A confirmed reservation needs its item back, so the command fails.
     rooms.on("POST", ScriptedAction::Set(json!({"state": "booked"})));
     let body = changed(&case.body(), json!({"item_code": "ROOM"}));
-    service.settle(&case.key(), &body).await.expect_reserved();
+    let id = service.settle(&case.key(), &body).await.expect_reserved().id();
     let exit = run(rooms.program(case, "jobs"), "bookings refresh").await;
     assert!(exit.expect_refusal().stderr.contains("items: 3 of ROOM\n"), "{exit:?}");
     assert!(exit.stdout.ends_with(" 1 unanswered\n"), "{exit:?}");
+    let line = format!("{id}  2  no clear answer: BOOKING_MAPPING lacks its item ROOM\n");
+    assert!(exit.stdout.starts_with(&line), "{exit:?}");
+    assert!(exit.stderr.contains("put their items back"), "{exit:?}");
+    assert!(!exit.stderr.contains("the booking system gave"), "{exit:?}");
+    write_mapping(case, &mapping);
+    run(rooms.program(case, "jobs"), "bookings refresh").await.expect_success();
 }
 
 async fn a_removed_item_is_looked_up_if_the_search_does_not_need_it(case: &Case) {

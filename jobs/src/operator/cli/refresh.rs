@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::error::Error;
 
 use entity::tables::reservation::{self, Reservation};
-use program::terminal::{print_warning, show, show_progress};
+use program::terminal::{print_warning, printable, show, show_progress};
 
 use super::outage::{MAX_TRIES, OutageDetector};
 use super::{operator_name, orphan_advice};
@@ -35,6 +35,8 @@ struct RefreshCounts {
     not_found: u64,
     busy: u64,
     unanswered: u64,
+    /// The summary counts these as unanswered, although the booking system was not asked.
+    without_item: u64,
     outage: OutageDetector,
 }
 
@@ -96,7 +98,12 @@ pub(super) async fn run(
         for one in &page {
             if !system.can_look_up_item(&one.details.item_code) {
                 removed_items.count(&one.details.item_code);
-                counts.unanswered += 1;
+                counts.without_item += 1;
+                let item = printable(&one.details.item_code);
+                print_finding(
+                    one,
+                    &format!("no clear answer: BOOKING_MAPPING lacks its item {item}"),
+                );
                 continue;
             }
             let mut found = ask(one).await?;
@@ -106,8 +113,7 @@ pub(super) async fn run(
                 }
             }
             if let Some(finding) = counts.count_and_describe(found, would) {
-                show_progress("");
-                show(&format!("{}  {}  {finding}", one.id, one.booking_id));
+                print_finding(one, &finding);
             }
             if counts.outage.should_give_up() {
                 break;
@@ -120,16 +126,17 @@ pub(super) async fn run(
     }
     show_progress("");
     removed_items.warn();
-    if counts.unanswered == 0 {
+    let failures = counts.failures();
+    if failures.is_empty() {
         return Ok(counts.summary(would));
     }
     show(&counts.summary(would));
-    let rest = remark_on_rest(&counts.outage);
-    Err(format!(
-        "the booking system gave no clear answer for {} reservations{rest}",
-        counts.unanswered
-    )
-    .into())
+    Err(failures.join("; ").into())
+}
+
+fn print_finding(reservation: &Reservation, finding: &str) {
+    show_progress("");
+    show(&format!("{}  {}  {finding}", reservation.id, reservation.booking_id));
 }
 
 /// Prints each orphan, and returns their number. Failed lookups only give a warning, because a
@@ -214,8 +221,29 @@ impl RefreshCounts {
         words
     }
 
+    /// Returns one sentence per cause for which confirmed reservations were not refreshed.
+    fn failures(&self) -> Vec<String> {
+        let mut failures = Vec::new();
+        if self.unanswered > 0 {
+            failures.push(format!(
+                "the booking system gave no clear answer for {} reservations{}",
+                self.unanswered,
+                remark_on_rest(&self.outage)
+            ));
+        }
+        if self.without_item > 0 {
+            failures.push(format!(
+                "{} confirmed reservations cannot be looked up until you put their items back into \
+                 BOOKING_MAPPING",
+                self.without_item
+            ));
+        }
+        failures
+    }
+
     fn summary(&self, would: &str) -> String {
-        let Self { same, cancelled, differ, not_found, busy, unanswered, .. } = self;
+        let Self { same, cancelled, differ, not_found, busy, .. } = self;
+        let unanswered = self.unanswered + self.without_item;
         let changed = self.changed.map(|n| format!("{n} {would}changed, ")).unwrap_or_default();
         format!(
             "{same} same, {cancelled} {would}cancelled, {changed}{differ} differ, {not_found} not \
