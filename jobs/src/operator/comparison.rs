@@ -13,6 +13,13 @@ use crate::booking::is_same_id;
 /// Rows of a list per batch. On SQLite a batch is padded to a power of two, so this is one.
 pub(super) const BATCH_SIZE: usize = 512;
 
+/// The state of a key that an adoption would complete.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum AdoptableState {
+    Parked,
+    Released,
+}
+
 /// What the database has about some reservations, by their ids.
 #[derive(Debug, Default)]
 pub(crate) struct StoredBatch {
@@ -23,7 +30,7 @@ pub(crate) struct StoredBatch {
     /// will.
     being_changed: HashSet<String>,
     /// The state and the account of each key that an adoption would complete.
-    adoptable: HashMap<String, (&'static str, String)>,
+    adoptable: HashMap<String, (AdoptableState, String)>,
 }
 
 impl StoredBatch {
@@ -42,9 +49,9 @@ impl StoredBatch {
                 }
             }
             let state = match key.key_state() {
-                KeyState::OutcomeUnknown => "parked",
+                KeyState::OutcomeUnknown => AdoptableState::Parked,
                 // A retry uses this reference again, until the key expires.
-                KeyState::Released if !key.is_expired() => "released",
+                KeyState::Released if !key.is_expired() => AdoptableState::Released,
                 _ => continue,
             };
             batch.adoptable.insert(key.reference, (state, key.account));
@@ -83,7 +90,7 @@ impl StoredBatch {
     }
 
     /// Returns the state and the account of this reservation's key, if it is parked or released.
-    pub(super) fn adoptable_key(&self, id: &str) -> Option<(&str, &str)> {
+    pub(super) fn adoptable_key(&self, id: &str) -> Option<(AdoptableState, &str)> {
         self.adoptable.get(id).map(|(state, account)| (*state, account.as_str()))
     }
 }

@@ -10,6 +10,7 @@ tests!(both [
 ] sqlite [
     the_booking_of_a_released_key_is_marked_until_the_key_expires,
     an_unclear_status_names_the_option_that_chooses_its_column,
+    without_lookups_no_adoption_is_advised,
 ] postgres [
     a_key_that_completes_during_the_comparison_is_not_missing,
 ]);
@@ -138,4 +139,28 @@ async fn a_key_that_completes_during_the_comparison_is_not_missing(case: &Case) 
     let list = ListShape::Csv.list(1..2);
     let (output, ()) = tokio::join!(compare(case, &upstream, &list), complete);
     assert_eq!(output, "1 compared, 0 need attention\n");
+}
+
+/// The restore drill follows this advice, and counts the bookings.
+async fn without_lookups_no_adoption_is_advised(case: &Case) {
+    for (deduplicates, advice_if_released) in [
+        (true, "  released; leave it alone if its request is unanswered and still wanted"),
+        (false, "  released; if its request is unanswered, let staff cancel it before"),
+    ] {
+        let case = &Case::new(case.engine).await;
+        let upstream = case.upstream_with(deduplicates, false).await;
+        let service = case.api(&upstream).start().await;
+        let id = service.settle(&case.key(), &case.body()).await.id();
+        service.kill_9();
+        let expect = async |advice: &str| {
+            let said = compare(case, &upstream, &format!("reference,booking_id\n{id},7")).await;
+            assert!(said.contains(advice) && said.contains(" for local\n"), "{said}");
+        };
+        super::adopt::restore_as_released(case).await;
+        expect(advice_if_released).await;
+        let park = "UPDATE idempotency_key SET state = 'outcome_unknown', expires_at_ms = NULL, \
+             parked_at_ms = 1";
+        case.database.execute(park).await;
+        expect("  parked; leave it alone").await;
+    }
 }

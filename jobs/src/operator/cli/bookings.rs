@@ -10,7 +10,7 @@ use program::terminal::{print_warning, printable};
 use super::read_booking_export;
 use crate::operator::booking_list::{Export, ExportFormat, RowError};
 use crate::operator::bookings::{Difference, ListedBooking, ListedStatus};
-use crate::operator::comparison::{BATCH_SIZE, StoredBatch};
+use crate::operator::comparison::{AdoptableState, BATCH_SIZE, StoredBatch};
 use crate::operator::{Operator, OperatorError};
 
 const UNCLEAR: &str = "unclear";
@@ -99,7 +99,9 @@ pub async fn run(
         for listed in batch {
             let quantity = quantities.get(&listed.reference).copied();
             let standing = list.standing(&listed.reference);
-            if let Some((what, more)) = describe_difference(&stored, listed, standing, quantity) {
+            if let Some((what, more)) =
+                describe_difference(operator, &stored, listed, standing, quantity)
+            {
                 differences += 1;
                 has_unclear_status |= what == UNCLEAR;
                 line(what, &listed.reference, &listed.booking_id, &more);
@@ -134,6 +136,7 @@ pub async fn run(
 
 /// Returns the first word and the end of the line for a booking that needs attention.
 fn describe_difference(
+    operator: &Operator,
     stored: &StoredBatch,
     listed: &ListedBooking,
     standing: ListedStatus<'_>,
@@ -151,11 +154,31 @@ fn describe_difference(
     Some(match difference {
         Difference::Missing(_) => {
             let key = stored.adoptable_key(&listed.reference);
-            let advice = key.map(|(state, account)| format!("  {state}; adopt it for {account}"));
+            let advice = key
+                .map(|(state, account)| format!("  {} {account}", advice_for_key(operator, state)));
             ("missing", status + &advice.unwrap_or_default())
         }
         Difference::NotConfirmed(_) => (what, format!("{status}  here confirmed")),
         Difference::NotCancelled(_) => ("booked", "  here cancelled".into()),
         Difference::OtherBooking(_, ours) => ("differs", format!("  here {ours}")),
     })
+}
+
+/// Returns the advice of `docs/operate/restore.md`, which the name of the account completes.
+/// Without lookups, nothing can be adopted.
+const fn advice_for_key(operator: &Operator, state: AdoptableState) -> &'static str {
+    let capabilities = operator.settings.capabilities;
+    match state {
+        AdoptableState::Parked if capabilities.lookup => "parked; adopt it for",
+        AdoptableState::Released if capabilities.lookup => "released; adopt it for",
+        AdoptableState::Parked => "parked; leave it alone, because `keys settle` confirms it for",
+        AdoptableState::Released if capabilities.idempotent => {
+            "released; leave it alone if its request is unanswered and still wanted, and will be \
+             resent before its key expires; otherwise follow docs/operate/restore.md#limits for"
+        }
+        AdoptableState::Released => {
+            "released; if its request is unanswered, let staff cancel it before the caller \
+             resends; otherwise let staff manage it for"
+        }
+    }
 }

@@ -61,7 +61,11 @@ impl Operator<'_> {
         let compared = self.terminal.run("bookings compare", &[]).await;
         for line in compared.lines().filter(|line| line.starts_with("missing")) {
             let booking = export.iter().find(|booking| booking.id == word(line, 2)).unwrap();
-            let key = line.rsplit("  ").next().and_then(|end| end.split_once("; adopt it for "));
+            let key = line.rsplit("  ").next().and_then(|end| end.split_once("; "));
+            let key = key.map(|(state, advice)| {
+                assert_eq!(advice.starts_with("adopt it"), self.staff.has_lookups(), "{line}");
+                (state, advice.rsplit_once(" for ").unwrap().1)
+            });
             if booking.is_active() {
                 self.handle_missing(booking, key, records, &mut notices).await;
             }
