@@ -18,6 +18,9 @@ tests!(
         an_end_that_staff_have_moved_to_the_start_is_dropped,
         no_time_is_added_to_a_stored_request,
         a_reservation_that_was_not_adopted_keeps_its_times,
+        a_caller_repeats_the_change_that_added_a_dropped_end,
+        an_end_that_no_caller_has_added_gives_no_warning,
+        no_booking_asks_for_a_required_end,
     ]
 );
 
@@ -202,4 +205,51 @@ async fn a_reservation_that_was_not_adopted_keeps_its_times(case: &Case) {
     case.database.execute(STORE_END).await;
     expect(&booked.adopt_by_list().await, 0, &["0 adopted, 1 skipped"]);
     assert_eq!(booked.service.reservation(&booked.id).await.json()["ends_at"], END);
+}
+
+async fn a_caller_repeats_the_change_that_added_a_dropped_end(case: &Case) {
+    let booked = Booked::for_order(case, &[NO_APPROVALS], &without_end()).await;
+    let change = async |fields: Value| {
+        let reply = booked.service.patch(&booked.id, &case.key(), "*", &fields).until_final().await;
+        assert_eq!(reply.status, 200, "{reply:?}");
+    };
+    change(json!({"ends_at": END})).await;
+    restore_as_released(case).await;
+    let adopted = booked.adopt(&format!("{} --starts-at {START} --ends-at {END}", booked.id)).await;
+    expect(&adopted, 0, &["has no `ends_at`", "must repeat that `PATCH`"]);
+    assert_eq!(booked.service.reservation(&booked.id).await.json()["ends_at"], Value::Null);
+    change(json!({"ends_at": END})).await;
+    change(json!({"starts_at": DAY})).await;
+    assert_eq!(booked.rooms.state().rows[0]["until"], END);
+}
+
+async fn an_end_that_no_caller_has_added_gives_no_warning(case: &Case) {
+    for (edits, order) in [(&[][..], order()), (&[FORBIDS_END], without_end())] {
+        let booked = book(case, edits, &order).await;
+        restore_as_released(case).await;
+        let adopted =
+            booked.adopt(&format!("{} --starts-at {START} --ends-at {END}", booked.id)).await;
+        assert!(!adopted.expect_success().stderr.contains("PATCH"), "{adopted:?}");
+        forget_all(case).await;
+    }
+}
+
+async fn no_booking_asks_for_a_required_end(case: &Case) {
+    const DEPARTURE: &str = "2099-01-09T10:00:00Z";
+    // This search shows the stay only if the period includes its end.
+    let search =
+        format!("query.reference = \"= reference if window.end > '{DEPARTURE}' else '-'\"");
+    let edits = [REQUIRES_END, ("query.reference = \"= reference\"", &search)];
+    let lost =
+        Booked::for_order(case, &edits, &changed(&order(), json!({"ends_at": DEPARTURE}))).await;
+    forget_all(case).await;
+    let adopt_until = async |end: &str| {
+        let row = format!("{},17,ROOM,taro,{START},{end}", lost.id);
+        let rest = format!(",item_code,reserved_by,starts_at,ends_at\n{row}");
+        command(case, lost.ctl(), &rest, APPLY).run().await
+    };
+    expect(&adopt_until(END).await, 0, &["  no booking\n"]);
+    expect(&adopt_until("").await, 0, &["  no booking; ", "fill in ends_at", "1 no booking"]);
+    expect(&lost.adopt(&format!("{} --starts-at {START}", lost.id)).await, 1, &["add --ends-at"]);
+    expect(&adopt_until(DEPARTURE).await, 0, &["1 adopted"]);
 }

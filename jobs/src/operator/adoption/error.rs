@@ -10,6 +10,12 @@ use crate::operator::OperatorError;
 pub(crate) enum AdoptionError {
     #[error("the booking system does not confirm this booking: it has none that is confirmed")]
     NoBooking,
+    #[error(
+        "{}; the search by period can miss it without the end that its item requires, so add \
+         --ends-at",
+        Self::NoBooking
+    )]
+    NoBookingWithoutEnd,
     #[error("the booking system does not confirm this booking: it gave no clear answer ({0})")]
     NoAnswer(Fault),
     #[error(

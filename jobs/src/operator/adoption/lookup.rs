@@ -63,6 +63,12 @@ impl Adopter<'_> {
         {
             self.ensure_no_copy(wanted, &context, key).await?;
         }
+        if matches!(found, Err(AdoptionError::NoBooking))
+            && properties.searches_by_period
+            && searched.as_ref().is_some_and(|it| self.lacks_required_end(it))
+        {
+            return Err(AdoptionError::NoBookingWithoutEnd);
+        }
         let Booking { booking_id, shown } = found?;
         if adoption.booking_id().is_some_and(|given| !is_same_id(given, &booking_id)) {
             return Err(OperatorError::NoSuchBooking(format!("it has {booking_id}")).into());
@@ -92,6 +98,10 @@ impl Adopter<'_> {
             Some(_) | None => shown,
         };
         Ok(FoundBooking { booking_id, shown, described, may_be_copy })
+    }
+
+    fn lacks_required_end(&self, searched: &Details) -> bool {
+        searched.ends_at.is_none() && self.system.item_requires(&searched.item_code, "ends_at")
     }
 
     /// Looks for other bookings with the reference of one that is not shown. A plain "no booking"

@@ -130,6 +130,7 @@ pub(super) fn reconcile(
         // The system has chosen any further time, and the caller does not expect it.
         known.starts_at = request.starts_at.and(known.starts_at);
         known.ends_at = request.ends_at.and(known.ends_at);
+        warnings.extend(dropped_time_warnings(system, given, request));
     } else if let Some(described) = &found.described {
         // A list may have other spaces or decomposed accents than the request.
         if let Some(code) = find_item_code(&item_codes, &known.item_code) {
@@ -169,6 +170,31 @@ pub(super) fn reconcile(
         None => known,
     };
     Ok(AdoptedValues { first, current, warnings })
+}
+
+/// Warns of each given time that the stored request lacks, if a `PATCH` may have added it after the
+/// backup. Keeping a time that the system has chosen would block the caller's moves.
+fn dropped_time_warnings(
+    system: &dyn Adapter,
+    given: &KnownValues,
+    request: &Details,
+) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for (field, given, requested) in [
+        ("starts_at", given.starts_at, request.starts_at),
+        ("ends_at", given.ends_at, request.ends_at),
+    ] {
+        let can_be_added =
+            !system.properties().never_changes && !system.item_forbids(&request.item_code, field);
+        if given.is_some() && requested.is_none() && can_be_added {
+            warnings.push(format!(
+                "the stored request has no `{field}`, so the given one is dropped; a caller that \
+                 has added this time must repeat that `PATCH` under a new key, or its next \
+                 `PATCH` can erase the time in the booking"
+            ));
+        }
+    }
+    warnings
 }
 
 /// Warns of the required fields that are unknown. They do not prevent the adoption, because an

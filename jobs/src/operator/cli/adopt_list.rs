@@ -83,7 +83,9 @@ pub(super) async fn run(operator: &Operator, list: &AdoptList) -> Result<String,
                 let result = adopt_with_retries(&adopter, adoption, action.as_ref()).await;
                 match &result {
                     Err(AdoptionError::NoAnswer(why)) => outage.record(Some(why)),
-                    Ok(_) | Err(AdoptionError::NoBooking) => outage.record(None),
+                    Ok(_) | Err(AdoptionError::NoBooking | AdoptionError::NoBookingWithoutEnd) => {
+                        outage.record(None);
+                    }
                     // Most of these rows needed no lookup.
                     Err(_) => {}
                 }
@@ -175,6 +177,13 @@ impl Report {
             Err(AdoptionError::NoBooking) => {
                 self.no_booking += 1;
                 row.print("no booking");
+            }
+            Err(AdoptionError::NoBookingWithoutEnd) => {
+                self.no_booking += 1;
+                row.print(
+                    "no booking; the search by period can miss it without the end that its item \
+                     requires, so fill in ends_at and repeat the command",
+                );
             }
             Err(AdoptionError::NoAnswer(why)) => {
                 self.no_answer += 1;
