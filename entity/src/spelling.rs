@@ -2,15 +2,26 @@
 //! or a time must give the same result, because it enters fingerprints and digests.
 
 use unicode_normalization::UnicodeNormalization as _;
+use uuid::Uuid;
 use uuid::fmt::Hyphenated;
 
 use crate::timestamp::{NotATimestamp, Timestamp};
 
 /// Returns a UUID in lower case, as we store ids, and any other text unchanged. Swift and SQL
-/// Server write UUIDs in capitals.
+/// Server write UUIDs in capitals. This is for callers' paths; operators get [`operator_id`].
 #[must_use]
 pub fn reservation_id(text: &str) -> String {
     text.parse::<Hyphenated>().map_or_else(|_| text.to_owned(), |id| id.to_string())
+}
+
+/// Reads a reservation id or a reference that an operator has typed, and returns it as we store it.
+/// It may have capitals, no hyphens, or braces or spaces around it.
+///
+/// Never look for a caller's key or an order number with the result. They may be UUIDs too, and
+/// each spelling then names another request.
+#[must_use]
+pub fn operator_id(text: &str) -> Option<String> {
+    Uuid::try_parse(text.trim()).ok().map(|id| id.to_string())
 }
 
 /// Whether two names differ only as a list or a booking system may alter them: in white space, in

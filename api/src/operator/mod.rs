@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use entity::key::{KeyState, Record};
 use entity::lifecycle::{KeyFilter, KeyOrder};
-use entity::spelling::reservation_id;
+use entity::spelling::operator_id;
 use entity::tables::operator_action::OperatorAction;
 use jobs::booking::{LookupResult, is_booking_id};
 use jobs::operator::booking_list::{self, ExportFormat, ListFormat};
@@ -430,7 +430,7 @@ fn filter(
         state,
         account,
         older_than_ms,
-        after: after.as_deref().map(reservation_id),
+        after: after.map(|text| operator_id(&text).unwrap_or(text)),
         limit: u64::from(limit.unwrap_or(100)).min(LIST_LIMIT),
     }
 }

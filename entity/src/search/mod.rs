@@ -177,8 +177,8 @@ fn match_reservations(wanted: &SearchQuery, rows: &[QueryResult]) -> Result<Rank
         for &[id, order, booking_id, name, note, extras] in values.as_chunks::<6>().0 {
             let extras = Some(extras).filter(|json| !json.is_empty());
             let extras = extras.and_then(|json| serde_json::from_str(json).ok());
-            let ids = [id, order, booking_id];
-            let rank = rank_match(wanted, &ids, name, note, &extras.unwrap_or_default());
+            let numbers = [order, booking_id];
+            let rank = rank_match(wanted, id, &numbers, name, note, &extras.unwrap_or_default());
             found.extend(rank.map(|rank| (rank, id.to_owned())));
         }
     }
@@ -201,7 +201,7 @@ fn match_keys(wanted: &SearchQuery, rows: &[QueryResult]) -> Result<RankedMatche
         // An unreadable request matches only by its id.
         let Request { client_reference, reserved_by, note, extras } =
             serde_json::from_slice(&request).unwrap_or_default();
-        let rank = rank_match(wanted, &[&id, &client_reference], &reserved_by, &note, &extras);
+        let rank = rank_match(wanted, &id, &[&client_reference], &reserved_by, &note, &extras);
         found.extend(rank.map(|rank| (rank, id)));
     }
     Ok(found)
@@ -209,12 +209,13 @@ fn match_keys(wanted: &SearchQuery, rows: &[QueryResult]) -> Result<RankedMatche
 
 fn rank_match(
     wanted: &SearchQuery,
-    ids: &[&str],
+    id: &str,
+    numbers: &[&str],
     name: &str,
     note: &str,
     extras: &Extras,
 ) -> Option<MatchRank> {
-    if ids.iter().any(|id| wanted.matches_id(id)) {
+    if id == wanted.id() || numbers.iter().any(|number| wanted.matches_id(number)) {
         return Some(MatchRank::Guest(MatchQuality::Exact));
     }
     let with_address = extras.texts().chain([note]).filter(|text| text.contains(['@', '＠']));

@@ -26,6 +26,8 @@ pub struct SearchQuery {
     typed: String,
     /// Folded with its punctuation, but without a leading `#`.
     id: String,
+    /// The stored spelling, if the text is a UUID. No order number is compared with it.
+    reservation_id: Option<String>,
     name: FoldedText,
     /// If it has an `@`.
     address: Option<FoldedText>,
@@ -48,7 +50,9 @@ impl SearchQuery {
             name.plain.retain(|c| c != ' ');
         }
         let id = without_hash(&address.plain).to_owned();
-        Self { typed, id, name, address: address.plain.contains('@').then_some(address), numbers }
+        let reservation_id = crate::spelling::operator_id(&id);
+        let address = address.plain.contains('@').then_some(address);
+        Self { typed, id, reservation_id, name, address, numbers }
     }
 
     /// Whether only an e-mail address was typed. A text with a space may also contain a name.
@@ -92,7 +96,7 @@ impl SearchQuery {
 
     /// The id of a reservation, if one was typed.
     pub(super) fn id(&self) -> &str {
-        &self.id
+        self.reservation_id.as_ref().unwrap_or(&self.id)
     }
 
     /// Whether this whole id or order number was typed.

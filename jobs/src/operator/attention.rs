@@ -4,6 +4,7 @@
 use chrono::{DateTime, Utc};
 use entity::database::StoreError;
 use entity::key::{KeyMarks, Operation, Record, RecoveryObstacle, State};
+use entity::spelling::operator_id;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::standing_booking::{self, UncancelledBooking};
 use entity::tables::{broken_promise, reservation};
@@ -12,7 +13,7 @@ use poem_openapi::Object;
 use serde_json::Value;
 
 use super::cancel::{CancelError, cancellation_failure_cause};
-use super::reservation_detail::{FailureCause, normalize_id};
+use super::reservation_detail::FailureCause;
 use super::{Cause, Operator};
 
 /// The list has at most this many bookings, as many given-up requests, and as many keys.
@@ -239,7 +240,8 @@ impl Operator {
             return Ok("the booking stands");
         }
         if matches!(kind, None | Some(DismissibleKind::BrokenPromise))
-            && broken_promise::dismiss(db, &normalize_id(id), action.as_ref()).await?
+            && let Some(id) = operator_id(id)
+            && broken_promise::dismiss(db, &id, action.as_ref()).await?
         {
             return Ok("the request was not carried out");
         }

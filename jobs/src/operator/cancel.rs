@@ -3,12 +3,12 @@
 
 use entity::database::StoreError;
 use entity::key::Record;
+use entity::spelling::operator_id;
 use entity::tables::change_history;
 use entity::tables::failed_cancellation::{CancellationFailure, REFUSED};
 use entity::tables::operator_action::{self, OperatorAction};
 use entity::tables::reservation::{self, Reservation, Status};
 
-use super::reservation_detail::normalize_id;
 use super::{Cause, Operator};
 use crate::booking::adapter::{Adapter, BookingState, Fault};
 use crate::booking::freshness::LookupStamp;
@@ -68,7 +68,7 @@ impl Operator {
     /// Finds a reservation that has or had a booking.
     #[doc(hidden)]
     pub async fn find_booked_reservation(&self, id: &str) -> Result<Reservation, CancelError> {
-        let id = normalize_id(id);
+        let id = operator_id(id).ok_or(CancelError::NotFound)?;
         let key = self.keys.find_by_reference(&id).await?.filter(|key| key.reservation_id == id);
         match reservation::find_any(self.keys.db(), &id).await? {
             Some(reservation) => Ok(reservation),
@@ -89,7 +89,8 @@ impl Operator {
         version: Option<i64>,
         here_only: bool,
     ) -> Result<Cancellable, CancelError> {
-        let waiting = self.keys.find_waiting(&normalize_id(id)).await?;
+        let id = &operator_id(id).ok_or(CancelError::NotFound)?;
+        let waiting = self.keys.find_waiting(id).await?;
         let waiting = waiting.filter(|_| !here_only && self.booking.is_some()).map(Box::new);
         let seen = match (self.find_booked_reservation(id).await, waiting.clone()) {
             (Err(CancelError::Because(_)), Some(creation)) => {

@@ -3,15 +3,14 @@
 use std::collections::BTreeSet;
 
 use entity::database::StoreError;
-use entity::key::{KeyDigest, Operation, Record};
-use entity::spelling::reservation_id;
+use entity::key::{KeyDigest, KeyState, Operation, Record};
+use entity::spelling::operator_id;
 use entity::tables::api_token;
 use entity::tables::attempt_journal;
 use entity::tables::call_log_cleanup;
 use entity::tables::call_log_words::{EntryKind, NoEffectCause};
 use entity::tables::operator_action;
 use entity::tables::reservation::{self, Reservation};
-use uuid::Uuid;
 
 use super::{Cause, Operator, OperatorError};
 use crate::engine::representation;
@@ -19,6 +18,10 @@ use crate::engine::settle::Outcome;
 
 /// The operations for which a caller chooses the key.
 pub(super) const KEYED_OPERATIONS: &[Operation] = &[Operation::Create, Operation::Change];
+
+/// A key in these states has no reservation yet, and may still get one.
+pub(super) const UNCOMPLETED_STATES: &[KeyState] =
+    &[KeyState::InProgress, KeyState::OutcomeUnknown, KeyState::Released];
 
 /// Identifies a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -153,7 +156,7 @@ impl Operator {
 
     async fn find_in_any_account(&self, name: &str) -> Result<KeyTrace, OperatorError> {
         let db = self.keys.db();
-        let id = Uuid::parse_str(name).map_or_else(|_| name.to_owned(), |id| id.to_string());
+        let id = operator_id(name).unwrap_or_else(|| name.to_owned());
         if let Some(found) = self.find_reference(&id).await? {
             return Ok(found);
         }
@@ -178,7 +181,7 @@ impl Operator {
             return Ok(found);
         }
         let mut ordered = self.reservations_of_order(&accounts, name).await?;
-        let uncompleted = self.uncompleted_keys_of_order(name).await?;
+        let uncompleted = self.keys_of_order(name, UNCOMPLETED_STATES).await?;
         ordered.extend(uncompleted.into_iter().map(|key| key.reference));
         let id = match ordered.pop() {
             Some(_) if !ordered.is_empty() => return Err(OperatorError::SeveralReservations),
@@ -206,7 +209,7 @@ impl Operator {
         name: &str,
     ) -> Result<KeyTrace, OperatorError> {
         let db = self.keys.db();
-        let id = reservation_id(name);
+        let id = operator_id(name).unwrap_or_else(|| name.to_owned());
         // The key of a cancellation is the id of its reservation.
         let key = if operation == Operation::Cancel { &id } else { name };
         let digest = KeyDigest::of(account, operation, key);
@@ -265,11 +268,12 @@ impl Operator {
         Ok(ids)
     }
 
-    /// Returns the keys that may still book for this `client_reference`. Until they have, no
-    /// reservation has it.
-    pub(super) async fn uncompleted_keys_of_order(
+    /// Returns the creations in these `states` that have this `client_reference`. Until they have
+    /// booked, no reservation has it.
+    pub(super) async fn keys_of_order(
         &self,
         client_reference: &str,
+        states: &[KeyState],
     ) -> Result<Vec<Record>, OperatorError> {
         let mut found = Vec::new();
         let note = |key: Record| {
@@ -282,7 +286,7 @@ impl Operator {
                 found.push(key);
             }
         };
-        self.for_each_uncompleted_key(note).await?;
+        self.for_each_key_in(states, note).await?;
         Ok(found)
     }
 

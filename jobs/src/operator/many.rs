@@ -300,13 +300,13 @@ impl Operator {
         Ok(page)
     }
 
-    /// Visits every key that is not completed, page by page. Such a key has no reservation yet, and
-    /// may still get one.
-    pub(super) async fn for_each_uncompleted_key(
+    /// Visits every key in these `states`, page by page. For `released`, the database reads all keys.
+    pub(super) async fn for_each_key_in(
         &self,
+        states: &[KeyState],
         mut visit: impl FnMut(Record),
     ) -> Result<(), OperatorError> {
-        for state in [KeyState::InProgress, KeyState::OutcomeUnknown, KeyState::Released] {
+        for &state in states {
             let mut filter = KeyFilter { state: Some(state), ..KeyFilter::default() };
             loop {
                 let page = self.next_page(&mut filter).await?;

@@ -4,15 +4,15 @@
 use std::collections::BTreeSet;
 
 use entity::key::{KeyState, Operation, Record};
+use entity::spelling::operator_id;
 
 use super::find::{KEYED_OPERATIONS, digests_of_key};
-use super::reservation_detail::normalize_id;
 use super::{Cause, DeclinedAction, KeyName, KeyTrace, Operator, OperatorError};
 
 /// The result of [`Operator::find`], and what else the operator may have meant.
 pub(super) struct NameMatches {
     pub(super) chosen: Result<KeyTrace, OperatorError>,
-    /// The ids of the other reservations, booked or not, that have the name as their order number.
+    /// The ids of the other reservations, booked or unsettled, whose order number is the name.
     pub(super) other_orders: BTreeSet<String>,
     /// The references of the `outcome_unknown` keys with this name, if it is the order number of
     /// at least one.
@@ -56,8 +56,9 @@ impl Operator {
     pub(super) async fn match_name(&self, name: &KeyName) -> Result<NameMatches, OperatorError> {
         let (text, chosen) = self.find_with_spelling(name).await;
         // A reference always wins, because it is the way out of a clash.
-        let is_reference =
-            chosen.as_ref().is_ok_and(|found| found.reference() == normalize_id(text));
+        let is_reference = chosen
+            .as_ref()
+            .is_ok_and(|found| Some(found.reference()) == operator_id(text).as_deref());
         if is_reference || matches!(chosen, Err(OperatorError::Store(_))) {
             return Ok(NameMatches::only(chosen));
         }
@@ -71,7 +72,9 @@ impl Operator {
         };
 
         // The keys come first, so an order that is booked meanwhile shows in one of the two reads.
-        let mut keys = self.uncompleted_keys_of_order(text).await?;
+        // Released keys have no index, and no write can settle one, so they are left out.
+        let unsettled = [KeyState::InProgress, KeyState::OutcomeUnknown];
+        let mut keys = self.keys_of_order(text, &unsettled).await?;
         if let KeyName::Key { account, .. } = name {
             keys.retain(|key| key.account == *account);
         }

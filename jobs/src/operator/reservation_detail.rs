@@ -7,6 +7,7 @@ use entity::database::StoreError;
 use entity::key::{KeyDigest, Operation, Record, State, StoredResponse};
 use entity::lifecycle::OrderId;
 use entity::search::SearchQuery;
+use entity::spelling::operator_id;
 use entity::tables::failed_cancellation::{self, CancellationFailure, REFUSED};
 use entity::tables::reservation::{self, Reservation, Status};
 use entity::tables::reservation_versions;
@@ -15,7 +16,6 @@ use entity::timestamp::Timestamp;
 use poem_openapi::Object;
 use poem_openapi::types::Any;
 use serde_json::{Map, Value};
-use uuid::Uuid;
 
 use super::cancel::{AUDIT_CANCELLED_LOCALLY, cancellation_failure_cause};
 use super::refresh::{AUDIT_CANCELLATION_SYNCED, AUDIT_CHANGE_SYNCED};
@@ -193,11 +193,6 @@ pub fn search_text(text: &str) -> Result<String, String> {
     reservation::client_reference(text.replace(|c: char| c.is_control() && c != '\0', " ").trim())
 }
 
-/// People copy an id in upper case, or with spaces around it.
-pub(super) fn normalize_id(typed: &str) -> String {
-    Uuid::parse_str(typed.trim()).map(|id| id.to_string()).unwrap_or_default()
-}
-
 impl Operator {
     /// Finds reservations of all accounts by a name, an e-mail address, a telephone number, an
     /// order number or an id.
@@ -315,10 +310,7 @@ impl Operator {
         id: &str,
     ) -> Result<Option<ReservationDetail>, OperatorError> {
         let db = self.keys.db();
-        let id = normalize_id(id);
-        if id.is_empty() {
-            return Ok(None);
-        }
+        let Some(id) = operator_id(id) else { return Ok(None) };
         let keys = self.keys.of_reservation(&id).await?;
         let reservation = reservation::find_any(db, &id).await?;
         let creation = keys.iter().find(|key| key.operation == Operation::Create);

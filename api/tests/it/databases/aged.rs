@@ -122,6 +122,7 @@ impl<'a> AgedService<'a> {
 
         aged.count_command("jobs with nothing to do", "--once").await;
         aged.requests_that_read_unsettled_keys(&api, operator).await;
+        aged.commands_that_need_no_scan(&api).await;
         if case.engine == Engine::Postgres {
             aged.burst_of_events().await;
             aged.queued_requests(&api).await;
@@ -150,6 +151,13 @@ impl<'a> AgedService<'a> {
         assert_eq!(booking.unchecked().await.status, 201);
         let cancel = api.request("POST", "/reservations/cancel").json(&order);
         self.count_request("cancel an order", api, cancel, 204).await;
+    }
+
+    async fn commands_that_need_no_scan(&mut self, api: &Service) {
+        let key = self.case.key();
+        assert_eq!(api.post(&key, &self.case.body()).unchecked().await.status, 201);
+        self.count_command("show a caller's key", &format!("keys show {key}")).await;
+        self.count_command("a token for a new account", "token create --account new").await;
     }
 
     async fn burst_of_events(&mut self) {

@@ -13,6 +13,7 @@ tests!(sqlite [
     a_reused_booking_id_is_adopted,
     a_hash_gets_a_new_id_and_its_booking_no_second_reservation,
     each_row_that_is_not_adopted_shows_its_hash,
+    a_hash_that_looks_like_a_uuid_is_looked_up,
 ]);
 
 pub(super) const START: &str = "2099-01-05T10:00:00Z";
@@ -171,4 +172,11 @@ async fn each_row_that_is_not_adopted_shows_its_hash(case: &Case) {
         let row = printed.lines().next().unwrap();
         assert!(row.contains(result) && row.ends_with(&format!("reference is {hash}")), "{row}");
     }
+}
+
+async fn a_hash_that_looks_like_a_uuid_is_looked_up(case: &Case) {
+    let form = "[reference]\nalphabet = '0123456789abcdef'\nlength = 32\n[create]";
+    let lost = Booked::and_lost(case, &[("[create]", form)]).await;
+    let hash = lost.rooms.state().rows[0]["reference"].as_str().unwrap().to_owned();
+    expect(&lost.ctl().arguments(["keys", "lookup", &hash]).run().await, 0, &["booked as 0"]);
 }

@@ -13,13 +13,18 @@ tests!(both [
     a_key_may_equal_its_own_order_number_and_a_booking_id,
     an_account_ignores_the_orders_of_others,
     spaces_and_quotes_around_a_name_are_dropped,
-    an_id_in_capitals_finds_a_booking_that_the_database_has_lost,
+    each_spelling_finds_a_booking_that_the_database_has_lost,
     an_id_in_capitals_is_erased,
     an_id_in_capitals_finds_its_cancellation,
     a_reference_in_capitals_continues_a_list,
     an_id_in_capitals_names_a_reservation,
     a_reference_in_capitals_settles_its_key,
     keys_and_order_numbers_keep_their_case,
+    every_command_reads_each_spelling_of_an_id,
+    keys_and_order_numbers_keep_their_hyphens,
+    an_expired_key_is_not_reported_as_unbooked,
+    only_an_absence_makes_an_unknown_uuid_an_error,
+    an_order_number_finds_its_released_key,
 ]);
 
 struct Desk<'a> {
@@ -193,7 +198,7 @@ async fn spaces_and_quotes_around_a_name_are_dropped(case: &Case) {
     }
 }
 
-async fn an_id_in_capitals_finds_a_booking_that_the_database_has_lost(case: &Case) {
+async fn each_spelling_finds_a_booking_that_the_database_has_lost(case: &Case) {
     let desk = Desk::start(case).await;
     let id = desk.book("17").await;
     desk.service.kill_9();
@@ -201,7 +206,9 @@ async fn an_id_in_capitals_finds_a_booking_that_the_database_has_lost(case: &Cas
         case.database.execute(&format!("DELETE FROM {table}")).await;
     }
     let booking_id = desk.upstream.bookings().remove(0).booking_id;
-    desk.expect_output("keys lookup", &id.to_uppercase(), &booking_id).await;
+    for typed in spellings(&id) {
+        assert_eq!(desk.expect_output("keys lookup", &typed, &booking_id).await.stderr, "");
+    }
     let adopt = format!(
         "keys adopt --booking-id {booking_id} --account local --item-code ITEM-0 --quantity 1 \
          --reserved-by hanako --client-reference 17 --reason restored"
@@ -294,4 +301,74 @@ async fn keys_and_order_numbers_keep_their_case(case: &Case) {
         desk.expect_output("keys show", &number, &id).await;
         desk.expect_output("reservations show", &number, &id).await;
     }
+}
+
+fn spellings(id: &str) -> [String; 4] {
+    [id.to_uppercase(), id.replace('-', ""), format!("{{{id}}}"), format!(" {id} ")]
+}
+
+async fn every_command_reads_each_spelling_of_an_id(case: &Case) {
+    let desk = Desk::start(case).await;
+    let (id, next) = (desk.book("17").await, desk.book("18").await);
+    for typed in spellings(&id) {
+        for (words, part) in [
+            ("keys show --account local", &id),
+            ("keys list --limit 1 --after", &next),
+            ("reservations show", &id),
+            ("reservations list --search", &id),
+            ("reservations cancel --dry-run --reason asked", &id),
+            ("person erase --dry-run --reason asked --reservation", &"reservations: 1".into()),
+        ] {
+            desk.expect_output(words, &typed, part).await;
+        }
+        let found = desk.post("search", json!({"text": typed, "exact_only": true})).await;
+        assert_eq!(found.json()["items"][0]["reservation"]["id"], id);
+    }
+}
+
+async fn keys_and_order_numbers_keep_their_hyphens(case: &Case) {
+    let desk = Desk::start(case).await;
+    let uuids = [(); 2].map(|()| uuid::Uuid::new_v4());
+    for [key, number] in [uuids.map(|it| it.to_string()), uuids.map(|it| it.simple().to_string())] {
+        let id = desk.service.post(&key, &desk.order(&number)).await.id();
+        desk.expect_output("keys show", &key, &id).await;
+        desk.expect_output("keys lookup", &key, "booked as").await;
+        desk.expect_output("reservations show", &number, &id).await;
+        let found = desk.post("search", json!({"text": number})).await.json();
+        assert_eq!(found["items"].as_array().unwrap().len(), 1, "{found}");
+    }
+}
+
+async fn an_expired_key_is_not_reported_as_unbooked(case: &Case) {
+    let desk = Desk::start(case).await;
+    let (random, like_ours) = (uuid::Uuid::new_v4(), uuid::Uuid::now_v7());
+    for (key, status, output) in [
+        (random.to_string(), 1, ""),
+        (random.simple().to_string(), 1, ""),
+        (like_ours.simple().to_string(), 1, ""),
+        (like_ours.to_string(), 0, "not booked\n"),
+    ] {
+        let id = desk.service.settle(&key, &case.body()).await.expect_reserved().id();
+        case.database.execute("DELETE FROM idempotency_key").await;
+        for words in ["keys lookup", "keys lookup --account local"] {
+            let exit = desk.run(words, &key).await;
+            assert_eq!((exit.status, &*exit.stdout), (Some(status), output), "{exit:?}");
+            assert!(exit.stderr.contains("for an expired key that proves nothing"), "{exit:?}");
+            assert_eq!(exit.stderr.contains("there is no such key"), status == 1, "{exit:?}");
+        }
+        desk.expect_output("reservations list --search", "hanako", &id).await;
+    }
+}
+
+async fn only_an_absence_makes_an_unknown_uuid_an_error(case: &Case) {
+    let desk = Desk::start(case).await;
+    desk.upstream.on_lookup([vec![Status(500)]]);
+    desk.expect_output("keys lookup", &uuid::Uuid::new_v4().to_string(), "no clear answer").await;
+}
+
+async fn an_order_number_finds_its_released_key(case: &Case) {
+    let desk = Desk::without_lookups(case).await;
+    let reference = desk.lose_unbooked("key", "17").await;
+    desk.expect_output(RELEASE, "17", "is released").await;
+    desk.expect_output("keys show", "17", &reference).await;
 }

@@ -7,6 +7,7 @@ use entity::tables::reservation;
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::cells;
+use crate::operator::find::UNCOMPLETED_STATES;
 use crate::operator::{Operator, OperatorError};
 
 /// Reservations that are read per page.
@@ -58,7 +59,7 @@ impl Operator {
         };
         let mut ids = HashMap::new();
         // Keys come first: one that is settled meanwhile has its reservation by then.
-        self.for_each_uncompleted_key(|key| {
+        self.for_each_key_in(UNCOMPLETED_STATES, |key| {
             _ = ids.insert(
                 booking.form_of(&key.reservation_id).to_ascii_uppercase(),
                 key.reservation_id,

@@ -2,6 +2,7 @@
 
 use std::error::Error;
 
+use entity::spelling::operator_id;
 use entity::tables::api_token;
 use entity::tables::reservation::Details;
 use program::terminal::{print_warning, printable};
@@ -99,7 +100,8 @@ pub(super) async fn warn_of_unknown_account(
 pub(super) fn reference(text: &str) -> Result<String, String> {
     // A form has at least 64 bits.
     let may_be_a_form = text.len() > 12 && text.bytes().all(|byte| byte.is_ascii_alphanumeric());
-    bookings::reference(text)
+    operator_id(text)
+        .and_then(|id| bookings::reference(&id))
         .or_else(|| may_be_a_form.then(|| text.to_owned()))
         .ok_or_else(|| INVALID_REFERENCE_MESSAGE.into())
 }

@@ -1,32 +1,42 @@
 //! `reservation-ctl keys lookup`
 
-use entity::spelling::reservation_id;
+use std::error::Error;
+
+use entity::spelling::operator_id;
+use entity::tables::reservation;
 use program::terminal::{print_warning, printable};
 
 use super::named_key;
 use crate::booking::adapter::Lookup;
 use crate::operator::release_warning::PARKED_BEFORE_MOVE;
-use crate::operator::{Cause, KeyName, KeyTrace, Operator, OperatorError};
+use crate::operator::{Cause, KeyName, KeyTrace, Operator, OperatorError, bookings};
 
 const NOT_FOUND_AFTER_MOVE: &str = "not found at this BOOKING_URL\n\
      The key was parked before a move, so only the old booking system knows its outcome. Unless \
      this is the old URL, repeat the command with the old settings, because a wrong release can \
      book twice.\n";
 
+const UNKNOWN_TEXT: &str = "we do not know this text, and the booking system shows no booking with \
+     it as its reference; for an expired key that proves nothing, so look for the guest or the \
+     order number with `reservations list --search` before anybody books again";
+
 /// `typed` is the text of the `name`.
 pub(super) async fn run(
     operator: &Operator,
     name: &KeyName,
     typed: &str,
-) -> Result<String, OperatorError> {
+) -> Result<String, Box<dyn Error>> {
     let (id, key) = match named_key::for_read(operator, name).await {
         Ok(KeyTrace::Key(key)) => (key.reservation_id.clone(), Some(key)),
         Ok(found) => (found.reference().to_owned(), None),
-        // Perhaps only the booking system knows it.
-        Err(OperatorError::NotFound) if uuid::Uuid::parse_str(typed).is_ok() => {
-            (reservation_id(typed), None)
+        Err(OperatorError::NotFound) if let Some(id) = operator_id(typed) => {
+            // With `--account`, an id does not find a reservation whose key has expired.
+            if reservation::find_any(operator.keys.db(), &id).await?.is_none() {
+                return look_up_unknown_uuid(operator, &id, typed).await;
+            }
+            (id, None)
         }
-        Err(error) => return Err(error),
+        Err(error) => return Err(error.into()),
     };
     let found = operator.look_up_rejecting_stale(&id).await?;
     if let Some(key) = key
@@ -36,6 +46,30 @@ pub(super) async fn run(
             return Ok(NOT_FOUND_AFTER_MOVE.into());
         }
         print_warning(Cause::parked());
+    }
+    Ok(describe(&found, operator.settings.capabilities.lookup) + "\n")
+}
+
+/// After a restore, only the booking system may know a reference. But the text may also be a
+/// caller's expired key, which the booking system has never seen.
+async fn look_up_unknown_uuid(
+    operator: &Operator,
+    id: &str,
+    typed: &str,
+) -> Result<String, Box<dyn Error>> {
+    let has_hyphens = typed.contains('-');
+    // A mapping's hashed reference may consist of 32 hexadecimal digits too.
+    let may_be_hash = !has_hyphens && operator.adapter()?.form_of(id).len() == typed.len();
+    let found = match operator.look_up_rejecting_stale(id).await? {
+        Lookup::NotFound if may_be_hash => operator.look_up_rejecting_stale(typed).await?,
+        found => found,
+    };
+    if matches!(found, Lookup::NotFound) {
+        let looks_like_our_reference = has_hyphens && bookings::reference(id).is_some();
+        if !looks_like_our_reference {
+            return Err(format!("{}: {UNKNOWN_TEXT}", OperatorError::NotFound).into());
+        }
+        print_warning(format_args!("warning: {UNKNOWN_TEXT}"));
     }
     Ok(describe(&found, operator.settings.capabilities.lookup) + "\n")
 }

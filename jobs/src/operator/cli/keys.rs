@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Subcommand;
 use entity::key::{KeyState, Operation, Record, State};
 use entity::lifecycle::KeyFilter;
-use entity::spelling::reservation_id;
+use entity::spelling::operator_id;
 use entity::tables::reservation::{self, Details};
 use entity::timestamp::Timestamp;
 use program::terminal::{print_error, print_warning, printable};
@@ -199,7 +199,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
         KeysCommand::List { state, account, older_than, limit, after } => {
             let account = account.clone();
             let older_than_ms = older_than.map(millis);
-            let after = after.as_deref().map(reservation_id);
+            let after = after.clone().map(|text| operator_id(&text).unwrap_or(text));
             let filter = KeyFilter {
                 state: *state,
                 account,
@@ -280,7 +280,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
             }
             Ok(text + &format_history(&history))
         }
-        KeysCommand::Lookup(name) => Ok(key_lookup::run(operator, &name.into(), &name.key).await?),
+        KeysCommand::Lookup(name) => key_lookup::run(operator, &name.into(), &name.key).await,
         KeysCommand::LookAgain { which, action } => {
             let Some(name) = which.single_key_name() else {
                 return many::schedule_rechecks(operator, which, action).await;

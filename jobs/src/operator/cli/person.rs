@@ -167,7 +167,8 @@ pub async fn run(operator: &Operator, command: &PersonCommand) -> Result<String,
     let person = match (reserved_by, reservation) {
         (Some(name), _) => Person::Name(name.clone()),
         (None, id) => {
-            Person::OfReservation(id.as_deref().map(spelling::reservation_id).unwrap_or_default())
+            let typed = id.clone().unwrap_or_default();
+            Person::OfReservation(spelling::operator_id(&typed).unwrap_or(typed))
         }
     };
     let said = (!action.dry_run).then(|| action.audit_action("erased"));
