@@ -56,6 +56,7 @@ tools:
 	@.ci/needs 'ls /usr/lib/postgresql/*/bin/initdb || command -v initdb' postgresql \
 		-- 'ls /usr/sbin/pgbouncer || command -v pgbouncer' pgbouncer \
 		-- 'ls /usr/sbin/nginx || command -v nginx' nginx-light \
+		-- '{ ls /usr/sbin/haproxy || command -v haproxy; } && command -v socat' haproxy socat \
 		-- 'promtool --version' prometheus \
 		-- 'npm --version' nodejs npm \
 		-- 'python3 -c "import ensurepip"' python3 python3-venv \
@@ -71,7 +72,7 @@ test-pretix: build ## install pretix (600 MB), start it on loopback, and test ma
 test-indico: build ## install Indico (needs Python 3.12), start it on loopback, and test mappings/indico.toml against it
 	.ci/with-postgres .ci/with-indico cargo test --workspace --test it indico:: -- --ignored --nocapture --test-threads=1
 
-test-docs: build tools ## run the commands, cron lines and nginx.conf of the pages, and test the alert rules
+test-docs: build tools ## run the commands, cron lines and proxy files of the pages, and test the alert rules
 	.ci/links
 	.ci/shell-blocks
 	.ci/needs 'zsh --version' zsh -- 'openssl version' openssl
@@ -82,6 +83,7 @@ test-docs: build tools ## run the commands, cron lines and nginx.conf of the pag
 	BOOKING_PROTOCOL=octo .ci/readme docs/connect/octo.md
 	.ci/needs 'command -v sqlite3' sqlite3
 	.ci/nginx
+	.ci/haproxy
 	bash -c 'source .ci/python && .ci/credentials'
 	.ci/with-postgres bash -c '.ci/readme docs/start/idempotency.md && .ci/readme docs/start/idempotency.ja.md'
 	.ci/with-postgres .ci/recipes
@@ -155,7 +157,7 @@ test-package: package ## install the package on a server in a container, and fol
 # Debian 12 has Patroni 3.0.2, whose frozen primary can take the leader lock back.
 # Patroni runs as the user postgres, who may be unable to read a Python in a home folder.
 ha: export PATH := $(CURDIR)/target/patroni/bin:$(PATH)
-ha: build ## break a cluster of PostgreSQL, Patroni, HAProxy and PgBouncer on this machine, for five minutes (FAULTS="primary killed")
+ha: build ## break a cluster of PostgreSQL, Patroni, HAProxy and PgBouncer on this machine, for 15 minutes (FAULTS="primary killed")
 	.ci/needs "command -v etcd && command -v /usr/sbin/haproxy && command -v /usr/sbin/pgbouncer" etcd-server haproxy pgbouncer postgresql \
 		-- '/usr/bin/python3 -c "import ensurepip"' python3 python3-venv
 	/usr/bin/python3 -m venv target/patroni
@@ -166,7 +168,7 @@ upgrade: build ## upgrade from the last version to this one under load, go back,
 	.ci/needs "command -v /usr/sbin/haproxy" haproxy
 	FROM=$(or $(FROM),$(RELEASED)) .ci/with-postgres .ci/upgrade
 
-cells: build ## move an account from one deployment to another while its callers book
+cells: build ## move an account from one deployment to another while its callers book and the router restarts
 	.ci/needs "command -v /usr/sbin/haproxy && command -v socat" haproxy socat
 	.ci/with-postgres .ci/cells
 

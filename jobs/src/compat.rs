@@ -313,7 +313,7 @@ impl Operator {
             AdoptionError::Operator(error) => error,
             AdoptionError::Taken { .. } => OperatorError::Taken,
             AdoptionError::OtherValues(_) => OperatorError::DescribedOtherwise,
-            AdoptionError::NoBooking => {
+            AdoptionError::NoBooking | AdoptionError::NoBookingWithoutEnd => {
                 OperatorError::NoSuchBooking("it has none that is confirmed".into())
             }
             AdoptionError::NoAnswer(why) => {
