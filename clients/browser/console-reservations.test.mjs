@@ -556,7 +556,7 @@ test("a booking and a change that wait for approval say so, and can be cancelled
         const entry = { kind: "waiting", since: inMinutes(0), reservation_id: id, key: id, cause };
         await page.route("**/attention", (route) => route.fulfill({ json: { items: [entry] } }));
         await page.getByRole("link", { name: "Show the request" }).click();
-        await page.locator("#attention", { hasText: "It starts soon" }).waitFor();
+        await page.locator("#attention", { hasText: "The booking starts soon" }).waitFor();
         await page.getByRole("button", { name: "Ask the booking system" }).click();
         await page.getByText("The booking system says:").waitFor();
         await page.getByRole("button", { name: "日本語" }).click();

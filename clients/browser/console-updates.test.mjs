@@ -171,9 +171,9 @@ async function breakGateway(page) {
     for (const [part, hasText] of [["#none", "could not be read"], ["#message", "502"]]) await page.locator(part, { hasText }).waitFor();
     return async () => {
         isBroken = false;
+        // A poll draws its message last, and on a busy machine the polls overlap.
+        for (let polls = 0; polls < 3; polls += 1) await page.waitForResponse((response) => response.ok() && response.url().includes("state=in_progress"));
         await page.locator("#none").waitFor({ state: "hidden" });
-        // The message is the last thing that a poll draws.
-        await page.waitForResponse("**/operator/summary");
     };
 }
 

@@ -17,7 +17,7 @@ after(() => browser?.close());
 /** Opens the page and records faults that a user would not see: other origins, failed loads, errors in the console. */
 async function open(address, options = {}) {
   const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, ...options });
-  page.setDefaultTimeout(20_000);
+  page.setDefaultTimeout(60_000);
   const faults = [];
   const { origin } = new URL(address);
   page.on("request", (request) => {

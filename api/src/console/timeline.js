@@ -57,7 +57,7 @@ const STEPS = {
     expiryOver: ["Key has expired", "キーは期限切れ"],
     expiryNote: ["The cleanup job deletes an expired key.", "期限切れのキーは削除ジョブが削除します。"],
     countsAsNew: [
-        "From its expiry on, the same key counts as new, even before the cleanup job deletes it.",
+        "From its expiry, the same key counts as new, even before the cleanup job deletes it.",
         "期限が切れた時点から、削除ジョブが削除する前でも、同じキーは新しいキーとして扱われます。",
     ],
 };
