@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { after, before, test } from "node:test";
 
 import { launch } from "./chromium.mjs";
+import { eventually } from "./console-fixture.mjs";
 import { CANCEL, CHANGE, DELETE, ENSURE, execute, field, openForms, READ, setBody } from "./docs-fixture.mjs";
 import { startService, TOKEN } from "./service.mjs";
 
@@ -41,11 +42,10 @@ async function foldAndUnfold(page, operation) {
 
 /** Presses Execute, and returns the route of its request, which has not reached the server. */
 async function holdRequest(page, operation) {
-    let hold;
-    const held = new Promise((resolve) => (hold = resolve));
-    await page.route("**/reservations/*", (route) => hold(route), { times: 1 });
+    let held;
+    await page.route("**/reservations/*", (route) => (held ? route.fallback() : void (held = route)));
     await page.click(`${operation} .execute`);
-    return held;
+    return eventually(() => held);
 }
 
 const contentOf = (request) => [request.url(), request.postData(), request.headers()["if-match"], request.headers()["idempotency-key"]];
@@ -116,6 +116,20 @@ for (const [operation, failures] of [[CANCEL, ["lost", 504]], [DELETE, [409, 429
         assert.ok((await target()).includes(operation === CANCEL ? next.body : next.id));
     });
 }
+
+test("the late response to an earlier click does not free the form", async (t) => {
+    const page = await open(t, DELETE);
+    const a = await book(page);
+    await (await holdRequest(page, DELETE)).abort();
+    const earlier = await holdRequest(page, DELETE);
+    await page.click(`${DELETE} .btn-clear`); // enables Execute again
+    await (await holdRequest(page, DELETE)).abort();
+    await page.locator(`${DELETE} .result-line`, { hasText: "No response" }).waitFor();
+    await earlier.continue();
+    await page.locator(`${DELETE} .result-line`, { hasText: "204" }).waitFor();
+    await book(page);
+    assert.equal(await field(page, DELETE, "id").inputValue(), a.id);
+});
 
 test("a prefilled If-Match belongs to the id beside it, and a typed one is sent as it is", async (t) => {
     const page = await open(t, DELETE);
