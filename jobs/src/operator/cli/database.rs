@@ -49,8 +49,8 @@ pub async fn run(database_url: &str, command: &DatabaseCommand) -> Result<String
                  with \"After a restore\" in docs/operate/restore.md\n\
                  stop cron lines and timers too: a job that runs before `keys park` can book twice \
                  or undo a later change\n\
-                 a copy for practice still has the live webhooks: follow \"Practise a restore\" on \
-                 the same page",
+                 a copy for practice still has the live webhooks: follow \"Practise a restore\" in \
+                 docs/operate/backups.md",
                 file.display()
             ))
         }
