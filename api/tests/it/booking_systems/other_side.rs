@@ -18,7 +18,7 @@ async fn a_key_that_the_booking_system_forgot_is_not_sent_again(case: &Case) {
     let service = with_retention(case.api(&upstream)).set("SCHEDULER", "off").start().await;
     let jobs = async |arguments: &[&str]| {
         let jobs = with_retention(case.jobs(&upstream)).arguments(arguments.iter().copied());
-        jobs.run().await.expect_success().stdout.clone()
+        jobs.run().await
     };
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Book, Silence], vec![Close]]);
@@ -38,7 +38,8 @@ async fn a_key_that_the_booking_system_forgot_is_not_sent_again(case: &Case) {
     eventually("no recheck is planned", async || {
         jobs(&["--once"]).await;
         let shown = jobs(&["keys", "show", &key]).await;
-        let mut rechecks = shown.lines().filter(|line| line.starts_with("next recheck"));
+        let mut rechecks =
+            shown.expect_success().stdout.lines().filter(|line| line.starts_with("next recheck"));
         rechecks.all(|line| line.ends_with('-')).then_some(())
     })
     .await;

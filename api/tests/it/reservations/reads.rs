@@ -360,7 +360,7 @@ async fn proxies_may_compress_a_list_but_not_one_reservation(case: &Case) {
         (service.post(&case.key(), &case.body()).prefer("respond-async"), 202, write),
         (ensure.clone(), 201, write),
         (ensure, 200, write),
-        (service.request("POST", &format!("/reservations/{id}/refresh")), 200, write),
+        (service.request("POST", &format!("/reservations/{id}/refresh")), 200, "no-store"),
         (change.clone(), 200, write),
         (change, 200, write),
         (service.reservation(&id), 200, read),
