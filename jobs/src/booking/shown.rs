@@ -148,19 +148,19 @@ impl Shown {
             keeps("note") && !is_same_text(shown.as_deref(), after.note.as_deref())
         });
         let moved_end = self.moved_end(after).filter(|_| keeps_period && keeps("ends_at"));
-        let starts_at = time(self.starts_at, after.starts_at);
-        let ends_at = moved_end.or_else(|| time(self.ends_at, after.ends_at));
-        // A day ticket shows its only day as the last one. As an end, the beginning of that day
-        // would come before the start.
-        let is_day_ticket =
-            after.ends_at.is_none() && ShownTime::matches_time(self.ends_at.flatten(), starts_at);
         Details {
             quantity: quantity.unwrap_or(after.quantity),
-            starts_at,
-            ends_at: if is_day_ticket && ends_at < starts_at { None } else { ends_at },
+            starts_at: time(self.starts_at, after.starts_at),
+            ends_at: moved_end.or_else(|| time(self.ends_at, after.ends_at)),
             note: note.unwrap_or(&after.note).clone(),
             ..after.clone()
         }
+    }
+
+    /// Whether the shown end is a day that began before this time and contains it.
+    pub(super) fn last_day_surrounds(&self, time: Option<Timestamp>) -> bool {
+        let end = self.ends_at.flatten();
+        ShownTime::matches_time(end, time) && end.and_then(ShownTime::at) < time
     }
 
     /// An end that is not shown moves with the start. `None`: the end of `ours` does not move.

@@ -5,18 +5,22 @@ use crate::support::rooms::{MAPPING, Rooms};
 
 tests!(sqlite [
     the_quantity_of_a_day_ticket_changes,
+    a_change_that_sends_no_start_keeps_the_last_day,
     a_later_last_day_stays_and_an_earlier_one_refuses_the_change,
 ]);
 
-/// Books the 5th at 10:00, lets the system show the first and the last of these `days`, and asks
-/// for three places. Expects that the days stay, and returns the status and the booked places.
-async fn resize(case: &Case, days: [&str; 2]) -> (u16, Value) {
-    let mapping = MAPPING
+fn mapping() -> String {
+    MAPPING
         .replace("= row.state", "booked")
         .replace("= starts_at", "= starts_at | time('%F', 'UTC')")
         .replace("= ends_at", "= (ends_at or starts_at) | time('%F', 'UTC')")
         .replace("= row.from", "= row.from | read_time('%F', 'UTC')")
-        .replace("= row.until", "= row.until | read_time('%F', 'UTC')");
+        .replace("= row.until", "= row.until | read_time('%F', 'UTC')")
+}
+
+/// Books the 5th at 10:00, lets the system show the first and the last of these `days`, and asks
+/// for three places. Expects that the days stay, and returns the status and the booked places.
+async fn resize(case: &Case, mapping: &str, days: [&str; 2]) -> (u16, Value) {
     let case = &Case::new(case.engine).await;
     std::fs::write(case.folder().join("rooms.toml"), mapping).unwrap();
     let rooms = Rooms::start().await;
@@ -34,11 +38,24 @@ async fn resize(case: &Case, days: [&str; 2]) -> (u16, Value) {
 }
 
 async fn the_quantity_of_a_day_ticket_changes(case: &Case) {
-    assert_eq!(resize(case, ["2099-01-05"; 2]).await, (200, json!(3)));
-    assert_eq!(resize(case, ["2099-01-07"; 2]).await, (200, json!(3)), "staff have moved it");
+    assert_eq!(resize(case, &mapping(), ["2099-01-05"; 2]).await, (200, json!(3)));
+    assert_eq!(
+        resize(case, &mapping(), ["2099-01-07"; 2]).await,
+        (200, json!(3)),
+        "staff have moved it"
+    );
 }
 
 async fn a_later_last_day_stays_and_an_earlier_one_refuses_the_change(case: &Case) {
-    assert_eq!(resize(case, ["2099-01-05", "2099-01-06"]).await, (200, json!(3)));
-    assert_eq!(resize(case, ["2099-01-05", "2099-01-04"]).await, (422, json!(2)));
+    assert_eq!(resize(case, &mapping(), ["2099-01-05", "2099-01-06"]).await, (200, json!(3)));
+    assert_eq!(resize(case, &mapping(), ["2099-01-05", "2099-01-04"]).await, (422, json!(2)));
+}
+
+async fn a_change_that_sends_no_start_keeps_the_last_day(case: &Case) {
+    let mapping = mapping().replace("(ends_at or starts_at)", "ends_at");
+    let (before, change) = mapping.split_once("[change]").unwrap();
+    let without_start = change.replacen("json.from", "# json.from", 1);
+    assert_ne!(without_start, change);
+    let mapping = format!("{before}[change]{without_start}");
+    assert_eq!(resize(case, &mapping, ["2099-01-05"; 2]).await, (200, json!(3)));
 }

@@ -68,8 +68,13 @@ impl<'a> RequestedChange<'a> {
             let applied = AppliedChange::with_booking_id(Some(row.booking.booking_id.clone()));
             return Ok(ChangePlan::Skip(AppliedChange { was_unsent, ..applied }));
         }
-        let values = row.booking.shown.values_to_send(after, &context.fields_to_set(after));
+        let mut values = row.booking.shown.values_to_send(after, &context.fields_to_set(after));
         if self.call.sends.has("starts_at") {
+            // A day ticket shows its only day as the last one. As an end, the beginning of that day
+            // would come before the start.
+            if after.ends_at.is_none() && row.booking.shown.last_day_surrounds(values.starts_at) {
+                values.ends_at = None;
+            }
             self.check_start_matches_end(&values, after)?;
         }
         if change_needs_approval(context, &row.booking.shown) {
