@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use sea_orm_migration::sea_orm::sqlx::pool::PoolConnection;
 use sea_orm_migration::sea_orm::sqlx::postgres::{PgConnectOptions, PgConnection, PgPoolOptions};
-use sea_orm_migration::sea_orm::sqlx::{self, ConnectOptions as _, Connection as _, Row as _};
+use sea_orm_migration::sea_orm::sqlx::{
+    self, ConnectOptions as _, Connection as _, Executor as _, Row as _,
+};
 use sea_orm_migration::sea_orm::{DbErr, RuntimeErr};
 
 use crate::connect::{CHECK_TIMEOUT, ConnectError, message};
@@ -32,6 +34,10 @@ pub(crate) async fn connect(
     let pool = PgPoolOptions::new()
         .acquire_timeout(timeout)
         .acquire_slow_threshold(Duration::MAX)
+        // While its server is away, a pooler accepts the login and fails the first statement.
+        .after_connect(|session, _| {
+            Box::pin(async move { session.execute("SELECT 1").await.map(drop) })
+        })
         .connect_lazy_with(options.clone());
     let connection = pool.acquire().await.map(PoolConnection::detach);
     pool.close().await;

@@ -1,9 +1,10 @@
 //! The service behind PgBouncer.
 
-use crate::common::proxy::{Disturbance, Proxy};
+use crate::common::proxy::{Disturbance, Proxy, ProxyAction};
 use crate::support::pgbouncer::PgBouncer;
 use crate::support::prelude::*;
 use sea_orm::ConnectionTrait as _;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 tests!(postgres [
     three_processes_share_a_pooler_in_session_mode,
@@ -13,6 +14,7 @@ tests!(postgres [
     a_refused_start_leaves_no_setting_in_the_shared_session,
     an_unsupported_pooler_mode_is_refused_by_name,
     a_pooler_that_is_slow_to_connect_is_noticed,
+    a_start_outlasts_a_pooler_that_fails_the_first_statement,
 ]);
 
 /// This parameter allows transaction mode.
@@ -197,4 +199,21 @@ async fn a_pooler_that_is_slow_to_connect_is_noticed(case: &Case) {
     let ended =
         case.program("migration").set("DATABASE_URL", url).arguments(["status"]).run().await;
     assert!(ended.status == Some(1) && ended.stderr.contains("transaction mode"), "{ended:?}");
+}
+
+/// While its server is away, PgBouncer accepts a login and closes at the first statement. The proxy
+/// does that to two connections.
+async fn a_start_outlasts_a_pooler_that_fails_the_first_statement(case: &Case) {
+    let connections = AtomicUsize::new(0);
+    let proxy = Proxy::inspected(case.database.address(), move || {
+        let fails = connections.fetch_add(1, Ordering::SeqCst) < 2;
+        Box::new(move |is_request, piece| match piece {
+            [b'Q', ..] if is_request && fails => ProxyAction::Cut,
+            _ => ProxyAction::Pass,
+        })
+    })
+    .await;
+    let url = (*case.database).url(Some(proxy.port()));
+    let service = case.api(&case.upstream().await).set("DATABASE_URL", url).start().await;
+    service.post(&case.key(), &case.body()).await.expect_created();
 }
