@@ -22,6 +22,7 @@ tests!(both [
     keys_and_order_numbers_keep_their_case,
     every_command_reads_each_spelling_of_an_id,
     keys_and_order_numbers_keep_their_hyphens,
+    the_reference_of_a_change_finds_its_booking,
     an_expired_key_is_not_reported_as_unbooked,
     only_an_absence_makes_an_unknown_uuid_an_error,
     an_order_number_finds_its_released_key,
@@ -371,4 +372,16 @@ async fn an_order_number_finds_its_released_key(case: &Case) {
     let reference = desk.lose_unbooked("key", "17").await;
     desk.expect_output(RELEASE, "17", "is released").await;
     desk.expect_output("keys show", "17", &reference).await;
+}
+
+async fn the_reference_of_a_change_finds_its_booking(case: &Case) {
+    let desk = Desk::start(case).await;
+    let id = desk.service.settle(&case.key(), &case.body()).await.expect_reserved().id();
+    desk.service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).until_final().await;
+    let of_change =
+        "SELECT reference AS name FROM idempotency_key WHERE reference <> reservation_id";
+    let reference = &case.database.texts(of_change).await[0];
+    for words in ["keys lookup", "keys lookup --account local"] {
+        desk.expect_output(words, reference, "booked as").await;
+    }
 }

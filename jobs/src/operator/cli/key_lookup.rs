@@ -30,11 +30,15 @@ pub(super) async fn run(
         Ok(KeyTrace::Key(key)) => (key.reservation_id.clone(), Some(key)),
         Ok(found) => (found.reference().to_owned(), None),
         Err(OperatorError::NotFound) if let Some(id) = operator_id(typed) => {
-            // With `--account`, an id does not find a reservation whose key has expired.
-            if reservation::find_any(operator.keys.db(), &id).await?.is_none() {
+            // With `--account`, the name finds neither the reference of another operation nor a
+            // reservation whose key has expired.
+            if let Some(key) = operator.keys.find_by_reference(&id).await? {
+                (key.reservation_id.clone(), Some(key.into()))
+            } else if reservation::find_any(operator.keys.db(), &id).await?.is_some() {
+                (id, None)
+            } else {
                 return look_up_unknown_uuid(operator, &id, typed).await;
             }
-            (id, None)
         }
         Err(error) => return Err(error.into()),
     };
