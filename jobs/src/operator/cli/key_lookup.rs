@@ -33,7 +33,7 @@ pub(super) async fn run(
             // With `--account`, the name finds neither the reference of another operation nor a
             // reservation whose key has expired.
             if let Some(key) = operator.keys.find_by_reference(&id).await? {
-                (key.reservation_id.clone(), Some(key.into()))
+                (key.reservation_id.clone(), Some(Box::new(key)))
             } else if reservation::find_any(operator.keys.db(), &id).await?.is_some() {
                 (id, None)
             } else {
