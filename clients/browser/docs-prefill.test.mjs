@@ -92,7 +92,7 @@ test("pasting the value that is shown keeps it, until Reset", async (t) => {
     assert.equal((await execute(page, CANCEL)).request.postData(), c.body);
 });
 
-for (const [operation, failures] of [[CANCEL, ["lost", 504]], [DELETE, [409, 429]], [CHANGE, [202]]]) {
+for (const [operation, failures] of [[CANCEL, ["lost", 504]], [DELETE, [409, 429]], [CHANGE, [202, 404]]]) {
     test(`${operation.split("-").pop()} stays as it was sent until a final response: ${failures}`, async (t) => {
         const page = await open(t, operation);
         await book(page);
@@ -116,6 +116,17 @@ for (const [operation, failures] of [[CANCEL, ["lost", 504]], [DELETE, [409, 429
         assert.ok((await target()).includes(operation === CANCEL ? next.body : next.id));
     });
 }
+
+test("Reset keeps the order of a cancellation that needs a retry", async (t) => {
+    const page = await open(t, CANCEL);
+    const a = await book(page);
+    await book(page);
+    await field(page, CANCEL, "body").fill(a.body);
+    await (await holdRequest(page, CANCEL)).abort();
+    await page.click(`${CANCEL} .reset`);
+    await book(page);
+    assert.equal((await execute(page, CANCEL)).request.postData(), a.body);
+});
 
 test("the late response to an earlier click does not free the form", async (t) => {
     const page = await open(t, DELETE);
@@ -142,7 +153,7 @@ test("a prefilled If-Match belongs to the id beside it, and a typed one is sent 
     assert.equal(await tagSentWith(randomUUID()), undefined);
     assert.equal(await tagSentWith(b.id), b.etag);
     await (await holdRequest(page, DELETE)).abort();
-    assert.equal(await tagSentWith(a.id), undefined, "the tag of the lost request is not that of this id");
+    assert.equal(await tagSentWith(a.id), a.etag, "the tag of the lost request is not that of this id");
     await field(page, DELETE, "If-Match").fill(`W/${a.etag}`);
     assert.equal(await tagSentWith(b.id), `W/${a.etag}`);
 });
@@ -161,10 +172,9 @@ test(`in a random order, each request carries what the user last entered (SEED=$
     const [entered, log] = [new Map(), []];
     let last = bookings[1];
 
-    async function send(operation) {
+    async function send(operation, meant = entered.get(operation) ?? last) {
         await setFolded(page, operation, false);
         if (operation === CHANGE) await page.click(`${CHANGE} .new-key`);
-        const meant = entered.get(operation) ?? last;
         const { request, status, headers } = await execute(page, operation);
         const carried = operation === CANCEL ? request.postData() : request.url().split("/").pop();
         assert.equal(carried, operation === CANCEL ? meant.body : meant.id, log.join("\n"));
@@ -176,6 +186,20 @@ test(`in a random order, each request carries what the user last entered (SEED=$
         book: async () => bookings.push(last = await book(page)),
         read: () => send(READ),
         fold: (operation) => setFolded(page, operation, true),
+        async retry(operation) {
+            if (operation === READ) return;
+            const meant = entered.get(operation) ?? last;
+            await setFolded(page, operation, false);
+            await (await holdRequest(page, operation)).fulfill({ status: pick([404, 408, 504]), body: "gateway" });
+            await page.locator(`${operation} .result-line`, { hasText: /./ }).waitFor();
+            await steps.book();
+            const hasPasted = pick([true, false]);
+            if (hasPasted) await steps.paste(operation);
+            else if (operation === CANCEL && entered.delete(CANCEL)) await page.click(`${CANCEL} .reset`);
+            await send(operation, hasPasted ? entered.get(operation) : meant);
+            // The form has missed a booking, and follows again from the next one.
+            await steps.book();
+        },
         async paste(operation) {
             const name = operation === CANCEL ? "body" : "id";
             await setFolded(page, operation, false);

@@ -1,6 +1,6 @@
 // Starts Swagger UI, and adds what the steps of the page need.
 // The server sends swagger_ui_prefill.js and this file as one module.
-/* global SwaggerUIBundle, BODY, beginRequest, formOf, offer, prefillOf, prefills */
+/* global SwaggerUIBundle, BODY, beginRequest, formOf, offer, prefillOf, prefills, problemCode, resetBody */
 const newKey = () => '"' + (crypto.randomUUID ? crypto.randomUUID() : Date.now() + '-' + Math.random().toString(36).slice(2)) + '"';
 const ui = document.getElementById('ui');
 if (navigator.language.startsWith('ja')) document.querySelector('.try').replaceWith(document.getElementById('japanese').content);
@@ -63,7 +63,7 @@ function prefilling({ React, fn: { execute } }) {
           if (name === 'id') refill();
         };
         const onResetClick = (pathMethod) => {
-          delete form.edited[BODY];
+          resetBody(form);
           props.onResetClick(pathMethod);
         };
         return React.createElement(FormContext.Provider, { value: form },
@@ -107,18 +107,8 @@ const folds = () => ({
   },
 });
 
-function problemCode(response) {
-  try {
-    // A gateway's own JSON may have a `code` too.
-    const { code, retry } = JSON.parse(response.get('text'));
-    return typeof code === 'string' && retry ? code : undefined;
-  } catch {
-    return undefined; // a gateway may send any text
-  }
-}
-
 // A gateway's 5xx does not tell whether the service has acted.
-const isAnswered = (response) => response?.get('status') < 500 || Boolean(response && problemCode(response));
+const isAnswered = (response) => response?.get('status') < 500 || Boolean(response && problemCode(response.get('text')));
 
 function describeFailure(request, hasKey) {
   const header = unsendableHeader(request?.toJS().headers);
@@ -133,7 +123,7 @@ function describeResponse(response, request, hasKey) {
   if (!isAnswered(response)) return `${status} from a gateway · ${describeFailure(request, hasKey)}`;
   const isReplay = String(response.getIn(['headers', 'idempotent-replayed'])) === 'true';
   const replay = isReplay ? 'a replay of the stored response' : hasKey && 'not a replay';
-  return [status, status >= 400 && problemCode(response), replay].filter(Boolean).join(' · ');
+  return [status, status >= 400 && problemCode(response.get('text')), replay].filter(Boolean).join(' · ');
 }
 
 // The response appears below the window, so one line beside Execute gives its status.

@@ -12,6 +12,7 @@
  * @typedef {object} Received A response, as Swagger UI has parsed it.
  * @property {boolean} ok
  * @property {number} status
+ * @property {string} text
  * @property {Values} headers
  * @property {{ id?: string, updated_at: string, client_reference?: string | null }} [body]
  */
@@ -51,7 +52,7 @@ const idIn = ({ edited, offered }) => edited.id ?? offered.id;
 
 /** @param {Form} form */
 function etagFor(form) {
-  if (form.sent) return idIn(form) === form.sent.id ? form.sent['If-Match'] : '';
+  if (form.sent && idIn(form) === form.sent.id) return form.sent['If-Match'];
   return versions.get(idIn(form))?.etag ?? '';
 }
 
@@ -81,8 +82,31 @@ function remember({ ok, body, headers }) {
   offer(client_reference ? { id, [BODY]: JSON.stringify({ client_reference }, null, 2) } : { id });
 }
 
-/** @param {number} status */
-const isFinal = (status) => status < 500 && ![202, 409, 429].includes(status);
+/** @type {(text: string) => string | undefined} */
+export function problemCode(text) {
+  try {
+    // A gateway's own JSON may have a `code` too.
+    const { code, retry } = JSON.parse(text);
+    return typeof code === 'string' && retry ? code : undefined;
+  } catch {
+    return undefined; // a gateway may send any text
+  }
+}
+
+/**
+ * A gateway's error, such as its 404 during a deploy, says nothing about an earlier attempt.
+ * @param {Received} response
+ */
+const isFinal = ({ status, text }) => status < 500 && ![202, 409, 429].includes(status) && (status < 400 || Boolean(problemCode(text)));
+
+/**
+ * Lets the page fill in the body again. A request that may need a retry gets the body that it was sent with.
+ * @param {Form} form
+ */
+export function resetBody(form) {
+  if (form.sent) form.offered[BODY] = form.sent[BODY];
+  delete form.edited[BODY];
+}
 
 /**
  * Notes that a form is being sent, and returns the interceptor of its response.
@@ -90,11 +114,11 @@ const isFinal = (status) => status < 500 && ![202, 409, 429].includes(status);
  */
 export function beginRequest(path, method) {
   const form = formOf(path, method);
-  const sent = { id: idIn(form), 'If-Match': etagFor(form) };
+  const sent = { id: idIn(form), 'If-Match': etagFor(form), [BODY]: form.edited[BODY] ?? form.offered[BODY] };
   if (method !== 'get') form.sent = sent;
   return (response) => {
     // The late response to an earlier click says nothing about the latest request.
-    if (form.sent === sent && isFinal(response.status)) delete form.sent;
+    if (form.sent === sent && isFinal(response)) delete form.sent;
     // The page shows this header too, and users copy it from there.
     response.headers.etag &&= withoutProxyMarks(response.headers.etag);
     remember(response);
