@@ -261,3 +261,21 @@ test("after Close, Back leaves the page, and Close never does", async (t) => {
         assert.equal(page.url(), "about:blank");
     }
 });
+
+test("Close does not scroll back to where the key was opened", async (t) => {
+    const { page, service, a } = await twoUnknownKeys(t);
+    await page.evaluate(() => { document.body.style.paddingTop = "3000px"; scrollTo(0, 0); });
+    await rowOf(page, a).evaluate((row) => row.click());
+    await page.click("#close");
+    await page.waitForURL(`${service.url}/console`);
+    await page.waitForResponse("**/operator/summary");
+    assert.ok(await page.evaluate(() => scrollY) > 0);
+});
+
+test("the error of a key that was opened during an outage ends with the outage", async (t) => {
+    const { page, a } = await twoUnknownKeys(t);
+    const repair = await breakGateway(page);
+    await Promise.all([page.waitForResponse(`**/keys/${a}`), rowOf(page, a).evaluate((row) => row.click())]);
+    await repair();
+    await page.locator("#message:empty").waitFor({ state: "attached" });
+});

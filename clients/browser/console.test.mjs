@@ -118,7 +118,7 @@ for (const [name, options] of [["a desk", { viewport: { width: 1100, height: 100
     await form.getByRole("button", { name: "Preview" }).click();
     await page.getByText("would become: completed").waitFor();
     await page.getByRole("button", { name: "Settle as the list says" }).click();
-    await page.getByText(/Done: \d+ changed, 0 left as they are/).waitFor();
+    assert.match(await page.getByText(/Done: \d+ changed/).textContent(), / 0 left as they are/);
     const now = await (await fetch(`${service.url}/reservations?status=confirmed&limit=100`, { headers: { Authorization: `Bearer ${TOKEN}` } })).json();
     assert.ok(now.items.length >= Math.min(100, before.items.length + 30), `${before.items.length}, then ${now.items.length}`);
     assert.deepEqual(problems, []);

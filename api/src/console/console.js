@@ -228,7 +228,9 @@ async function show(name) {
     if (signal.aborted) return;
     if (isOpen(name)) drawUnreadKey();
     else $("detail").hidden = true;
-    say(error.message);
+    // The next good poll takes back that the server does not answer.
+    if (error.message.startsWith(t("away"))) sayUnread(error.message);
+    else say(error.message);
   }
 }
 

@@ -9,6 +9,8 @@ let isGoingBack = false;
  */
 export function addKeyToAddress(reference) {
     const link = `#${encodeURIComponent(reference)}`;
+    // Going back would otherwise scroll to where the first key was opened, away from the focus.
+    history.scrollRestoration = "manual";
     if (location.hash) history.replaceState(history.state, "", link);
     else history.pushState({ followsLists: true }, "", link);
 }
