@@ -7,6 +7,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.openapitools.client.ApiClient;
 import org.openapitools.client.ApiException;
@@ -72,13 +75,31 @@ public final class Loop {
     return Duration.ofMillis((long) (1000 * (wait + Math.random() * Math.min(wait / 2, 5))));
   }
 
+  /** The SDK's own timeout ends with the headers, so a stalled body would block forever. */
+  static ApiResponse<Reservation> attempt(ReservationsApi api, EnsureReservation order)
+      throws ApiException, InterruptedException {
+    FutureTask<ApiResponse<Reservation>> call =
+        new FutureTask<>(() -> api.ensureReservationWithHttpInfo(order, null));
+    Thread thread = new Thread(call);
+    thread.setDaemon(true);
+    thread.start();
+    try {
+      return call.get(40, TimeUnit.SECONDS);
+    } catch (ExecutionException | TimeoutException failure) {
+      Throwable cause = failure.getCause();
+      throw cause instanceof ApiException ? (ApiException) cause : new ApiException(failure);
+    } finally {
+      call.cancel(true);
+    }
+  }
+
   static Reservation ensure(ReservationsApi api, EnsureReservation order, Duration limit)
       throws Cancelled, Refused, TimeoutException, InterruptedException {
     long start = System.nanoTime();
     while (true) {
       Map<String, List<String>> headers = Map.of();
       try {
-        ApiResponse<Reservation> response = api.ensureReservationWithHttpInfo(order, null);
+        ApiResponse<Reservation> response = attempt(api, order);
         Reservation found = response.getData();
         boolean isFinal = Set.of(200, 201).contains(response.getStatusCode());
         if (isFinal && found != null && found.getId() != null && found.getStatus() != null) {
@@ -106,7 +127,7 @@ public final class Loop {
     String url = args[0], token = args[1], number = args[2], seconds = args[3];
     ApiClient client = new ApiClient();
     client.updateBaseUri(url);
-    client.setReadTimeout(Duration.ofSeconds(40)); // limits the wait for the headers alone
+    client.setReadTimeout(Duration.ofSeconds(40));
     client.setRequestInterceptor(request -> request.header("Authorization", "Bearer " + token));
     EnsureReservation order = new EnsureReservation().itemCode("ROOM").quantity(1);
     order.reservedBy(number).clientReference(number);
