@@ -274,8 +274,9 @@ test("Close does not scroll back to where the key was opened", async (t) => {
 
 test("the error of a key that was opened during an outage ends with the outage", async (t) => {
     const { page, a } = await twoUnknownKeys(t);
+    await rowOf(page, a).waitFor();
     const repair = await breakGateway(page);
-    await Promise.all([page.waitForResponse(`**/keys/${a}`), rowOf(page, a).evaluate((row) => row.click())]);
+    await Promise.all([page.waitForResponse(`**/keys/${a}`), rowOf(page, a).getByRole("button").click()]);
     await repair();
     await page.locator("#message:empty").waitFor({ state: "attached" });
 });

@@ -54,7 +54,8 @@ async fn a_later_last_day_stays_and_an_earlier_one_refuses_the_change(case: &Cas
 async fn a_change_that_sends_no_start_keeps_the_last_day(case: &Case) {
     let mapping = mapping().replace("(ends_at or starts_at)", "ends_at");
     let (before, change) = mapping.split_once("[change]").unwrap();
-    let without_start = change.replacen("json.from", "# json.from", 1);
+    let without_start =
+        change.replacen("json.from", "# json.from", 1).replacen("\"starts_at\", ", "", 1);
     assert_ne!(without_start, change);
     let mapping = format!("{before}[change]{without_start}");
     assert_eq!(resize(case, &mapping, ["2099-01-05"; 2]).await, (200, json!(3)));
