@@ -52,9 +52,9 @@ test("an operator finds the stuck keys and settles them", async () => {
   assert.deepEqual(await page.locator("#keys .item strong").allTextContents(), ["DROP", "ERROR", "DROP"]);
   await page.locator("#health li.bad", { hasText: "Booking system" }).getByText("calls failed").waitFor();
   await page.locator("#advice").getByText("Never guess").waitFor();
-  // The charts of a picture need some traffic.
+  // The charts of a picture need some traffic. The sandbox lists only 100 bookings, and the next test needs those above.
   for (let i = 0; process.env.SCREENSHOTS && i < 45; i += 1) {
-    await Promise.all(Array.from({ length: 1 + (i % 7) }, (_, n) => book(`traffic-${i}-${n}`, "ROOM-101")));
+    await Promise.all(Array.from({ length: i % 4 ? 1 : 2 }, (_, n) => book(`traffic-${i}-${n}`, "ROOM-101")));
     await page.waitForTimeout(1000);
   }
   await picture(page, "console-light");
