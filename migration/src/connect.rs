@@ -277,7 +277,6 @@ impl DatabaseLocation {
         Ok(Self::Sqlite(file.to_owned()))
     }
 
-    /// The pool reports only a timeout. For PostgreSQL, one more attempt finds out the reason.
     async fn diagnose_unreachable(&self, url: &str, error: &DbErr) -> ConnectError {
         match self {
             Self::Sqlite(file) => ConnectError::Unreachable {
@@ -288,21 +287,30 @@ impl DatabaseLocation {
             },
             Self::Postgres(options) => {
                 let place = server::address(options);
-                let tried = tokio::time::timeout(Duration::from_secs(2), options.connect()).await;
-                let reason = match tried {
-                    Ok(Ok(connection)) => {
-                        let _ = connection.close().await;
-                        reason(error)
-                    }
-                    Ok(Err(error)) => match password_file_advice(url, &error) {
-                        Some(advice) => format!("{}; {advice}", message(&error)),
-                        None => message(&error),
-                    },
-                    Err(_elapsed) => "it does not respond".into(),
-                };
+                let reason = find_postgres_reason(url, options, error).await;
                 postgres_advice::add_advice(url, ConnectError::Unreachable { place, reason })
             }
         }
+    }
+}
+
+/// The pool's timeout hides its cause, so one more attempt finds that out. Any other error is the
+/// reason itself: a second attempt at a slow server could only hide it.
+async fn find_postgres_reason(url: &str, options: &PgConnectOptions, error: &DbErr) -> String {
+    let explain = |error: &sqlx::Error| match password_file_advice(url, error) {
+        Some(advice) => format!("{}; {advice}", message(error)),
+        None => message(error),
+    };
+    if !is_timeout(error) {
+        return as_sqlx_error(error).map_or_else(|| error.to_string(), explain);
+    }
+    match tokio::time::timeout(Duration::from_secs(2), options.connect()).await {
+        Ok(Ok(connection)) => {
+            let _ = connection.close().await;
+            reason(error)
+        }
+        Ok(Err(error)) => explain(&error),
+        Err(_elapsed) => "it does not respond".into(),
     }
 }
 
@@ -404,6 +412,8 @@ pub(crate) fn message(error: &sqlx::Error) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Write as _;
+
     use sea_orm_migration::sea_orm::ConnectionTrait as _;
 
     use super::*;
@@ -449,6 +459,24 @@ mod tests {
         };
         let (opened, ()) = tokio::join!(opening, replace);
         opened.unwrap().execute_unprepared("INSERT INTO new VALUES (1)").await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_refused_login_keeps_its_reason_if_the_server_then_stalls() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("postgres://a:b@{}/x?sslmode=disable", listener.local_addr().unwrap());
+        let server = std::thread::spawn(move || {
+            let (mut first, _) = listener.accept().unwrap();
+            // This is PostgreSQL's ErrorResponse. Its length counts its own four bytes.
+            let fields = b"SFATAL\0VFATAL\0C28P01\0Mpassword authentication failed\0\0";
+            let length = u32::try_from(fields.len() + 4).unwrap().to_be_bytes();
+            first.write_all(&[&b"E"[..], &length, fields].concat()).unwrap();
+            // Both stay open, so a second connection gets no reply.
+            (listener, first)
+        });
+        let error = open(options(&url).unwrap(), Duration::from_secs(60)).await.unwrap_err();
+        assert!(error.to_string().contains("password authentication failed"), "{error}");
+        server.join().unwrap();
     }
 
     #[test]
