@@ -1,6 +1,8 @@
 //! A commit that waits for a synchronous standby becomes visible when its session ends or the
 //! primary restarts. The service must not act on such a row, because a promotion loses it.
 
+use tokio::task::JoinHandle;
+
 use crate::support::cluster::{Cluster, Replication};
 use crate::support::prelude::*;
 use crate::support::service::Setup;
@@ -10,6 +12,7 @@ tests!(postgres [
     a_claim_whose_primary_restarted_books_once,
     a_withdrawal_whose_session_ended_books_nothing,
     a_withdrawal_whose_primary_restarted_books_nothing,
+    a_withdrawal_that_lost_the_race_waits_for_the_standby_too,
     a_repeated_claim_that_renews_no_row_sends_nothing,
     a_refusal_that_is_gone_after_the_write_gives_no_204,
 ]);
@@ -119,6 +122,27 @@ async fn a_withdrawal_whose_session_ended_books_nothing(case: &Case) {
 
 async fn a_withdrawal_whose_primary_restarted_books_nothing(case: &Case) {
     interrupt_a_withdrawal_and_promote(case, Interruption::RestartPrimary).await;
+}
+
+/// Both read the unsent request. One stores the refusal, while the other waits for that row.
+async fn a_withdrawal_that_lost_the_race_waits_for_the_standby_too(case: &Case) {
+    let cluster = Cluster::start(Replication::Synchronous).await;
+    let upstream = case.upstream().await;
+    let setup = || api(case, &upstream, &cluster).set("DATABASE_ACQUIRE_TIMEOUT", "6s");
+    let id = leave_unsent(case, setup(), &case.body()).await;
+    let services = [setup().start().await, setup().start().await];
+    cluster.cut_replication();
+    let withdrawals = services.each_ref().map(|service| service.delete(&id).in_flight());
+    eventually("one withdrawal waits for the other, or has ended", async || {
+        let is_blocked = has(&cluster, "pg_stat_activity WHERE wait_event_type = 'Lock'").await;
+        (is_blocked || withdrawals.iter().any(JoinHandle::is_finished)).then_some(())
+    })
+    .await;
+    let refusal = "idempotency_key WHERE answer_status = 422";
+    interrupt_until_visible(&cluster, Interruption::EndSession, refusal).await;
+    for withdrawal in withdrawals {
+        withdrawal.await.unwrap().expect_problem(503, "storage-unavailable");
+    }
 }
 
 /// The trigger stands for a promotion between the read of the claim and its renewal.
