@@ -270,6 +270,26 @@ test("a list that cannot be read is not shown as empty", async () => {
     assert.equal(await page.locator("#list-note").textContent(), "");
 });
 
+test("a reservation that is read well leaves the error of its list", async () => {
+    const { id } = await book("Noa Lindqvist");
+    const { page } = await open(DESK);
+    const name = page.locator("#name", { hasText: "Noa Lindqvist" });
+    await search(page, "Lindqvist");
+    await name.waitFor();
+    await search(page, "no such guest");
+    await name.waitFor({ state: "hidden" });
+
+    const failure = { status: 503, json: { detail: "The list is away." } };
+    await page.route(/search$/, (route) => route.fulfill(failure));
+    await page.route(`**/reservations/${id}`, async (route) => {
+        await page.getByText("the list could not be read").waitFor();
+        await route.continue();
+    });
+    await page.goBack();
+    await name.waitFor();
+    assert.match(await page.locator("#message").textContent(), /The list is away/);
+});
+
 test("a refused cancellation needs a person, and its history says that the booking stands", async () => {
     const refuses = createServer((request, response) => {
         const reference = request.url.split("/").pop();

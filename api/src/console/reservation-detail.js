@@ -242,7 +242,7 @@ async function readAndDraw() {
     const path = `reservations/${encodeURIComponent(id)}`;
     /** @type {Detail | undefined} */
     const detail = await (id ? ask(path, undefined, limit) : Promise.resolve()).catch((error) => {
-        if (reading === readings) sayUnread(error.message);
+        if (reading === readings) sayUnread(error.message, "detail");
     });
     const open = detail?.history.find(isOpen);
     const request = open && (await ask(`keys/${open.key}`, undefined, limit).catch(() => undefined));
@@ -252,7 +252,7 @@ async function readAndDraw() {
     /** @param {Detail} [one] */
     const state = (one) => `${one?.version} ${one?.reservation.status}`;
     if (detail && isAgain && state(detail) !== state(lastRead)) changed();
-    if (detail) sayUnread("");
+    if (detail) sayUnread("", "detail");
     [shown, lastRead] = [detail, detail ?? lastRead];
     drawDetail();
     if (detail ? open : isAgain) timer = setTimeout(read, AGAIN_MS);

@@ -149,6 +149,7 @@ async function readList() {
     reading.abort();
     const { signal } = (reading = new AbortController());
     const { text } = view;
+    sayUnread("");
     $("list").ariaBusy = "true";
     if (text) $("list-title").textContent = word("searching");
     const read = text ? readMatches(text, signal) : readDay(signal);

@@ -14,14 +14,16 @@ export function say(text, good = false) {
     $("message").className = good ? "good" : "";
 }
 
-const unread = element("span");
+const unreadMessages = { list: element("span"), detail: element("span") };
 
 /**
  * Says why a reading failed, or takes that back if `text` is empty. The page reads by itself, so this must never remove
- * the error or the warning of an action.
+ * the error or the warning of an action, nor the error of the other part.
  * @param {string} text
+ * @param {keyof typeof unreadMessages} [part]
  */
-export function sayUnread(text) {
+export function sayUnread(text, part = "list") {
+    const unread = unreadMessages[part];
     unread.remove();
     if (text && $("message").className === "good") say("");
     const said = $("message").textContent ?? "";
