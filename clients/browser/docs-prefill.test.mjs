@@ -117,6 +117,38 @@ for (const [operation, failures] of [[CANCEL, ["lost", 504]], [DELETE, [409, 429
     });
 }
 
+const problem = (status, code, retry) => ({ status, json: { code, retry } });
+const UNAUTHENTICATED = problem(401, "unauthenticated", "corrected");
+/** None of these tells what became of an earlier attempt. */
+const INCONCLUSIVE = [
+    UNAUTHENTICATED,
+    problem(408, "request-timeout", "same_key"),
+    problem(409, "outcome-unknown", "ask"),
+    { status: 200, contentType: "text/html", body: "Sign in" },
+];
+
+async function respondWith(page, operation, response) {
+    await (await holdRequest(page, operation)).fulfill(response);
+    await page.locator(`${operation} .result-line`, { hasText: `${response.status}` }).waitFor();
+}
+
+test("only a response about the reservation frees the form of a lost request", async (t) => {
+    const page = await open(t, DELETE);
+    const followsAfter = async (response) => {
+        await respondWith(page, DELETE, response);
+        const { id } = await book(page);
+        return await field(page, DELETE, "id").inputValue() === id;
+    };
+    await book(page);
+    assert.ok(await followsAfter(UNAUTHENTICATED), "a first attempt that was refused did nothing");
+    for (const final of [problem(412, "version-stale", "corrected"), problem(422, "booking-rejected", "never")]) {
+        await respondWith(page, DELETE, { status: 504, body: "gateway" });
+        assert.ok(await followsAfter(final), `${final.status}`);
+    }
+    await respondWith(page, DELETE, { status: 504, body: "gateway" });
+    for (const response of INCONCLUSIVE) assert.ok(!await followsAfter(response), `${response.status}`);
+});
+
 test("Reset keeps the order of a cancellation that needs a retry", async (t) => {
     const page = await open(t, CANCEL);
     const a = await book(page);
@@ -190,8 +222,8 @@ test(`in a random order, each request carries what the user last entered (SEED=$
             if (operation === READ) return;
             const meant = entered.get(operation) ?? last;
             await setFolded(page, operation, false);
-            await (await holdRequest(page, operation)).fulfill({ status: pick([404, 408, 504]), body: "gateway" });
-            await page.locator(`${operation} .result-line`, { hasText: /./ }).waitFor();
+            await respondWith(page, operation, { status: pick([404, 408, 504]), body: "gateway" });
+            await respondWith(page, operation, pick(INCONCLUSIVE));
             await steps.book();
             const hasPasted = pick([true, false]);
             if (hasPasted) await steps.paste(operation);

@@ -94,10 +94,17 @@ export function problemCode(text) {
 }
 
 /**
- * A gateway's error, such as its 404 during a deploy, says nothing about an earlier attempt.
- * @param {Received} response
+ * A gateway's response, such as its 404 during a deploy or its login page, says nothing about an earlier attempt.
+ * @type {(response: Received, isRetry: boolean) => boolean}
  */
-const isFinal = ({ status, text }) => status < 500 && ![202, 409, 429].includes(status) && (status < 400 || Boolean(problemCode(text)));
+function isFinal({ ok, status, text, headers }, isRetry) {
+  if (ok) return status === 204 || (status !== 202 && /json/.test(headers['content-type'] ?? ''));
+  if (!problemCode(text)) return false;
+  const { retry } = JSON.parse(text);
+  // Only 404 and 412 speak of the reservation. A refusal such as 401 leaves the outcome of an earlier attempt open.
+  if (retry === 'corrected') return !isRetry || [404, 412].includes(status);
+  return ['never', 'new_key'].includes(retry);
+}
 
 /**
  * Lets the page fill in the body again. A request that may need a retry gets the body that it was sent with.
@@ -115,10 +122,11 @@ export function resetBody(form) {
 export function beginRequest(path, method) {
   const form = formOf(path, method);
   const sent = { id: idIn(form), 'If-Match': etagFor(form), [BODY]: form.edited[BODY] ?? form.offered[BODY] };
+  const isRetry = Boolean(form.sent);
   if (method !== 'get') form.sent = sent;
   return (response) => {
     // The late response to an earlier click says nothing about the latest request.
-    if (form.sent === sent && isFinal(response)) delete form.sent;
+    if (form.sent === sent && isFinal(response, isRetry)) delete form.sent;
     // The page shows this header too, and users copy it from there.
     response.headers.etag &&= withoutProxyMarks(response.headers.etag);
     remember(response);
