@@ -38,9 +38,8 @@ async fn a_key_that_the_booking_system_forgot_is_not_sent_again(case: &Case) {
     eventually("no recheck is planned", async || {
         jobs(&["--once"]).await;
         let shown = jobs(&["keys", "show", &key]).await;
-        let mut rechecks =
-            shown.expect_success().stdout.lines().filter(|line| line.starts_with("next recheck"));
-        rechecks.all(|line| line.ends_with('-')).then_some(())
+        let mut lines = shown.expect_success().stdout.lines();
+        lines.any(|line| line.starts_with("next recheck") && line.ends_with('-')).then_some(())
     })
     .await;
     service.restart().await;
