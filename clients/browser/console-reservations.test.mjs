@@ -288,6 +288,16 @@ test("a reservation that is read well leaves the error of its list", async () =>
     await page.goBack();
     await name.waitFor();
     assert.match(await page.locator("#message").textContent(), /The list is away/);
+
+    const afterSharedOutage = await page.evaluate(async () => {
+        const { say, sayUnread } = await import("/console/session.js");
+        say("");
+        sayUnread("Away.", "detail");
+        sayUnread("Away.", "list");
+        sayUnread("", "detail");
+        return document.getElementById("message").textContent;
+    });
+    assert.equal(afterSharedOutage, "Away.");
 });
 
 test("a refused cancellation needs a person, and its history says that the booking stands", async () => {

@@ -10,25 +10,29 @@ export const hasToken = () => Boolean(token);
 
 /** @type {(text: string, good?: boolean) => void} */
 export function say(text, good = false) {
+    readErrors = { list: "", detail: "" };
     $("message").textContent = text;
     $("message").className = good ? "good" : "";
 }
 
-const unreadMessages = { list: element("span"), detail: element("span") };
+const unread = element("span");
+let readErrors = { list: "", detail: "" };
 
 /**
  * Says why a reading failed, or takes that back if `text` is empty. The page reads by itself, so this must never remove
  * the error or the warning of an action, nor the error of the other part.
  * @param {string} text
- * @param {keyof typeof unreadMessages} [part]
+ * @param {keyof typeof readErrors} [part]
  */
 export function sayUnread(text, part = "list") {
-    const unread = unreadMessages[part];
-    unread.remove();
     if (text && $("message").className === "good") say("");
+    readErrors[part] = text;
+    unread.remove();
     const said = $("message").textContent ?? "";
-    if (said.includes(text)) return;
-    unread.textContent = said ? ` ${text}` : text;
+    // Both parts mostly fail for one reason, so one error is enough.
+    const error = readErrors.detail || readErrors.list;
+    if (said.includes(error)) return;
+    unread.textContent = said ? ` ${error}` : error;
     $("message").append(unread);
 }
 
