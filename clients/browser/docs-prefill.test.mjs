@@ -124,6 +124,7 @@ const INCONCLUSIVE = [
     UNAUTHENTICATED,
     problem(408, "request-timeout", "same_key"),
     problem(409, "outcome-unknown", "ask"),
+    { status: 200, json: { login: "/sign-in" } },
     { status: 200, contentType: "text/html", body: "Sign in" },
 ];
 
@@ -147,6 +148,7 @@ test("only a response about the reservation frees the form of a lost request", a
     }
     await respondWith(page, DELETE, { status: 504, body: "gateway" });
     for (const response of INCONCLUSIVE) assert.ok(!await followsAfter(response), `${response.status}`);
+    assert.match(await page.locator(`${DELETE} .result-line`).textContent(), /^200 from a gateway/);
 });
 
 test("Reset keeps the order of a cancellation that needs a retry", async (t) => {

@@ -107,8 +107,12 @@ const folds = () => ({
   },
 });
 
-// A gateway's 5xx does not tell whether the service has acted.
-const isAnswered = (response) => response?.get('status') < 500 || Boolean(response && problemCode(response.get('text')));
+// Neither a gateway's 5xx nor its login page tells whether the service has acted.
+function isAnswered(response) {
+  const status = response?.get('status');
+  if (status < 300) return !/html/.test(response.getIn(['headers', 'content-type']));
+  return status < 500 || Boolean(response && problemCode(response.get('text')));
+}
 
 function describeFailure(request, hasKey) {
   const header = unsendableHeader(request?.toJS().headers);

@@ -97,8 +97,8 @@ export function problemCode(text) {
  * A gateway's response, such as its 404 during a deploy or its login page, says nothing about an earlier attempt.
  * @type {(response: Received, isRetry: boolean) => boolean}
  */
-function isFinal({ ok, status, text, headers }, isRetry) {
-  if (ok) return status === 204 || (status !== 202 && /json/.test(headers['content-type'] ?? ''));
+function isFinal({ ok, status, text, body }, isRetry) {
+  if (ok) return status === 204 || (status !== 202 && Boolean(body?.id));
   if (!problemCode(text)) return false;
   const { retry } = JSON.parse(text);
   // Only 404 and 412 speak of the reservation. A refusal such as 401 leaves the outcome of an earlier attempt open.
