@@ -151,6 +151,15 @@ test("only a response about the reservation frees the form of a lost request", a
     assert.match(await page.locator(`${DELETE} .result-line`).textContent(), /^200 from a gateway/);
 });
 
+test("the response to a refresh frees its form, although it has no id of its own", async (t) => {
+    const refresh = DELETE.replace(/\w+$/, "refreshReservation");
+    const page = await open(t, refresh);
+    await book(page);
+    assert.equal((await execute(page, refresh)).status, 200);
+    const { id } = await book(page);
+    assert.equal(await field(page, refresh, "id").inputValue(), id);
+});
+
 test("Reset keeps the order of a cancellation that needs a retry", async (t) => {
     const page = await open(t, CANCEL);
     const a = await book(page);

@@ -14,7 +14,7 @@
  * @property {number} status
  * @property {string} text
  * @property {Values} headers
- * @property {{ id?: string, updated_at: string, client_reference?: string | null }} [body]
+ * @property {{ id?: string, updated_at: string, client_reference?: string | null, reservation?: object }} [body]
  */
 
 export const BODY = 'request body';
@@ -98,7 +98,7 @@ export function problemCode(text) {
  * @type {(response: Received, isRetry: boolean) => boolean}
  */
 function isFinal({ ok, status, text, body }, isRetry) {
-  if (ok) return status === 204 || (status !== 202 && Boolean(body?.id));
+  if (ok) return status === 204 || (status !== 202 && Boolean(body?.id ?? body?.reservation));
   if (!problemCode(text)) return false;
   const { retry } = JSON.parse(text);
   // Only 404 and 412 speak of the reservation. A refusal such as 401 leaves the outcome of an earlier attempt open.
