@@ -100,6 +100,8 @@ async fn interrupt_a_withdrawal_and_promote(case: &Case, interruption: Interrupt
     let refusal = "idempotency_key WHERE answer_status = 422";
     interrupt_until_visible(&cluster, interruption, refusal).await;
     first.await.unwrap().expect_problem(503, "storage-unavailable");
+    // Any waiting commit ends the wait below, so that retry may read only after the promotion.
+    service.delete(&id).await.expect_problem(503, "storage-unavailable");
 
     let retry = tokio::spawn(service.delete(&id).until_final());
     eventually("the retry waits for the standby, or has ended", async || {
