@@ -93,7 +93,8 @@ impl Database {
         }
     }
 
-    /// Counts the rows in all tables that contain this text.
+    /// Counts the rows in all tables that contain this text. Do not search for a short number: it
+    /// can occur in a timestamp or an id.
     pub async fn rows_with(&self, text: &str) -> i64 {
         let mut found = 0;
         for table in self.tables().await {

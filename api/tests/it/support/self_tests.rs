@@ -11,11 +11,15 @@ tests!(
     ]
 );
 
+async fn committed_probes(case: &Case) -> Vec<String> {
+    case.database.texts("SELECT CAST(n AS text) AS name FROM probe ORDER BY n").await
+}
+
 async fn blocked_writes_wait_until_the_release(case: &Case) {
     let writer = case.database.connect_like_the_service().await;
     writer.execute_unprepared("CREATE TABLE probe (n integer)").await.unwrap();
     let blocked = case.database.block_writes().await;
-    let insert = "INSERT INTO probe VALUES (4711)";
+    let insert = "INSERT INTO probe VALUES (1)";
     let wait_at_most = |ms: u128| match case.engine {
         Engine::Sqlite => format!("PRAGMA busy_timeout = {ms}"),
         Engine::Postgres => format!("SET lock_timeout = {ms}"),
@@ -26,11 +30,11 @@ async fn blocked_writes_wait_until_the_release(case: &Case) {
 
     writer.execute_unprepared(&wait_at_most(TIMEOUT.as_millis())).await.unwrap();
     let write = tokio::spawn(async move { writer.execute_unprepared(insert).await.unwrap() });
-    assert_eq!(case.database.rows_with("4711").await, 0);
+    assert!(committed_probes(case).await.is_empty());
     assert!(!write.is_finished());
     blocked.release().await;
     write.await.unwrap();
-    assert_eq!(case.database.rows_with("4711").await, 1);
+    assert_eq!(committed_probes(case).await, ["1"]);
 }
 
 async fn a_write_with_a_lost_acknowledgement_is_committed(case: &Case) {
@@ -45,13 +49,13 @@ async fn a_write_with_a_lost_acknowledgement_is_committed(case: &Case) {
         );
         service.execute_raw(statement)
     };
-    insert(4711).await.unwrap();
+    insert(1).await.unwrap();
     link.lose_acknowledgement_after(1);
-    insert(4712).await.unwrap();
-    assert!(insert(4713).await.is_err());
+    insert(2).await.unwrap();
+    assert!(insert(3).await.is_err());
     link.wait_for_lost_acknowledgement().await;
-    assert_eq!(case.database.rows_with("4713").await, 1);
+    assert_eq!(committed_probes(case).await, ["1", "2", "3"]);
     // Only one acknowledgement is lost. The next connection works normally.
-    insert(4714).await.unwrap();
-    assert_eq!(case.database.rows_with("471").await, 4);
+    insert(4).await.unwrap();
+    assert_eq!(committed_probes(case).await, ["1", "2", "3", "4"]);
 }
