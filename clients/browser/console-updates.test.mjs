@@ -226,6 +226,15 @@ test("the error of a decision outlasts the polls", async (t) => {
     await page.locator("#message.good").waitFor();
 });
 
+test("a gateway's JSON error warns that the decision may have taken effect", async (t) => {
+    const { page, a } = await twoUnknownKeys(t);
+    await answerBooked(page, a);
+    await page.locator("#yes:enabled").waitFor();
+    await page.route("**/resolve", (route) => route.fulfill({ status: 504, json: { detail: "Upstream timeout." } }));
+    await page.click("#yes");
+    assert.match(await page.locator("#message", { hasText: "Upstream timeout." }).textContent(), /may have taken effect/);
+});
+
 // Chromium restores a form after Back, as Firefox does after a reload.
 test("the browser restores no filter that would hide keys", async (t) => {
     const { page, service, a } = await twoUnknownKeys(t);

@@ -151,6 +151,43 @@ test("only a response about the reservation frees the form of a lost request", a
     assert.match(await page.locator(`${DELETE} .result-line`).textContent(), /^200 from a gateway/);
 });
 
+const noteOf = (page, operation) => page.locator(`${operation} .earlier-reservation`);
+
+test("a form says that it names an earlier reservation, also with a new key", async (t) => {
+    const page = await open(t, CHANGE);
+    await book(page);
+    await respondWith(page, CHANGE, { status: 202, json: {} });
+    assert.equal(await noteOf(page, CHANGE).count(), 0);
+    const { id } = await book(page);
+    await noteOf(page, CHANGE).waitFor();
+    await page.click(`${CHANGE} .new-key`);
+    await respondWith(page, CHANGE, problem(412, "version-stale", "corrected"));
+    assert.match(await noteOf(page, CHANGE).textContent(), /not your last/);
+    await field(page, CHANGE, "id").fill(id);
+    await noteOf(page, CHANGE).waitFor({ state: "detached" });
+});
+
+test("folding does not bring back the status of the request before", async (t) => {
+    const page = await open(t, DELETE);
+    await book(page);
+    assert.equal((await execute(page, DELETE)).status, 204);
+    await book(page);
+    const route = await holdRequest(page, DELETE);
+    await foldAndUnfold(page, DELETE);
+    assert.equal(await page.textContent(`${DELETE} .result-line`), "");
+    await route.continue();
+    await page.locator(`${DELETE} .result-line`, { hasText: "204" }).waitFor();
+});
+
+test("a gateway's text or redirect does not read as a success", async (t) => {
+    const page = await open(t, DELETE);
+    await book(page);
+    for (const response of [{ status: 200, contentType: "text/plain", body: "OK" }, { status: 302 }, { status: 200 }]) {
+        await respondWith(page, DELETE, response);
+        assert.match(await page.textContent(`${DELETE} .result-line`), /from a gateway.*may have taken effect/);
+    }
+});
+
 test("the response to a refresh frees its form, although it has no id of its own", async (t) => {
     const refresh = DELETE.replace(/\w+$/, "refreshReservation");
     const page = await open(t, refresh);
@@ -233,9 +270,14 @@ test(`in a random order, each request carries what the user last entered (SEED=$
             if (operation === READ) return;
             const meant = entered.get(operation) ?? last;
             await setFolded(page, operation, false);
-            await respondWith(page, operation, { status: pick([404, 408, 504]), body: "gateway" });
+            const route = await holdRequest(page, operation);
+            await foldAndUnfold(page, operation);
+            assert.equal(await page.textContent(`${operation} .result-line`), "", log.join("\n"));
+            await route.fulfill({ status: pick([200, 404, 408, 504]), body: "gateway" });
+            await page.locator(`${operation} .result-line`, { hasText: /^(4|.*from a gateway)/ }).waitFor();
             await respondWith(page, operation, pick(INCONCLUSIVE));
             await steps.book();
+            await noteOf(page, operation).waitFor({ state: entered.has(operation) ? "detached" : "visible" });
             const hasPasted = pick([true, false]);
             if (hasPasted) await steps.paste(operation);
             else if (operation === CANCEL && entered.delete(CANCEL)) await page.click(`${CANCEL} .reset`);

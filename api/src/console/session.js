@@ -72,8 +72,9 @@ export async function ask(path, body, signal) {
     }
     const missing = path.startsWith("deliveries") ? "noEvent" : "notFound";
     if (response.status === 404) throw new Error(t(missing));
-    const message = answer?.detail ? explainProblem(answer) : `${t("away")} (${response.status})${doubt}`;
-    throw new Error(message, { cause: answer });
+    const message = answer?.detail ? explainProblem(answer) : `${t("away")} (${response.status})`;
+    // A gateway's own JSON may have a `detail` too, but it has no `retry`.
+    throw new Error(answer?.retry ? message : message + doubt, { cause: answer });
 }
 
 /**

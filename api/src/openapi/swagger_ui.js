@@ -1,6 +1,6 @@
 // Starts Swagger UI, and adds what the steps of the page need.
 // The server sends swagger_ui_prefill.js and this file as one module.
-/* global SwaggerUIBundle, BODY, beginRequest, formOf, offer, prefillOf, prefills, problemCode, resetBody */
+/* global SwaggerUIBundle, BODY, beginRequest, formOf, namesEarlierReservation, offer, prefillOf, prefills, problemCode, resetBody */
 const newKey = () => '"' + (crypto.randomUUID ? crypto.randomUUID() : Date.now() + '-' + Math.random().toString(36).slice(2)) + '"';
 const ui = document.getElementById('ui');
 if (navigator.language.startsWith('ja')) document.querySelector('.try').replaceWith(document.getElementById('japanese').content);
@@ -31,6 +31,12 @@ function rememberKey(request) {
   return request;
 }
 
+// The field that says which reservation an operation is about, if it has one.
+function reservationField(path) {
+  if (path === '/reservations/cancel') return BODY;
+  return path.includes('{id}') ? 'id' : undefined;
+}
+
 // Writes the prefilled values of one operation into the store of Swagger UI.
 function fillIn({ pathMethod, parameters, specSelectors, specActions, oas3Selectors, oas3Actions }) {
   const form = formOf(...pathMethod);
@@ -39,7 +45,7 @@ function fillIn({ pathMethod, parameters, specSelectors, specActions, oas3Select
     const shown = specSelectors.parameterWithMetaByIdentity(pathMethod, parameter).get('value') ?? '';
     if (value !== undefined && value !== shown) specActions.changeParamByIdentity(pathMethod, parameter, value || null);
   }
-  const value = pathMethod[0] === '/reservations/cancel' && prefillOf(form, BODY);
+  const value = reservationField(pathMethod[0]) === BODY && prefillOf(form, BODY);
   if (value && value !== oas3Selectors.requestBodyValue(...pathMethod)) oas3Actions.setRequestBodyValue({ value, pathMethod });
 }
 
@@ -50,7 +56,12 @@ function prefilling({ React, fn: { execute } }) {
     wrapComponents: {
       parameters: (Parameters) => (props) => {
         const form = formOf(...props.pathMethod);
-        const refill = () => fillIn(props);
+        const [isEarlier, setEarlier] = React.useState(false);
+        const refill = () => {
+          fillIn(props);
+          const field = reservationField(props.pathMethod[0]);
+          setEarlier(Boolean(field) && namesEarlierReservation(form, field));
+        };
         React.useEffect(() => {
           refill();
           prefills.addEventListener('change', refill);
@@ -66,8 +77,10 @@ function prefilling({ React, fn: { execute } }) {
           resetBody(form);
           props.onResetClick(pathMethod);
         };
+        const note = isEarlier && React.createElement('p', { className: 'earlier-reservation', role: 'status' },
+          'This form still names the reservation of its earlier request, not your last one.');
         return React.createElement(FormContext.Provider, { value: form },
-          React.createElement('div', { onInput }, React.createElement(Parameters, { ...props, onResetClick })));
+          React.createElement('div', { onInput }, React.createElement(Parameters, { ...props, onResetClick }), note));
       },
       // After folding, Swagger UI would put its example into a body that the user has emptied.
       RequestBodyEditor: (Editor) => (props) => {
@@ -110,7 +123,7 @@ const folds = () => ({
 // Neither a gateway's 5xx nor its login page tells whether the service has acted.
 function isAnswered(response) {
   const status = response?.get('status');
-  if (status < 300) return !/html/.test(response.getIn(['headers', 'content-type']));
+  if (status < 400) return [204, 304].includes(status) || /json/i.test(response.getIn(['headers', 'content-type']));
   return status < 500 || Boolean(response && problemCode(response.get('text')));
 }
 
@@ -135,20 +148,24 @@ const resultLine = () => ({
   wrapComponents: {
     execute: (Execute, { React }) => (props) => {
       const response = props.specSelectors.responseFor(props.path, props.method);
-      // Swagger UI keeps a response until the next one arrives.
-      const [outdated, setOutdated] = React.useState();
+      const form = formOf(props.path, props.method);
+      const [, redraw] = React.useReducer((count) => count + 1, 0);
+      const markOutdated = () => {
+        form.outdated = response;
+        redraw();
+      };
       const onExecute = () => {
-        setOutdated(response);
+        markOutdated();
         props.onExecute?.();
       };
       // Each click validates the form. An invalid one sends nothing, so the warning for no response still holds.
       const validateParams = (...which) => {
-        if (isAnswered(response)) setOutdated(response);
+        if (isAnswered(response)) markOutdated();
         return props.specActions.validateParams(...which);
       };
       const hasKey = props.operation.get('parameters')?.some((parameter) => parameter.get('name') === 'Idempotency-Key');
       const request = props.specSelectors.mutatedRequestFor(props.path, props.method);
-      const text = response === outdated ? '' : describeResponse(response, request, hasKey);
+      const text = response === form.outdated ? '' : describeResponse(response, request, hasKey);
       return React.createElement(React.Fragment, null,
         React.createElement(Execute, { ...props, onExecute, specActions: { ...props.specActions, validateParams } }),
         React.createElement('output', { className: 'result-line', translate: 'no' }, text));

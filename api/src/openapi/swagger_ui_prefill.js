@@ -7,6 +7,7 @@
  * @property {Values} offered The latest values that have reached this form.
  * @property {Values} edited What the user has typed or pasted, even if it is empty or equals our value.
  * @property {Values} [sent] The values of a write that has no final response yet.
+ * @property {object} [outdated] The response to the click before, which Swagger UI keeps until the next one arrives.
  */
 /**
  * @typedef {object} Received A response, as Swagger UI has parsed it.
@@ -64,6 +65,12 @@ export function prefillOf(form, name) {
   if (name in form.edited) return undefined;
   return name === 'If-Match' ? etagFor(form) : form.offered[name];
 }
+
+/**
+ * Whether a prefilled field missed a later reservation while its form waited for a final response.
+ * @type {(form: Form, name: string) => boolean}
+ */
+export const namesEarlierReservation = (form, name) => !(name in form.edited) && form.offered[name] !== last[name];
 
 /**
  * A proxy that compresses adds `W/` or a suffix such as `-gzip` to our tag, and `If-Match` then never matches.
