@@ -153,16 +153,16 @@ test("only a response about the reservation frees the form of a lost request", a
 
 const noteOf = (page, operation) => page.locator(`${operation} .earlier-reservation`);
 
-test("a form says that it names an earlier reservation, also with a new key", async (t) => {
+test("a form says that it may name an earlier reservation, also after its retry", async (t) => {
     const page = await open(t, CHANGE);
     await book(page);
     await respondWith(page, CHANGE, { status: 202, json: {} });
     assert.equal(await noteOf(page, CHANGE).count(), 0);
     const { id } = await book(page);
     await noteOf(page, CHANGE).waitFor();
+    assert.equal((await execute(page, CHANGE)).status, 200);
     await page.click(`${CHANGE} .new-key`);
-    await respondWith(page, CHANGE, problem(412, "version-stale", "corrected"));
-    assert.match(await noteOf(page, CHANGE).textContent(), /not your last/);
+    assert.match(await noteOf(page, CHANGE).textContent(), /kept its id/);
     await field(page, CHANGE, "id").fill(id);
     await noteOf(page, CHANGE).waitFor({ state: "detached" });
 });
@@ -283,7 +283,9 @@ test(`in a random order, each request carries what the user last entered (SEED=$
             else if (operation === CANCEL && entered.delete(CANCEL)) await page.click(`${CANCEL} .reset`);
             await send(operation, hasPasted ? entered.get(operation) : meant);
             // The form has missed a booking, and follows again from the next one.
+            if (!entered.has(operation)) await noteOf(page, operation).waitFor();
             await steps.book();
+            await noteOf(page, operation).waitFor({ state: "detached" });
         },
         async paste(operation) {
             const name = operation === CANCEL ? "body" : "id";

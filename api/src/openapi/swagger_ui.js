@@ -1,6 +1,6 @@
 // Starts Swagger UI, and adds what the steps of the page need.
 // The server sends swagger_ui_prefill.js and this file as one module.
-/* global SwaggerUIBundle, BODY, beginRequest, formOf, namesEarlierReservation, offer, prefillOf, prefills, problemCode, resetBody */
+/* global SwaggerUIBundle, BODY, beginRequest, formOf, offer, prefillOf, prefills, problemCode, resetBody */
 const newKey = () => '"' + (crypto.randomUUID ? crypto.randomUUID() : Date.now() + '-' + Math.random().toString(36).slice(2)) + '"';
 const ui = document.getElementById('ui');
 if (navigator.language.startsWith('ja')) document.querySelector('.try').replaceWith(document.getElementById('japanese').content);
@@ -56,11 +56,11 @@ function prefilling({ React, fn: { execute } }) {
     wrapComponents: {
       parameters: (Parameters) => (props) => {
         const form = formOf(...props.pathMethod);
-        const [isEarlier, setEarlier] = React.useState(false);
+        const field = reservationField(props.pathMethod[0]);
+        const [hasSkipped, setSkipped] = React.useState(false);
         const refill = () => {
           fillIn(props);
-          const field = reservationField(props.pathMethod[0]);
-          setEarlier(Boolean(field) && namesEarlierReservation(form, field));
+          setSkipped(form.skipped.has(field) && !(field in form.edited));
         };
         React.useEffect(() => {
           refill();
@@ -77,8 +77,8 @@ function prefilling({ React, fn: { execute } }) {
           resetBody(form);
           props.onResetClick(pathMethod);
         };
-        const note = isEarlier && React.createElement('p', { className: 'earlier-reservation', role: 'status' },
-          'This form still names the reservation of its earlier request, not your last one.');
+        const note = hasSkipped && React.createElement('p', { className: 'earlier-reservation', role: 'status' },
+          `This form kept its ${field} for a retry, so it may name an earlier reservation. Check that before a new request.`);
         return React.createElement(FormContext.Provider, { value: form },
           React.createElement('div', { onInput }, React.createElement(Parameters, { ...props, onResetClick }), note));
       },

@@ -7,6 +7,7 @@
  * @property {Values} offered The latest values that have reached this form.
  * @property {Values} edited What the user has typed or pasted, even if it is empty or equals our value.
  * @property {Values} [sent] The values of a write that has no final response yet.
+ * @property {Set<string>} skipped The fields that missed a value meanwhile, and have had no new one since.
  * @property {object} [outdated] The response to the click before, which Swagger UI keeps until the next one arrives.
  */
 /**
@@ -32,7 +33,7 @@ const versions = new Map();
 
 /** @type {(path: string, method: string) => Form} */
 export function formOf(path, method) {
-  const form = forms.get(`${method} ${path}`) ?? { offered: { ...last }, edited: {} };
+  const form = forms.get(`${method} ${path}`) ?? { offered: { ...last }, edited: {}, skipped: new Set() };
   forms.set(`${method} ${path}`, form);
   return form;
 }
@@ -44,7 +45,17 @@ export function formOf(path, method) {
  */
 export function offer(values) {
   Object.assign(last, values);
-  for (const form of forms.values()) if (!form.sent) Object.assign(form.offered, values);
+  for (const form of forms.values()) {
+    for (const [name, value] of Object.entries(values)) {
+      if (value === form.offered[name]) continue;
+      if (form.sent) {
+        form.skipped.add(name);
+      } else {
+        form.offered[name] = value;
+        form.skipped.delete(name);
+      }
+    }
+  }
   prefills.dispatchEvent(new Event('change'));
 }
 
@@ -65,12 +76,6 @@ export function prefillOf(form, name) {
   if (name in form.edited) return undefined;
   return name === 'If-Match' ? etagFor(form) : form.offered[name];
 }
-
-/**
- * Whether a prefilled field missed a later reservation while its form waited for a final response.
- * @type {(form: Form, name: string) => boolean}
- */
-export const namesEarlierReservation = (form, name) => !(name in form.edited) && form.offered[name] !== last[name];
 
 /**
  * A proxy that compresses adds `W/` or a suffix such as `-gzip` to our tag, and `If-Match` then never matches.
