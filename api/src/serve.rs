@@ -113,6 +113,7 @@ pub async fn serve_api(settings: Settings, extra: &ExtraArgs) -> Result<(), Star
             jobs::booking::zone::version()
         )),
     }
+    banner::assumptions(booking).iter().for_each(say);
     banner::lines(&settings, is_new).iter().for_each(say);
     say(format_args!("Try         {}", first_request::curl_example(api_url, open, booking)));
     if !open && !has_token {

@@ -3,10 +3,11 @@
 
 use super::runner::{bytes, fuzz};
 use entity::tables::reservation::Details;
+use jobs::booking::adapter::{self, Fault, WriteReply};
 use jobs::booking::http::HttpBookingSystem;
 use jobs::booking::{
-    BookingSystem as _, Created, HttpSettings, LookupResult, NewBooking, NoEffect, Refusal,
-    SendResult, Unknown,
+    BookingSystem as _, Context, Created, HttpSettings, LookupResult, NewBooking, NoEffect,
+    Refusal, SendResult, Unknown,
 };
 use proptest::prelude::*;
 use serde::de::IgnoredAny;
@@ -127,6 +128,12 @@ impl Script {
         (named && !blank && length <= 255 && !is_odd).then_some(booking_id)
     }
 
+    /// Whether the response says that it has booked, even if its booking is unreadable.
+    fn reports_booking(&self) -> bool {
+        let json: serde_json::Value = serde_json::from_str(&self.text()).unwrap_or_default();
+        self.status == 201 || ["id", "booking_id"].iter().any(|name| !json[name].is_null())
+    }
+
     /// A byte that is not UTF-8 becomes U+FFFD.
     fn text(&self) -> String {
         String::from_utf8_lossy(&self.body).into_owned()
@@ -190,19 +197,18 @@ fn every_response_is_classified_as_documented() {
         note: None,
         client_reference: None,
     };
+    let new = NewBooking {
+        reference: REFERENCE,
+        reservation_id: REFERENCE,
+        details: &details,
+        used_before: false,
+        lease_lasts: &|| true,
+    };
     fuzz("answers", script(), |script| {
         *next.lock().unwrap() = script.encoded();
         let (booked, changed, cancelled, lookup) = runtime.block_on(async {
             (
-                system
-                    .create(&NewBooking {
-                        reference: REFERENCE,
-                        reservation_id: REFERENCE,
-                        details: &details,
-                        used_before: false,
-                        lease_lasts: &|| true,
-                    })
-                    .await,
+                system.create(&new).await,
                 system.change(REFERENCE, "k", &details, &|| true).await,
                 system.cancel(REFERENCE, "k").await,
                 system.look_up(REFERENCE).await,
@@ -231,7 +237,14 @@ fn every_response_is_classified_as_documented() {
         match status {
             200 | 201 => match script.booking_id(false) {
                 Some(want) => prop_assert_eq!(id(&booked), Some(want)),
-                None => prop_assert_eq!(&booked, &SendResult::Unknown(Unknown::Unreadable)),
+                None => {
+                    prop_assert_eq!(&booked, &SendResult::Unknown(Unknown::Unreadable));
+                    let context = Context::new(REFERENCE);
+                    let reply = runtime.block_on(adapter::Adapter::create(&system, &new, &context));
+                    let is_report =
+                        matches!(reply, WriteReply::Unknown(Fault::ReportedCreated { .. }));
+                    prop_assert_eq!(is_report, script.reports_booking());
+                }
             },
             409 if !script.retry_after.is_empty() => {
                 prop_assert_eq!(&booked, &SendResult::Unknown(Unknown::Status(409)))

@@ -8,6 +8,10 @@ use super::KeyState;
 use super::record::KeyRow;
 use crate::database::StoreError;
 
+/// The value of `doubted_reference` for the mark *reported as created*. It equals no reference, so
+/// 0.14.0 ignores it.
+pub(crate) const REPORTED_CREATED: &str = "created";
+
 /// A problem in the booking system that needs an operator. The key is listed, and recovery goes on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter, DeriveActiveEnum)]
 #[sea_orm(rs_type = "String", db_type = "Text", rename_all = "snake_case")]
@@ -45,6 +49,9 @@ pub struct KeyMarks {
     // Marks left by a call with an unknown outcome.
     pub doubted_reference: Option<String>,
     pub unchecked_refusal: Option<String>,
+    /// An unreadable response said that the booking was created. This counts only while a call is
+    /// in doubt, because an operator's "not booked" in 0.14.0 leaves the mark.
+    pub is_reported_created: bool,
 
     // Marks of an accepted request (202).
     pub is_accepted: bool,
@@ -69,6 +76,7 @@ impl KeyMarks {
             is_unsent: key.state == KeyState::InProgress && key.unsent_attempt == Some(key.attempt),
             is_accepted: key.accepted_at_ms.is_some(),
             first_failure_ms_ago: key.unsent_failed_at_ms.map(|at| now_ms - at),
+            is_reported_created: key.doubted_reference.as_deref() == Some(REPORTED_CREATED),
             doubted_reference: key.doubted_reference,
             is_parked: key.state == KeyState::OutcomeUnknown && key.parked_at_ms.is_some(),
             obstacle: key.obstacle,

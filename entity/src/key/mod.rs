@@ -7,6 +7,7 @@ mod record;
 mod scope;
 mod state;
 
+pub(crate) use marks::REPORTED_CREATED;
 #[doc(hidden)]
 pub use marks::{BeforeChange, KeyMarks, RecoveryObstacle};
 pub(crate) use record::{COLUMNS, KeyRow};

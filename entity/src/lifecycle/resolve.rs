@@ -8,13 +8,14 @@ use super::waiting::FORGET;
 use super::{Keys, Transition};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
-use crate::key::{COLUMNS, Event, Record, StoredResponse};
+use crate::key::{COLUMNS, Event, REPORTED_CREATED, Record, StoredResponse};
 use crate::tables::operator_action::OperatorAction;
 
 statement!(
     RELEASE = Event::Release.as_str(),
     "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, looks = 0, \
      parked_at_ms = NULL, unchecked_refusal = NULL, \
+     doubted_reference = NULLIF(doubted_reference, '{REPORTED_CREATED}'), \
      maybe_sent_until_ms = NULL, next_look_at_ms = {{now}} + $3, expires_at_ms = {{now}} + $4 \
      WHERE {UNKNOWN_AND_IDLE} AND {} RETURNING {}",
     Event::Release.state_filter(),

@@ -726,7 +726,7 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::resolve::RELEASE
 UPDATE idempotency_key
-  SET state = 'released', lease_until_ms = NULL, looks = 0, parked_at_ms = NULL, unchecked_refusal = NULL, maybe_sent_until_ms = NULL, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4
+  SET state = 'released', lease_until_ms = NULL, looks = 0, parked_at_ms = NULL, unchecked_refusal = NULL, doubted_reference = NULLIF(doubted_reference, 'created'), maybe_sent_until_ms = NULL, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND (state = 'outcome_unknown') IS TRUE

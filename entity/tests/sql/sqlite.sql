@@ -709,7 +709,7 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::resolve::RELEASE
 UPDATE idempotency_key
-  SET state = 'released', lease_until_ms = NULL, looks = 0, parked_at_ms = NULL, unchecked_refusal = NULL, maybe_sent_until_ms = NULL, next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $3, expires_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4
+  SET state = 'released', lease_until_ms = NULL, looks = 0, parked_at_ms = NULL, unchecked_refusal = NULL, doubted_reference = NULLIF(doubted_reference, 'created'), maybe_sent_until_ms = NULL, next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $3, expires_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4
   WHERE reference = $1
   AND attempt = $2
   AND (state = 'outcome_unknown') IS TRUE

@@ -82,7 +82,7 @@ impl Adapter for HttpBookingSystem {
                 match read_booking(&body, new.reference, false) {
                     Ok(_) if has_ended(&body) => WriteReply::Refused(Refusal::with_status(status)),
                     Ok(booking) => WriteReply::Done { status, result: Created::Booked(booking) },
-                    Err(why) => WriteReply::Unknown(why),
+                    Err(why) => WriteReply::Unknown(classify_unread_creation(status, &body, why)),
                 }
             }
             Ok(reply @ HttpReply { status: 404 | 405, .. }) => {
@@ -182,7 +182,7 @@ impl Adapter for HttpBookingSystem {
         };
         let body: Value = serde_json::from_slice(&reply.body)
             .map_err(|_| Fault::unreadable("the body is not valid JSON"))?;
-        // A system may have had a field of this name all along, such as a text.
+        // Ignore `details` unless it is an object. Older systems may use that name otherwise.
         let details = body["details"].as_object().cloned();
         Ok(Some(InspectedBooking {
             details,
@@ -201,6 +201,23 @@ impl Adapter for HttpBookingSystem {
             _ if reply.status == 200 => Ok(serde_json::from_slice(&reply.body).ok()),
             _ => Ok(None),
         }
+    }
+}
+
+/// Keeps the evidence in a response whose booking cannot be read. A 200 needs an id for that,
+/// because a gateway may answer 200 with a page of its own.
+///
+/// `id` never replaces `booking_id`. A system that was not written for our protocol would then look
+/// healthy, and book twice at its first timeout.
+fn classify_unread_creation(status: u16, body: &[u8], why: Fault) -> Fault {
+    let json = serde_json::from_slice::<Value>(body).ok();
+    let has_id = json.as_ref().is_some_and(|it| !it["id"].is_null() || !it["booking_id"].is_null());
+    match why {
+        Fault::Unreadable(cause) if status == 201 || has_id => {
+            let is_garbled = json.is_none() && !body.trim_ascii().is_empty();
+            Fault::ReportedCreated { cause, is_garbled }
+        }
+        why => why,
     }
 }
 
@@ -359,6 +376,33 @@ mod tests {
                 is_refusal,
                 "{body}"
             );
+        }
+    }
+
+    #[test]
+    fn only_a_201_or_an_id_reports_a_booking() {
+        let (intact, garbled) = (Some(false), Some(true));
+        for (status, body, expected) in [
+            (201, r#"{"id":1}"#, intact),
+            (201, "[]", intact),
+            (201, "", intact),
+            (201, "\r\n", intact),
+            (201, r#"{"booking_id":"#, garbled),
+            (200, r#"{"id":1}"#, intact),
+            (200, r#"{"booking_id":1.5}"#, intact),
+            (200, r#"{"id":null,"booking_id":null}"#, None),
+            (200, r#"[{"id":1}]"#, None),
+            (200, "<html>", None),
+            (200, "", None),
+        ] {
+            let unread = read_booking(body.as_bytes(), "ours", false).unwrap_err();
+            let fault = classify_unread_creation(status, body.as_bytes(), unread.clone());
+            assert_eq!(fault.to_string(), unread.to_string());
+            let report = match fault {
+                Fault::ReportedCreated { is_garbled, .. } => Some(is_garbled),
+                _ => None,
+            };
+            assert_eq!(report, expected, "{status} {body}");
         }
     }
 

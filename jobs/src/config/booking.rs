@@ -115,6 +115,13 @@ impl BookingArgs {
         self.booking_protocol.unwrap_or(Protocol::Http)
     }
 
+    /// Whether the booking system speaks our own protocol, and neither OCTO nor a mapping's.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_own_protocol(&self) -> bool {
+        matches!(self.adapter_kind(), AdapterKind::Http)
+    }
+
     /// It is no reason to refuse the start: the network may be private, or encrypted by a mesh.
     #[doc(hidden)]
     #[must_use]

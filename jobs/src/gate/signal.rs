@@ -112,6 +112,7 @@ fn indicates_outage(fault: &Fault) -> bool {
     match fault {
         Fault::Disconnected
         | Fault::Status { status: 200 | 300..400 | 500.., .. }
+        | Fault::ReportedCreated { .. }
         | Fault::ContentCoding(_) => true,
         Fault::Unreadable(_) => *fault != Fault::SEVERAL_BOOKINGS,
         _ => false,

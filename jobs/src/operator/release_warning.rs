@@ -1,21 +1,23 @@
-//! Warns an operator who calls a parked key not booked. After a move, the new booking system denies
-//! every booking of the old one.
+//! Warns an operator who calls a key not booked, where a lookup may deny a booking that exists.
+//! After a move, the new booking system denies every booking of the old one. A system with a faulty
+//! lookup denies a booking that it has reported.
 //!
 //! A refusal would send the operator to `--force`, which also skips the in-flight window.
 
 use std::collections::HashMap;
 
 use entity::database::StoreError;
-use entity::key::Record;
+use entity::key::{KeyMarks, Record};
 use entity::tables::origin_change;
 
 use super::{Cause, Operator};
 
 pub(super) const PARKED_BEFORE_MOVE: &str = "parked_before_move";
+pub(super) const REPORTED_CREATED: &str = "reported_created";
 
 impl Operator {
     /// Returns the warnings for these keys by their references. Call it before the release, which
-    /// removes the mark of a parked key.
+    /// removes their marks.
     #[doc(hidden)]
     pub async fn release_warnings(
         &self,
@@ -27,9 +29,11 @@ impl Operator {
         let moved_at_ms = origin_change::changed_at_ms(self.keys.db()).await?;
         let references: Vec<_> = keys.iter().map(|key| key.reference.as_str()).collect();
         let found = self.keys.find_uncompleted(&references).await?;
-        let parked = found.into_iter().filter(|(_, marks)| marks.is_parked);
-        Ok(parked
-            .map(|(key, _)| (key.reference, warning(key.created_at_ms, moved_at_ms)))
+        Ok(found
+            .into_iter()
+            .filter_map(|(key, marks)| {
+                warning(&key, &marks, moved_at_ms).map(|it| (key.reference, it))
+            })
             .collect())
     }
 
@@ -40,13 +44,22 @@ impl Operator {
     }
 }
 
-fn warning(created_at_ms: i64, moved_at_ms: Option<i64>) -> Cause {
-    if moved_at_ms > Some(created_at_ms) {
+/// Whether the booking system has reported a booking for a call that is still in doubt.
+pub(super) fn is_reported_created(key: &Record, marks: &KeyMarks) -> bool {
+    marks.is_reported_created && key.last_possible_send_ms().is_some()
+}
+
+fn warning(key: &Record, marks: &KeyMarks, moved_at_ms: Option<i64>) -> Option<Cause> {
+    if marks.is_parked && moved_at_ms > Some(key.created_at_ms) {
         let text = "the key was parked before a move, so only the old booking system knows its \
              outcome; run `keys lookup` with the old settings, because a wrong release can book twice";
-        Cause::new(PARKED_BEFORE_MOVE, text)
+        Some(Cause::new(PARKED_BEFORE_MOVE, text))
+    } else if is_reported_created(key, marks) {
+        let text = "the booking system reported a booking for this key, so \"not found\" proves \
+             nothing; search there by the guest and the item, because a wrong release can book twice";
+        Some(Cause::new(REPORTED_CREATED, text))
     } else {
         // No move is recorded before the first start at the new origin, or for a new path.
-        Cause::parked()
+        marks.is_parked.then(Cause::parked)
     }
 }

@@ -13,6 +13,7 @@ use entity::tables::reservation::{self, Details, Reservation};
 
 use super::booking_owners::{Assignment, BookingOwners};
 use super::cause::{Cause, Contradiction, DeclinedAction};
+use super::release_warning::is_reported_created;
 use super::{Finding, Operator, OperatorError};
 use crate::booking::adapter::{Fault, Lookup};
 use crate::booking::shown::{Change, Shown};
@@ -135,6 +136,10 @@ impl Operator {
             }
             // Without BOOKING_LOOKUP, only a booking that it shows means something.
             _ if !answers_lookups && !matches!(found, Lookup::Found(_)) => return Ok(()),
+            // The system contradicts itself, so only the operator can tell.
+            (Lookup::NotFound, _) if is_reported_created(key, &self.keys.marks(key).await?) => {
+                return Ok(());
+            }
             (Lookup::Held, _) => return Err(Contradiction::HELD.error("")),
             (Lookup::Unknown(why), _) => {
                 return Err(Contradiction::INCONCLUSIVE.error(&why.to_string()));

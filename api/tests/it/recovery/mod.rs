@@ -8,6 +8,7 @@ mod leases;
 mod old_system;
 mod other_origin;
 mod paced_start;
+mod reported_created;
 mod restore_chaos;
 mod restore_drill;
 mod separate_sandbox;

@@ -42,6 +42,8 @@ struct CreationWorker<'a, 'b> {
     has_new_reference: bool,
     /// The booking system answered a repetition of the current reference with 5xx.
     is_doubted: bool,
+    /// This attempt has logged that a lookup denies a reported booking.
+    has_logged_denial: bool,
 }
 
 pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
@@ -68,6 +70,7 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
         has_new_reference: false,
         is_doubted: may_reject_used_reference(attempt)
             && attempt.marks.doubted_reference.as_deref() == Some(attempt.booking_reference()),
+        has_logged_denial: false,
         attempt,
     };
     let mut next = match refusal::inherited_check(creation.attempt) {
@@ -118,7 +121,7 @@ impl CreationWorker<'_, '_> {
             (SendVerdict::Go, Step::NewReference) => Continue(self.store_new_reference().await),
             (SendVerdict::CancelHold, _) => self.cancel_hold(&Refusal::withdrawn()).await,
             (SendVerdict::Withdraw, _) => self.reject(&Refusal::withdrawn()).await,
-            (SendVerdict::LeaveToOperator, _) => Break(self.attempt.store_unknown(None).await),
+            (SendVerdict::LeaveToOperator, _) => self.leave_to_operator().await,
             (SendVerdict::Release, _) | (_, Step::Release) => Break(self.attempt.release().await),
             (SendVerdict::Stop, _) | (_, Step::Stop) => Break(self.attempt.stop().await),
         }
@@ -142,6 +145,10 @@ impl CreationWorker<'_, '_> {
             found = Lookup::Unknown(Fault::Cached);
         }
         match found {
+            Lookup::NotFound if self.is_reported_created(&situation) => {
+                self.log_denial_once();
+                self.back_off_or_stop().await
+            }
             Lookup::NotFound => {
                 self.attempt.accepted.is_looked_up = true;
                 self.absent = situation.absence_is_certain(self.timing);
@@ -286,6 +293,10 @@ impl CreationWorker<'_, '_> {
             WriteReply::Refused(_) | WriteReply::Declined | WriteReply::NoEffect(_) => {
                 self.back_off_or_stop().await
             }
+            WriteReply::Unknown(why @ Fault::ReportedCreated { is_garbled, .. }) => {
+                self.attempt.record_failed_call(&why);
+                self.after_reported_creation(is_garbled, &before).await
+            }
             WriteReply::Unknown(why) => {
                 self.attempt.record_failed_call(&why);
                 let is_5xx = matches!(why, Fault::Status { status: 500.., .. });
@@ -296,6 +307,41 @@ impl CreationWorker<'_, '_> {
                 }
                 self.back_off_or_stop().await
             }
+        }
+    }
+
+    /// Whether the booking system has said that it created this booking. That outweighs a later
+    /// "not found" or 4xx, whatever the settings claim about the system.
+    fn is_reported_created(&self, situation: &KeySituation) -> bool {
+        self.attempt.marks.is_reported_created && !situation.no_call_in_doubt()
+    }
+
+    /// Handles an unreadable response that reports a booking.
+    async fn after_reported_creation(
+        &mut self,
+        is_garbled: bool,
+        before: &KeySituation,
+    ) -> StepResult {
+        // Only a system without lookups gets a repetition. Further ones would get the same
+        // response, and each of them may book.
+        if self.is_reported_created(before) && !is_garbled {
+            return self.leave_to_operator().await;
+        }
+        // Commit the mark before the backoff. After a crash without it, the next worker would
+        // believe "not found".
+        self.attempt.marks.is_reported_created = true;
+        let Attempt { settler, lease, .. } = &*self.attempt;
+        self.attempt.retry_statement(|| settler.keys().mark_reported_created(lease)).await;
+        self.back_off_or_stop().await
+    }
+
+    fn log_denial_once(&mut self) {
+        if !std::mem::replace(&mut self.has_logged_denial, true) {
+            tracing::warn!(
+                reference = %self.attempt.record.reference,
+                "the booking system reported a booking which its lookup denies, so the request is \
+                 neither sent again nor released; run `reservation-ctl booking check --book ITEM`"
+            );
         }
     }
 
@@ -317,6 +363,14 @@ impl CreationWorker<'_, '_> {
         // The adapter refused without a call, and there was no earlier one, so no lookup is needed.
         if refusal.status.is_none() && write.before.no_call_in_doubt() {
             return self.reject(&refusal).await;
+        }
+        // A 4xx may mean that the reported booking took the last place. A refusal with 2xx shows
+        // that this very booking has ended.
+        if self.is_reported_created(&write.before) && matches!(refusal.status, Some(400..)) {
+            return match write.before.capabilities.lookup {
+                true => Continue(Step::LookUp),
+                false => self.leave_to_operator().await,
+            };
         }
         match refusal::verify_by_lookup(self.attempt, self.request, &write).await {
             Some(Lookup::NotFound | Lookup::Spent) | None => self.reject(&refusal).await,
@@ -462,6 +516,10 @@ impl CreationWorker<'_, '_> {
         } else {
             Step::Stop
         })
+    }
+
+    async fn leave_to_operator(&mut self) -> StepResult {
+        Break(self.attempt.store_unknown(None).await)
     }
 
     async fn reject(&mut self, refusal: &Refusal) -> StepResult {

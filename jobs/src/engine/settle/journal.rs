@@ -210,7 +210,9 @@ impl CallEntry {
     fn unknown(why: &Fault) -> Self {
         let words = match (why, Unknown::from(why.clone())) {
             (_, Unknown::Status(status)) => return Self::new("unknown", Some(status)),
-            (Fault::Unreadable(_) | Fault::ContentCoding(_), _) => why.to_string(),
+            (Fault::Unreadable(_) | Fault::ReportedCreated { .. } | Fault::ContentCoding(_), _) => {
+                why.to_string()
+            }
             (_, class) if Fault::from(class.clone()) == *why => class.to_string(),
             (_, class) => format!("{class}: {why}"),
         };

@@ -8,7 +8,7 @@ use program::terminal::{print_warning, printable};
 
 use super::named_key;
 use crate::booking::adapter::Lookup;
-use crate::operator::release_warning::PARKED_BEFORE_MOVE;
+use crate::operator::release_warning::{PARKED_BEFORE_MOVE, REPORTED_CREATED};
 use crate::operator::{Cause, KeyName, KeyTrace, Operator, OperatorError, bookings};
 
 const NOT_FOUND_AFTER_MOVE: &str = "not found at this BOOKING_URL\n\
@@ -46,10 +46,17 @@ pub(super) async fn run(
     if let Some(key) = key
         && let Some(warning) = operator.release_warning(&key).await?
     {
-        if found == Lookup::NotFound && warning.code == PARKED_BEFORE_MOVE {
-            return Ok(NOT_FOUND_AFTER_MOVE.into());
+        match (warning.code, &found) {
+            (PARKED_BEFORE_MOVE, Lookup::NotFound) => return Ok(NOT_FOUND_AFTER_MOVE.into()),
+            (REPORTED_CREATED, Lookup::Found(_)) => {}
+            (REPORTED_CREATED, _) => {
+                print_warning(format_args!("warning: {warning}"));
+                if found == Lookup::NotFound {
+                    return Ok("not found, but reported as created\n".into());
+                }
+            }
+            _ => print_warning(Cause::parked()),
         }
-        print_warning(Cause::parked());
     }
     Ok(describe(&found, operator.settings.capabilities.lookup) + "\n")
 }

@@ -16,7 +16,7 @@ use super::{Action, operator_name, read_booking_export};
 use crate::config::duration;
 use crate::operator::booking_list::{Export, ExportFormat};
 use crate::operator::many::Decision;
-use crate::operator::release_warning::PARKED_BEFORE_MOVE;
+use crate::operator::release_warning::{PARKED_BEFORE_MOVE, REPORTED_CREATED};
 use crate::operator::{Cause, Finding, KeyName, Operator};
 use crate::process::boot_clock::millis;
 
@@ -146,7 +146,7 @@ pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<Strin
         }
         let mut warnings = operator.release_warnings(&Vec::from_iter(&page)).await?;
         // After a restore every key is parked, and a list is the usual way to settle them.
-        warnings.retain(|_, warning| warning.code == PARKED_BEFORE_MOVE);
+        warnings.retain(|_, warning| matches!(warning.code, PARKED_BEFORE_MOVE | REPORTED_CREATED));
         for (key, finding) in operator.settle_with_causes(&evidence, page, by).await {
             if let (Ok(Finding::NotBooked), Some(warning)) =
                 (&finding, warnings.get(&key.reference))

@@ -1,0 +1,246 @@
+//! The booking system says "created" in a response that the service cannot read. That is evidence
+//! of a booking, whatever its lookup or the settings say.
+
+use std::sync::Arc;
+
+use crate::support::prelude::*;
+use crate::support::service::{Exit, Setup};
+
+tests!(both [
+    the_report_survives_a_crash_and_a_repaired_lookup_completes_the_key,
+    an_operators_release_clears_only_the_report,
+] sqlite [
+    a_denied_booking_is_sent_once_with_default_settings: "slow",
+    an_operator_is_warned_and_can_enter_the_denied_booking,
+    a_report_without_a_call_in_doubt_does_not_count,
+    an_inherited_refusal_does_not_outweigh_the_report,
+    a_page_of_a_gateway_is_no_report,
+    without_lookups_a_second_report_ends_the_repetitions,
+    without_lookups_a_garbled_report_is_repeated,
+    without_lookups_a_4xx_after_the_report_is_not_stored,
+    without_lookups_an_ended_booking_is_still_refused,
+]);
+
+const WARNING: &str = "reported a booking";
+
+/// Books, and responds with 201 and this body.
+fn created(body: &str) -> Vec<Step> {
+    vec![Packed("identity", Arc::new(body.into()))]
+}
+
+/// Claims deduplication and lookups, as the defaults do.
+fn trusting(setup: Setup) -> Setup {
+    setup.unset("BOOKING_IDEMPOTENT").unset("BOOKING_LOOKUP")
+}
+
+async fn count_keys(case: &Case, condition: &str) -> i64 {
+    let sql = format!("SELECT count(*) AS n FROM idempotency_key WHERE {condition}");
+    case.database.number(&sql).await
+}
+
+/// A request whose server was killed after the booking system had reported its booking.
+struct Reported<'a> {
+    case: &'a Case,
+    upstream: Upstream,
+    service: Service,
+    key: String,
+    body: Value,
+}
+
+impl<'a> Reported<'a> {
+    /// Lookups deny the booking.
+    async fn with_lookups(case: &'a Case) -> Self {
+        let upstream = case.upstream().await;
+        upstream.on_lookup([vec![Status(404)]]);
+        let request = Self::send(case, upstream).await;
+        eventually("the worker goes on after a lookup", async || {
+            (request.upstream.request_count() >= 4).then_some(())
+        })
+        .await;
+        request.service.kill_9();
+        assert_eq!(request.posts(), 1);
+        request
+    }
+
+    async fn without_lookups(case: &'a Case) -> Self {
+        let request = Self::send(case, case.upstream_with(true, false).await).await;
+        eventually("the call is repeated", async || (request.posts() == 2).then_some(())).await;
+        request.service.kill_9();
+        request
+    }
+
+    async fn send(case: &'a Case, upstream: Upstream) -> Self {
+        let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+        let (key, body) = (case.key(), case.body());
+        upstream.on_post(&body, [created(r#"{"id":1}"#), vec![Silence]]);
+        let _connection = service.post(&key, &body).send().await.unwrap();
+        upstream.wait_for_post(&body).await;
+        Self { case, upstream, service, key, body }
+    }
+
+    fn posts(&self) -> usize {
+        self.upstream.posts(&self.body).len()
+    }
+
+    /// Runs a command, in which `KEY` stands for the key.
+    async fn command(&self, words: &str) -> Exit {
+        let words = words.replace("KEY", &self.key);
+        self.case.jobs(&self.upstream).arguments(words.split(' ')).run().await
+    }
+
+    /// Runs the release job within the in-flight window, and again after it.
+    async fn recover(&self) {
+        self.case.expire_leases().await;
+        self.command("--once --job release").await;
+        self.case.end_in_flight_window("maybe_sent_until_ms > 1").await;
+        let due = "UPDATE idempotency_key SET next_look_at_ms = 1 WHERE next_look_at_ms > 1";
+        self.case.database.execute(due).await;
+        self.command("--once --job release").await;
+    }
+
+    async fn retry(&self) -> Reply {
+        self.service.restart().await;
+        self.service.post(&self.key, &self.body).await
+    }
+}
+
+/// The system neither deduplicates nor finds its bookings, and nobody has said so.
+async fn a_denied_booking_is_sent_once_with_default_settings(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let service = trusting(case.api(&upstream).with_default_settings()).start().await;
+    let requests = [(); 2].map(|()| (case.key(), case.body()));
+    for (_, body) in &requests {
+        upstream.on_post(body, [created(r#"{"id":1}"#)]);
+    }
+    let post = |index: usize| service.post(&requests[index].0, &requests[index].1);
+    assert_eq!(post(0).prefer("respond-async").await.status, 202);
+    post(1).await.expect_problem(503, "outcome-pending");
+    assert!(!post(1).await.is_final());
+    for (key, _) in &requests {
+        service.wait_for_state(key, "outcome_unknown").await;
+    }
+    service.kill_9();
+    service.restart().await;
+    eventually("both keys are rechecked after the in-flight window", async || {
+        (count_keys(case, "looks > 1").await == 2).then_some(())
+    })
+    .await;
+    for (key, body) in &requests {
+        service.post(key, body).await.expect_problem(409, "outcome-unknown");
+        assert_eq!(upstream.posts(body).len(), 1);
+    }
+}
+
+async fn the_report_survives_a_crash_and_a_repaired_lookup_completes_the_key(case: &Case) {
+    let request = Reported::with_lookups(case).await;
+    request.recover().await;
+    assert_eq!(count_keys(case, "state = 'outcome_unknown'").await, 1);
+    let log = request.service.log();
+    let denials = Vec::from_iter(log.lines().filter(|line| line.contains("its lookup denies")));
+    assert!(matches!(denials[..], [line] if line.contains("booking check")), "{log}");
+
+    request.upstream.on_lookup([vec![Answer]]);
+    request.recover().await;
+    request.retry().await.expect_reserved();
+    assert_eq!(request.posts(), 1);
+}
+
+async fn an_operator_is_warned_and_can_enter_the_denied_booking(case: &Case) {
+    let request = Reported::with_lookups(case).await;
+    request.recover().await;
+    let lookup = request.command("keys lookup KEY").await;
+    assert!(lookup.stderr.contains(WARNING) && !lookup.stdout.contains("not booked"), "{lookup:?}");
+    let release = request.command("keys release KEY --reason none --dry-run").await;
+    assert!(release.expect_success().stderr.contains(WARNING), "{release:?}");
+
+    let list = "reference,booking_id\n01000000-0000-7000-8000-000000000000,BK-0\n";
+    std::fs::write(case.folder().join("list.csv"), list).unwrap();
+    let settle = request
+        .command("keys settle --bookings list.csv --complete --listed-at 2020-01-01T00:00:00Z")
+        .await;
+    assert!(settle.expect_success().stderr.contains(WARNING), "{settle:?}");
+
+    let id = request.upstream.bookings().remove(0).booking_id;
+    let resolve = format!("keys resolve KEY --booking-id {id} --reason seen");
+    request.command(&resolve).await.expect_success();
+    assert_eq!(request.retry().await.json()["booking_id"], id);
+    assert_eq!(request.posts(), 1);
+}
+
+async fn an_operators_release_clears_only_the_report(case: &Case) {
+    let request = Reported::with_lookups(case).await;
+    request.recover().await;
+    request.command("keys release KEY --reason none").await.expect_success();
+    assert_eq!(count_keys(case, "doubted_reference IS NULL").await, 1);
+
+    let doubt =
+        "UPDATE idempotency_key SET state = 'outcome_unknown', doubted_reference = reference";
+    case.database.execute(doubt).await;
+    request.command("keys release KEY --reason none").await.expect_success();
+    assert_eq!(count_keys(case, "doubted_reference = reference").await, 1);
+}
+
+/// An operator's release with 0.14.0 leaves the mark.
+async fn a_report_without_a_call_in_doubt_does_not_count(case: &Case) {
+    let request = Reported::with_lookups(case).await;
+    request.recover().await;
+    request.command("keys release KEY --reason none").await.expect_success();
+    case.database.execute("UPDATE idempotency_key SET doubted_reference = 'created'").await;
+    assert_eq!(request.command("keys lookup KEY").await.stdout, "not booked\n");
+    request.upstream.on_post(&request.body, [vec![Answer]]);
+    request.retry().await.expect_reserved();
+}
+
+/// A worker of 0.14.0 has repeated the call, and has left its refusal for the next one to verify.
+async fn an_inherited_refusal_does_not_outweigh_the_report(case: &Case) {
+    let request = Reported::with_lookups(case).await;
+    let refusal =
+        json!({"attempt": 1, "ended_ms": 1, "unknown_send_age_ms": 99_000, "status": 409});
+    let leave = format!("UPDATE idempotency_key SET unchecked_refusal = '{refusal}'");
+    case.database.execute(&leave).await;
+    request.recover().await;
+    assert_eq!(count_keys(case, "state = 'outcome_unknown' AND next_look_at_ms > 1").await, 1);
+}
+
+async fn a_page_of_a_gateway_is_no_report(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let body = case.body();
+    upstream.on_post(&body, [vec![Page(200)], vec![Status(200)], vec![Answer]]);
+    service.settle(&case.key(), &body).await.expect_reserved();
+}
+
+async fn without_lookups_a_second_report_ends_the_repetitions(case: &Case) {
+    let request = Reported::without_lookups(case).await;
+    request.upstream.on_post(&request.body, [created(r#"{"id":1}"#), vec![Answer]]);
+    request.recover().await;
+    assert_eq!(request.posts(), 3);
+    let shown = request.command("keys show KEY").await.stdout;
+    assert!(shown.contains(" unknown: an unreadable response: `booking_id` is missing"), "{shown}");
+    assert!(request.command("attention list").await.stdout.contains("outcome_unknown"));
+
+    request.command("keys look-again KEY --reason repaired").await.expect_success();
+    request.recover().await;
+    request.retry().await.expect_reserved();
+}
+
+async fn without_lookups_a_garbled_report_is_repeated(case: &Case) {
+    let request = Reported::without_lookups(case).await;
+    request.upstream.on_post(&request.body, [vec![Garbage], vec![Answer]]);
+    request.recover().await;
+    request.retry().await.expect_reserved();
+}
+
+/// The caller would believe that nothing is booked, and book again.
+async fn without_lookups_a_4xx_after_the_report_is_not_stored(case: &Case) {
+    let request = Reported::without_lookups(case).await;
+    request.upstream.on_post(&request.body, [vec![Refuse(409, "sold out")]]);
+    request.recover().await;
+    assert_eq!(count_keys(case, "state = 'outcome_unknown' AND next_look_at_ms IS NULL").await, 1);
+}
+
+async fn without_lookups_an_ended_booking_is_still_refused(case: &Case) {
+    let request = Reported::without_lookups(case).await;
+    request.upstream.on_post(&request.body, [created(r#"{"booking_id":1,"status":"cancelled"}"#)]);
+    request.recover().await;
+    assert_eq!(count_keys(case, "state = 'completed'").await, 1);
+}
