@@ -1,9 +1,9 @@
 //! Recognises that the other side has refused our client certificate, or demands one.
 
-use std::error::Error as _;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use super::client::innermost_cause;
 use super::fault::Fault;
 use crate::process::boot_clock::BootInstant;
 
@@ -20,21 +20,12 @@ const CERTIFICATE_ALERTS: [&str; 8] = [
     "UnknownCA",
     "UnsupportedCertificate",
 ];
-/// nginx completes the handshake, and answers 400 with one of these titles. It passes nothing on.
-const NGINX_TITLES: [&str; 2] =
-    ["The SSL certificate error", "No required SSL certificate was sent"];
 
 /// The libraries wrap the error of rustls, so only its text is left.
 pub(super) fn from_tls_alert(error: &reqwest::Error) -> Option<Fault> {
-    let cause = std::iter::successors(error.source(), |&cause| cause.source()).last()?.to_string();
+    let cause = innermost_cause(error)?;
     let name = cause.strip_prefix("received fatal alert: ")?;
     CERTIFICATE_ALERTS.into_iter().find(|alert| *alert == name).map(Fault::CertificateRefused)
-}
-
-pub(super) fn from_nginx_page(status: u16, body: &[u8]) -> Option<Fault> {
-    let page = (status == 400 && body.starts_with(b"<")).then(|| String::from_utf8_lossy(body))?;
-    let has_title = |title: &&str| page.contains(&format!("<title>400 {title}</title>"));
-    NGINX_TITLES.into_iter().find(has_title).map(Fault::CertificateRefused)
 }
 
 /// Tells whether a request certainly had a new connection; reqwest does not say.

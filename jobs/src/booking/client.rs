@@ -14,7 +14,9 @@ use tracing::Instrument as _;
 use crate::booking::age::AgeDetector;
 use crate::booking::certificate_refusal::{self, ConnectionReuse};
 use crate::booking::fault::Fault;
-use crate::booking::{certificate, charset, content_coding, proxy, traffic, transcript};
+use crate::booking::{
+    certificate, charset, content_coding, nginx_page, proxy, traffic, transcript,
+};
 use crate::process::boot_clock::BootInstant;
 use crate::process::telemetry::{self, TRACE};
 
@@ -89,9 +91,12 @@ impl Client {
         }
         base.set_query(None);
         base.set_fragment(None);
+        // The call's own timeout does not say whether we had connected, so its outcome is unknown.
+        // The timeout for the connection must therefore come first.
+        let connect_timeout = settings.connect_timeout.min(settings.timeout / 10 * 9);
         let mut builder = builder(&base, settings.timeout, proxy::BOOKING.get())
             .map_err(|_| SetUpError::Address)?
-            .connect_timeout(settings.connect_timeout)
+            .connect_timeout(connect_timeout)
             .pool_max_idle_per_host(if settings.keep_connections { usize::MAX } else { 0 });
         if let Some(identity) = identity {
             builder = builder.identity(identity);
@@ -228,7 +233,7 @@ impl Client {
         let body = content_coding::decode(&headers, body, limit_bytes)
             .map_err(TransportFailure::Unknown)?;
         let body = charset::to_utf8(&headers, body);
-        if let Some(why) = certificate_refusal::from_nginx_page(status.as_u16(), &body) {
+        if let Some(why) = nginx_page::fault(&self.base, status.as_u16(), &body) {
             return Err(TransportFailure::NotSent(why));
         }
         let json = json && serde_json::from_slice::<serde::de::IgnoredAny>(&body).is_ok();
@@ -257,6 +262,10 @@ pub(crate) fn builder(
         .timeout(timeout)
         .pool_idle_timeout(POOL_IDLE_TIMEOUT)
         .redirect(redirect::Policy::none())
+        // nginx passes on both spellings. Other invalid headers stay errors, because a skipped
+        // `Age` or `Retry-After` would change what a response proves.
+        .http1_allow_obsolete_multiline_headers_in_responses(true)
+        .http1_allow_spaces_after_header_name_in_responses(true)
         .no_proxy()
         .user_agent(concat!("reservation-api/", env!("CARGO_PKG_VERSION")));
     if let Some(proxy) = proxy {
@@ -354,17 +363,23 @@ fn classify_error(error: &reqwest::Error) -> TransportFailure {
     } else if error.is_connect() {
         // Only the origin: a mapping may put a secret into the path or the query.
         let origin = error.url().map(|url| url.origin().ascii_serialization()).unwrap_or_default();
-        let causes = std::iter::successors(error.source(), |&cause| cause.source());
-        let cause = causes.last().map(ToString::to_string).unwrap_or_default();
-        TransportFailure::NotSent(Fault::NoConnection(Some(format!(
-            "{origin}: {cause}; {}",
-            connection_advice(&cause)
-        ))))
+        let cause = innermost_cause(error).unwrap_or_default();
+        let mut advice = connection_advice(&cause);
+        if error.is_timeout() {
+            advice += "; if DNS or the network is slow, raise BOOKING_CONNECT_TIMEOUT, and keep \
+                       BOOKING_TIMEOUT above it";
+        }
+        TransportFailure::NotSent(Fault::NoConnection(Some(format!("{origin}: {cause}; {advice}"))))
     } else if error.is_timeout() {
         TransportFailure::Unknown(Fault::TimedOut)
     } else {
-        TransportFailure::Unknown(Fault::Disconnected)
+        TransportFailure::Unknown(Fault::Disconnected(innermost_cause(error)))
     }
+}
+
+/// Never returns the text of `error` itself, which has the URL.
+pub(super) fn innermost_cause(error: &reqwest::Error) -> Option<String> {
+    std::iter::successors(error.source(), |&cause| cause.source()).last().map(ToString::to_string)
 }
 
 fn is_json(headers: &HeaderMap) -> bool {
@@ -417,7 +432,7 @@ async fn read_limited(mut response: Response, limit_bytes: usize) -> Result<Vec<
             }
             Ok(Some(chunk)) => body.extend_from_slice(&chunk),
             Err(error) if error.is_timeout() => return Err(Fault::TimedOut),
-            Err(_) => return Err(Fault::Disconnected),
+            Err(error) => return Err(Fault::Disconnected(innermost_cause(&error))),
         }
     }
 }

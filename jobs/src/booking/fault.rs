@@ -17,8 +17,9 @@ pub enum Fault {
     /// No response within `BOOKING_TIMEOUT`.
     #[error("no response in time")]
     TimedOut,
-    #[error("the connection broke")]
-    Disconnected,
+    /// The response is cut off, or is not HTTP. The text is the innermost cause, which has no URL.
+    #[error("the connection broke{}", after_colon(.0.as_deref()))]
+    Disconnected(Option<String>),
     /// 429, or what the protocol has in its place. `retry_after_s` is 1 if it did not say.
     #[error("too many requests")]
     Busy { retry_after_s: u64 },
@@ -133,6 +134,15 @@ impl Fault {
         )
     }
 
+    /// The words for the database and for callers. They leave out a library's text about a broken
+    /// connection, which only the log and the commands show.
+    pub(crate) fn stored_words(&self) -> String {
+        match self {
+            Self::Disconnected(_) => Self::Disconnected(None).to_string(),
+            other => other.to_string(),
+        }
+    }
+
     /// What only a person can put right.
     pub(crate) fn recovery_obstacle(&self) -> Option<RecoveryObstacle> {
         (*self == Self::SEVERAL_BOOKINGS || *self == Self::OtherBooking)
@@ -156,7 +166,7 @@ impl Fault {
             | Self::Expression => FaultClass::Misconfigured,
             Self::NoConnection(_)
             | Self::TimedOut
-            | Self::Disconnected
+            | Self::Disconnected(_)
             | Self::Status { .. }
             | Self::Unreadable(_)
             | Self::ReportedCreated { .. }
@@ -198,7 +208,10 @@ impl Fault {
                  the search cannot lag any more."
                     .into()
             }
-            other => format!("A question to the booking system got no clear answer: {other}."),
+            other => format!(
+                "A question to the booking system got no clear answer: {}.",
+                other.stored_words()
+            ),
         }
     }
 }

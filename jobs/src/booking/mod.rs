@@ -20,6 +20,7 @@ pub mod identity;
 mod ignored_times;
 #[doc(hidden)]
 pub mod lookups;
+mod nginx_page;
 pub mod octo;
 pub(crate) mod proxy;
 mod refusal;

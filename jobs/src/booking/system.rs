@@ -388,7 +388,7 @@ impl From<Fault> for Unknown {
     fn from(fault: Fault) -> Self {
         match fault {
             Fault::TimedOut | Fault::NoTurn { .. } => Self::TimedOut,
-            Fault::NoConnection(_) | Fault::Disconnected | Fault::NotBuilt => Self::Disconnected,
+            Fault::NoConnection(_) | Fault::Disconnected(_) | Fault::NotBuilt => Self::Disconnected,
             Fault::Busy { .. } => Self::Status(429),
             Fault::CertificateRefused(_) => Self::Status(403),
             Fault::NotAccepted { status }
@@ -423,7 +423,7 @@ impl From<Unknown> for Fault {
     fn from(why: Unknown) -> Self {
         match why {
             Unknown::TimedOut => Self::TimedOut,
-            Unknown::Disconnected => Self::Disconnected,
+            Unknown::Disconnected => Self::Disconnected(None),
             Unknown::Status(status) => Self::Status { status, retry_after: None },
             Unknown::Unreadable => Self::Unreadable(None),
             Unknown::ContentCoding(name) => Self::ContentCoding(name),

@@ -110,7 +110,7 @@ impl CallOutcome {
 /// does not, because a working system may send those.
 fn indicates_outage(fault: &Fault) -> bool {
     match fault {
-        Fault::Disconnected
+        Fault::Disconnected(_)
         | Fault::Status { status: 200 | 300..400 | 500.., .. }
         | Fault::ReportedCreated { .. }
         | Fault::ContentCoding(_) => true,

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use migration::tls_advice;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use reqwest::{Client, Url};
+use reqwest::{Client, ClientBuilder, Url};
 
 use super::CALL_TIMEOUT;
 use crate::booking::{client, proxy};
@@ -28,6 +28,10 @@ pub fn check(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn client_for(url: &str, allows_private: bool) -> Result<Client, String> {
+    builder_for(url, allows_private)?.build().map_err(|error| root_cause(&error))
+}
+
+fn builder_for(url: &str, allows_private: bool) -> Result<ClientBuilder, String> {
     let url = Url::parse(url).map_err(|error| error.to_string())?;
     // Through a proxy, a loopback address would lead to the proxy's machine.
     let proxy = proxy::WEBHOOKS.get().filter(|_| !is_loopback(&url));
@@ -38,7 +42,9 @@ pub(super) fn client_for(url: &str, allows_private: bool) -> Result<Client, Stri
     if !allows_private && !is_loopback(&url) && proxy.is_none() {
         builder = builder.dns_resolver(PublicOnlyResolver);
     }
-    builder.build().map_err(|error| root_cause(&error))
+    // hyper divides this among the addresses of the name. Without it, a silent one would take all
+    // the time of each call.
+    Ok(builder.connect_timeout(CALL_TIMEOUT))
 }
 
 /// The innermost cause: the outer ones repeat the address.
@@ -105,6 +111,31 @@ fn is_public(ip: IpAddr) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
+    async fn the_address_after_a_silent_one_is_tried() {
+        use tokio::net::{TcpListener, TcpSocket, TcpStream};
+
+        let receiver = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let open = receiver.local_addr().unwrap();
+        // Linux drops further connections while the queue of a listener is full.
+        let silent = SocketAddr::from(([127, 0, 0, 2], open.port()));
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind(silent).unwrap();
+        let _listener = socket.listen(0).unwrap();
+        let _queued = TcpStream::connect(silent).await.unwrap();
+        // Many addresses make the share of the first one short.
+        let mut addresses = [open; 15];
+        addresses[0] = silent;
+
+        let url = format!("http://localhost:{}", open.port());
+        let builder = builder_for(&url, false).unwrap().resolve_to_addrs("localhost", &addresses);
+        tokio::select! {
+            accepted = receiver.accept() => drop(accepted.unwrap()),
+            failed = builder.build().unwrap().post(url).send() => panic!("{failed:?}"),
+        }
+    }
 
     #[test]
     fn only_https_or_this_machine() {

@@ -3,6 +3,7 @@
 pub(crate) mod adapters;
 mod calendars;
 mod certificates;
+mod connections;
 mod content_codings;
 mod day_tickets;
 mod django;

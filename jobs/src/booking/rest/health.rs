@@ -51,7 +51,7 @@ impl RestBookingSystem {
                 return Ok(());
             }
             Ok(_) => return Ok(()),
-            Err(why @ (Fault::TimedOut | Fault::Disconnected)) => why.to_string(),
+            Err(why @ (Fault::TimedOut | Fault::Disconnected(_))) => why.to_string(),
             Err(why) => return Err(why),
         };
         Err(Fault::NoConnection(Some(format!("[health] of BOOKING_MAPPING failed: {cause}"))))

@@ -169,7 +169,7 @@ mod tests {
         for why in costly.into_iter().chain([401, 403, 407, 408, 429, 504].map(status)) {
             assert!(is_costly(&why), "{why}");
         }
-        let cheap = [Fault::Disconnected, Fault::ListIncomplete, Fault::Unreadable(None)];
+        let cheap = [Fault::Disconnected(None), Fault::ListIncomplete, Fault::Unreadable(None)];
         for why in cheap.into_iter().chain([400, 404, 500, 502, 503].map(status)) {
             assert!(!is_costly(&why), "{why}");
         }
@@ -178,7 +178,7 @@ mod tests {
     #[test]
     fn only_three_failures_in_a_row_pause_the_lookups_and_not_forever() {
         let (failures, now) = (LookupFailures::default(), BootInstant::now());
-        let (costly, cheap) = (Some(&Fault::TimedOut), Some(&Fault::Disconnected));
+        let (costly, cheap) = (Some(&Fault::TimedOut), Some(&Fault::Disconnected(None)));
         for failure in [costly, costly, None, costly, costly, cheap] {
             failures.record(failure, now);
             assert!(!failures.is_paused(now));

@@ -213,6 +213,7 @@ impl CallEntry {
             (Fault::Unreadable(_) | Fault::ReportedCreated { .. } | Fault::ContentCoding(_), _) => {
                 why.to_string()
             }
+            (Fault::Disconnected(_), _) => why.stored_words(),
             (_, class) if Fault::from(class.clone()) == *why => class.to_string(),
             (_, class) => format!("{class}: {why}"),
         };
@@ -233,7 +234,7 @@ impl CallEntry {
             Fault::NotAccepted { status } => Self::new(class, Some(*status)),
             Fault::Busy { .. } => Self::new(class, Some(429)),
             Fault::StoreFirst(_) => Self::new(LOOKUP_ONLY, None),
-            _ => Self { class, result: format!("not sent: {why}"), status: None },
+            _ => Self { class, result: format!("not sent: {}", why.stored_words()), status: None },
         }
     }
 }

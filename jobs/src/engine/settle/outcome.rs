@@ -104,7 +104,7 @@ impl CancellationOutcome {
             Self::NotSent(Fault::NotAccepted { status } | Fault::LoginRefused { status, .. }) => {
                 ("call_not_accepted", Some(status.to_string()))
             }
-            Self::NotSent(why) => ("other", Some(why.to_string())),
+            Self::NotSent(why) => ("other", Some(why.stored_words())),
         };
         Some(CancellationFailure { cause: cause.into(), detail })
     }
