@@ -136,6 +136,8 @@ pub struct AdapterProperties {
     pub sets_end: bool,
     /// A mapping describes the system, so the credentials and the states come from its file.
     pub is_mapping: bool,
+    /// The system implements our own protocol, so `http_advice.rs` applies to it.
+    pub(crate) has_own_protocol: bool,
     /// The system has sent `Age`, so it has a cache, and a worker pauses between a write and its
     /// lookup. An earlier lookup could not prove that it includes the write, and the cache would
     /// keep serving it. A mapping gains nothing by the pause, because its lookup before the write

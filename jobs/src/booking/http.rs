@@ -64,6 +64,7 @@ impl HttpBookingSystem {
 impl Adapter for HttpBookingSystem {
     fn properties(&self) -> AdapterProperties {
         AdapterProperties {
+            has_own_protocol: true,
             delays_lookups: self.0.age_detector.has_seen_age(),
             ..AdapterProperties::default()
         }

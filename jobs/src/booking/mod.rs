@@ -15,6 +15,7 @@ mod fault;
 #[doc(hidden)]
 pub mod freshness;
 pub mod http;
+pub(crate) mod http_advice;
 #[doc(hidden)]
 pub mod identity;
 mod ignored_times;

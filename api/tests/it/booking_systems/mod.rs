@@ -15,6 +15,7 @@ mod octo;
 mod other_side;
 mod own_systems;
 mod pretix;
+mod protocol_check;
 mod proxies;
 pub(crate) mod sandbox;
 mod time_zones;

@@ -618,6 +618,7 @@ impl Adapter for RestBookingSystem {
     fn properties(&self) -> AdapterProperties {
         AdapterProperties {
             is_mapping: true,
+            has_own_protocol: false,
             delays_lookups: false,
             never_cancels: !self.mapping.has_cancel(),
             never_changes: self.mapping.change.is_none(),

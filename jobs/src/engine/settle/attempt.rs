@@ -17,6 +17,7 @@ use super::policy::{self, KeySituation, LeaveAction, Timing, Trigger};
 use super::recovery_permits::AccountItem;
 use super::settler::{SettleSettings, Settler};
 use crate::booking::adapter::Fault;
+use crate::booking::http_advice;
 use crate::engine::representation::{self, UnreadableRequest};
 use crate::gate::{CallKind, Lane, QueuePlace, Slot};
 use crate::process::boot_clock::{BootInstant, millis};
@@ -239,10 +240,16 @@ impl<'a> Attempt<'a> {
     }
 
     pub(super) fn log_inconclusive(&self, call: EntryKind, why: &Fault) {
+        let advice = match call {
+            _ if !self.settler.raw_adapter().properties().has_own_protocol => None,
+            EntryKind::Book => http_advice::for_creation(why),
+            _ => http_advice::for_booking_path(why),
+        };
         tracing::warn!(
             reference = %self.record.reference,
             call = call.as_str(),
             %why,
+            advice,
             "inconclusive response of the booking system"
         );
     }

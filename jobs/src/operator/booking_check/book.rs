@@ -5,7 +5,8 @@ use super::output::{describe_result, print_step};
 use super::trial::TrialBooking;
 use crate::booking::adapter::{Fault, WriteReply};
 use crate::booking::rest::CHECK_CREDENTIALS;
-use crate::booking::{Booking, Context, Created, NewBooking, Refusal};
+use crate::booking::{Booking, Context, Created, NewBooking, Refusal, http_advice};
+use crate::gate::CallResult as _;
 
 impl BookingCheck<'_> {
     /// Leaves a booking that is active, or that waits for approval.
@@ -20,7 +21,9 @@ impl BookingCheck<'_> {
             ));
         }
         if !was_received(&result) {
-            return Err(format!("the booking gave {}", describe_result(&result)));
+            let advice =
+                self.advice_if_own_protocol(result.fault().and_then(http_advice::for_creation));
+            return Err(format!("the booking gave {}{advice}", describe_result(&result)));
         }
         if self.mapping_lacks_lookup()
             && let WriteReply::Done { result: booking, .. } = &result

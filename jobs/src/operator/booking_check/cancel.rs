@@ -5,6 +5,8 @@ use super::look_up::is_absent_or_inactive;
 use super::output::{describe_result, print_step};
 use super::trial::{TrialBooking, new_key};
 use crate::booking::adapter::{Fault, Lookup, WriteReply};
+use crate::booking::http_advice::PATH_HOLDS_REFERENCE;
+use crate::gate::CallResult as _;
 
 impl BookingCheck<'_> {
     pub(super) async fn cancel_twice(&self, trial: &mut TrialBooking) -> Result<(), String> {
@@ -15,8 +17,16 @@ impl BookingCheck<'_> {
         let key = new_key();
         let first = self.system.cancel(&trial.context(), &key).await;
         if !matches!(first, WriteReply::Done { .. } | WriteReply::Unknown(Fault::Undecided)) {
-            return Err(format!("the cancellation gave {}", describe_result(&first)));
+            let advice = self.advice_for(first.fault());
+            return Err(format!("the cancellation gave {}{advice}", describe_result(&first)));
         }
+        if self.may_have_missed(trial, &first) {
+            return Err(format!(
+                "the cancellation of an active booking gave status 404, so a caller would get 204 \
+                 while its booking stays; check the route of DELETE: {PATH_HOLDS_REFERENCE}"
+            ));
+        }
+        trial.was_cancelled = true;
         // Staff may have moved it out of the search, and may still approve it.
         if trial.is_pending
             && matches!(&first, WriteReply::Done { result, .. } if result.was_absent)
@@ -27,7 +37,10 @@ impl BookingCheck<'_> {
         if self.settings.capabilities.lookup {
             let found = self.look_up_until(trial, "it has ended", is_absent_or_inactive).await;
             if !is_absent_or_inactive(&found) {
-                return Err("a lookup does not show that the booking is cancelled".into());
+                let advice = self.advice_for(found.fault());
+                return Err(format!(
+                    "a lookup does not show that the booking is cancelled{advice}"
+                ));
             }
             is_kept = found != Lookup::NotFound;
         }
@@ -52,7 +65,10 @@ impl BookingCheck<'_> {
             WriteReply::Done { .. } => Ok(()),
             // The engine then looks the booking up.
             WriteReply::Refused(_) if self.settings.capabilities.lookup => Ok(()),
-            second => Err(format!("the second cancellation gave {}", describe_result(&second))),
+            second => {
+                let advice = self.advice_for(second.fault());
+                Err(format!("the second cancellation gave {}{advice}", describe_result(&second)))
+            }
         }
     }
 
@@ -103,6 +119,15 @@ impl BookingCheck<'_> {
         }
         trial.may_exist = false;
         Ok(())
+    }
+
+    /// Whether a 404 may mean that the system does not know our reference at all, and not that the
+    /// booking is gone.
+    pub(super) fn may_have_missed(&self, trial: &TrialBooking, result: &WriteReply) -> bool {
+        let is_known = trial.was_found || trial.was_cancelled;
+        self.has_own_protocol()
+            && !is_known
+            && matches!(result, WriteReply::Done { status: 404, .. })
     }
 
     /// Whether a call has cancelled an active booking. Without `[find]` only a 2xx shows that,

@@ -2,17 +2,23 @@
 
 use entity::timestamp::Timestamp;
 
-use super::BookingCheck;
 use super::output::{describe_result, print_step};
 use super::trial::{TrialBooking, new_key};
+use super::{BookingCheck, CheckFindings};
 use crate::booking::Refusal;
 use crate::booking::adapter::{Fault, WriteReply};
+use crate::booking::http_advice::PATH_HOLDS_REFERENCE;
+use crate::gate::CallResult as _;
 
 const HOUR_US: i64 = 3_600_000_000;
 
 impl BookingCheck<'_> {
     /// Callers cannot read or change a booking that waits for approval.
-    pub(super) async fn read_and_change(&self, trial: &mut TrialBooking) -> Result<(), String> {
+    pub(super) async fn read_and_change(
+        &self,
+        trial: &mut TrialBooking,
+        findings: &mut CheckFindings,
+    ) -> Result<(), String> {
         if self.settings.capabilities.lookup && !trial.is_pending {
             print_step("Reading it for a caller");
             self.pace.wait().await;
@@ -28,27 +34,38 @@ impl BookingCheck<'_> {
             }
         }
         let booked = trial.details.clone();
-        let mut is_refused = false;
+        let mut refusals = Vec::new();
         for field in ["note", "quantity", "period"] {
-            is_refused |= !trial.is_pending && self.change_and_verify(trial, field).await?;
+            if !trial.is_pending {
+                refusals.extend(self.change_and_verify(trial, field).await?);
+            }
         }
-        if is_refused && self.mapping.is_some() && trial.details == booked {
+        if refusals.is_empty() || trial.details != booked {
+            return Ok(());
+        }
+        if self.mapping.is_some() {
             return Err(
                 "the system refused every change that [change] lists; check its address and its \
                  members"
                     .into(),
             );
         }
+        if self.has_own_protocol() && refusals.iter().all(|status| *status == 404) {
+            findings.unproven.push(format!(
+                "every PATCH got 404, so callers cannot change a booking. If they should, check \
+                 the route of PATCH: {PATH_HOLDS_REFERENCE}"
+            ));
+        }
         Ok(())
     }
 
     /// The system may refuse a change. If it accepts it, the booking must show it, also after a
-    /// repetition. Returns whether it refused.
+    /// repetition. Returns the status with which it refused.
     async fn change_and_verify(
         &self,
         trial: &mut TrialBooking,
         field: &str,
-    ) -> Result<bool, String> {
+    ) -> Result<Option<u16>, String> {
         let mut after = trial.details.clone();
         let later =
             |time: Option<Timestamp>| Timestamp::from_micros(time?.micros() + 24 * HOUR_US).ok();
@@ -58,7 +75,7 @@ impl BookingCheck<'_> {
             _ => (after.starts_at, after.ends_at) = (later(after.starts_at), later(after.ends_at)),
         }
         if after == trial.details {
-            return Ok(false);
+            return Ok(None);
         }
         print_step(format_args!("Changing the {field}, twice"));
         let key = new_key();
@@ -68,14 +85,18 @@ impl BookingCheck<'_> {
                 trial.details = after;
                 trial.was_changed = true;
             }
-            refused @ WriteReply::Refused(_) => {
+            refused @ WriteReply::Refused(Refusal { status, .. }) => {
                 print_step(format_args!("    callers get {}", describe_result(&refused)));
-                return Ok(!matches!(refused, WriteReply::Refused(Refusal { status: None, .. })));
+                return Ok(status);
             }
             other => {
-                return Err(format!("the change of the {field} gave {}", describe_result(&other)));
+                let advice = self.advice_for(other.fault());
+                return Err(format!(
+                    "the change of the {field} gave {}{advice}",
+                    describe_result(&other)
+                ));
             }
         }
-        self.expect_booking(trial).await.map(|()| false)
+        self.expect_booking(trial).await.map(|()| None)
     }
 }

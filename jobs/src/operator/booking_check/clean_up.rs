@@ -45,7 +45,11 @@ impl BookingCheck<'_> {
         for booking_id in ids {
             let result =
                 self.system.cancel(&Context { booking_id, ..trial.context() }, &new_key()).await;
-            is_cancelled &= self.has_cancelled(&result);
+            is_cancelled &= self.has_cancelled(&result) && !self.may_have_missed(trial, &result);
+        }
+        // Our protocol cancels and looks up by the reference, which may reach only one of them.
+        if self.has_own_protocol() && trial.ids.len() > 1 {
+            return false;
         }
         if has_lookup && !self.can_cancel() {
             return trial.was_found && is_absent_or_inactive(&self.look_up(trial).await);

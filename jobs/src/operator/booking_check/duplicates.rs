@@ -5,6 +5,9 @@ use super::output::{describe_result, print_step};
 use super::trial::TrialBooking;
 use crate::booking::adapter::{Fault, Lookup, WriteReply};
 
+pub(super) const RETURN_FIRST_BOOKING: &str = "answer a repeated reference with its first booking, \
+     also while the first request still runs, or set BOOKING_IDEMPOTENT=false";
+
 impl BookingCheck<'_> {
     pub(super) async fn check_repetition(&self, trial: &mut TrialBooking) -> Result<(), String> {
         print_step("Sending the same booking again");
@@ -18,7 +21,9 @@ impl BookingCheck<'_> {
                 | WriteReply::Pending { .. }
                 | WriteReply::Unknown(Fault::Exists)
         ) {
-            let advice = if self.mapping_lacks_lookup() {
+            let advice = if self.has_own_protocol() {
+                &format!("; {RETURN_FIRST_BOOKING}")
+            } else if self.mapping_lacks_lookup() {
                 "; write `deduplicates = false`"
             } else {
                 self.advice_if_mapping(
@@ -70,10 +75,11 @@ impl BookingCheck<'_> {
         }
         self.expect_booking(trial).await?;
         if one_is_believed || other_is_believed {
-            return Err(
-                "one copy counts as refused although the other booked; that response must count as \
-                 undecided".into()
-            );
+            let advice = match self.has_own_protocol() {
+                true => RETURN_FIRST_BOOKING,
+                false => "that response must count as undecided",
+            };
+            return Err(format!("one copy counts as refused although the other booked; {advice}"));
         }
         Ok(())
     }

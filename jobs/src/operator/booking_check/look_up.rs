@@ -5,9 +5,11 @@ use std::time::Duration;
 use entity::tables::reservation::Details;
 
 use super::BookingCheck;
+use super::duplicates::RETURN_FIRST_BOOKING;
 use super::output::print_step;
 use super::trial::{TrialBooking, new_key};
 use crate::booking::adapter::{Fault, Lookup};
+use crate::booking::http_advice::PATH_HOLDS_REFERENCE;
 use crate::booking::{Booking, Context};
 use crate::process::boot_clock::BootInstant;
 
@@ -28,9 +30,15 @@ impl BookingCheck<'_> {
         {
             Lookup::NotFound => Ok(()),
             Lookup::Unknown(why) => {
-                Err(format!("a lookup does not tell that an unused reference is absent: {why}"))
+                let advice = self.advice_for(Some(&why));
+                Err(format!(
+                    "a lookup does not tell that an unused reference is absent: {why}{advice}"
+                ))
             }
-            _ => Err("a lookup finds a booking that was never made".into()),
+            _ => {
+                let advice = self.advice_if_own_protocol(Some(PATH_HOLDS_REFERENCE));
+                Err(format!("a lookup finds a booking that was never made{advice}"))
+            }
         }
     }
 
@@ -116,16 +124,23 @@ impl BookingCheck<'_> {
                         .into());
                 }
                 Lookup::NotFound => {
-                    let advice = self.advice_if_mapping(
-                        "; compare [find] with where [create] and [change] put the reference",
-                    );
+                    let advice = match self.has_own_protocol() {
+                        true => &format!(
+                            "; {PATH_HOLDS_REFERENCE}. If the system cannot search by it, set \
+                             BOOKING_LOOKUP=false, and check again before you start the service"
+                        ),
+                        false => self.advice_if_mapping(
+                            "; compare [find] with where [create] and [change] put the reference",
+                        ),
+                    };
                     return Err(format!(
                         "a lookup does not find the booking, so a lost response would book \
                          twice{advice}"
                     ));
                 }
                 Lookup::Unknown(why) => {
-                    return Err(format!("the lookup of the booking gave {why}"));
+                    let advice = self.advice_for(Some(&why));
+                    return Err(format!("the lookup of the booking gave {why}{advice}"));
                 }
                 _ => return Err("a lookup shows the booking as not confirmed".into()),
             };
@@ -152,7 +167,11 @@ impl BookingCheck<'_> {
             0 => Err("no response names the booking".into()),
             1 => Ok(()),
             _ => {
-                let advice = self.advice_if_mapping("; write `deduplicates = false`");
+                let advice = match self.has_own_protocol() && self.settings.capabilities.idempotent
+                {
+                    true => &format!("; {RETURN_FIRST_BOOKING}"),
+                    false => self.advice_if_mapping("; write `deduplicates = false`"),
+                };
                 Err(format!(
                     "one reference has the bookings {:?}: the system does not deduplicate, or \
                      shows another id{advice}",

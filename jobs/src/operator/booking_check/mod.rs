@@ -17,9 +17,9 @@ use entity::extras::Extras;
 use entity::tables::reservation::Details;
 use program::{StopSignal, Stopped};
 
-use crate::booking::adapter::Adapter;
+use crate::booking::adapter::{Adapter, Fault};
 use crate::booking::rest::{Mapping, RestBookingSystem};
-use crate::booking::transcript;
+use crate::booking::{http_advice, transcript};
 use crate::engine::settle::SettleSettings;
 use look_up::is_absent_or_inactive;
 use output::print_step;
@@ -46,7 +46,7 @@ pub(crate) struct CheckFindings {
     /// How long the system took to refuse a second booking of the slot.
     pub(crate) clash_refused_in_ms: Option<i64>,
     paging: PagingFinding,
-    /// Parts of the mapping that may be wrong, although no step has failed.
+    /// Parts of the mapping or the system that may be wrong, although no step has failed.
     unproven: Vec<String>,
 }
 
@@ -173,6 +173,20 @@ impl BookingCheck<'_> {
         if self.mapping.is_some() { advice } else { "" }
     }
 
+    fn has_own_protocol(&self) -> bool {
+        self.system.properties().has_own_protocol
+    }
+
+    /// Returns the advice as the end of a message, if the system has our own protocol.
+    fn advice_if_own_protocol(&self, advice: Option<&str>) -> String {
+        advice.filter(|_| self.has_own_protocol()).map(|it| format!("; {it}")).unwrap_or_default()
+    }
+
+    /// Explains a failed lookup, change or cancellation, as the end of a message.
+    fn advice_for(&self, fault: Option<&Fault>) -> String {
+        self.advice_if_own_protocol(fault.and_then(http_advice::for_booking_path))
+    }
+
     async fn run_read_only_checks(&self, items: &[Details]) -> Result<(), String> {
         if self.mapping.is_none() || !items.is_empty() {
             print_step("Checking the address and the credentials");
@@ -234,7 +248,7 @@ impl BookingCheck<'_> {
             findings.clash_refused_in_ms = self.try_conflicting_booking(rival).await?;
             self.expect_booking(booked).await?;
         }
-        self.read_and_change(booked).await?;
+        self.read_and_change(booked, findings).await?;
         findings.was_undecided = booked.is_pending;
         if !self.can_cancel() {
             findings.kept_id = booked.ids.first().cloned();

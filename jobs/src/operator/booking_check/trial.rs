@@ -23,6 +23,8 @@ pub(super) struct TrialBooking {
     pub(super) was_refused: bool,
     /// A lookup has shown it, so "not found" means that it is gone.
     pub(super) was_found: bool,
+    /// A cancellation has reached it, so a later one may get 404.
+    pub(super) was_cancelled: bool,
     /// A change was made, which may have given the booking a new id.
     pub(super) was_changed: bool,
     /// The last lookup before its cancellation showed that it waits for approval.
@@ -40,6 +42,7 @@ impl TrialBooking {
             was_declined: false,
             was_refused: false,
             was_found: false,
+            was_cancelled: false,
             was_changed: false,
             is_pending: false,
         }

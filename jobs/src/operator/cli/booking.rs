@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 use super::booking_moved::MovedArgs;
 use crate::booking::adapter::{Adapter, Lookup};
 use crate::booking::rest::Mapping;
-use crate::booking::{Context, probe_details, traffic};
+use crate::booking::{Context, http_advice, probe_details, traffic};
 use crate::config::{self, BookingArgs, BuiltInAdapter, KeyArgs, Protocol};
 use crate::engine::settle::policy::Capabilities;
 use crate::operator::booking_check::{self, BookingCheck, Pace};
@@ -155,7 +155,7 @@ async fn check_and_conclude(
     let check = BookingCheck { system, mapped_system, settings: &settings, pace, mapping };
     let checked = booking_check::run(&check, &items, request.as_ref(), *clash, stop).await;
     let findings = checked.map_err(|wrong| {
-        wrong.iter().flat_map(|text| text.lines()).for_each(print_error);
+        wrong.iter().flat_map(|text| text.lines()).chain(url_advice(booking)).for_each(print_error);
         "the check failed"
     })?;
     let mut lines = vec![match request {
@@ -166,6 +166,14 @@ async fn check_and_conclude(
     }];
     lines.extend(findings.doubts());
     Ok(lines.join("\n"))
+}
+
+fn url_advice(booking: &BookingArgs) -> Option<&'static str> {
+    booking
+        .booking_url
+        .as_ref()
+        .filter(|_| booking.has_own_protocol())
+        .and_then(http_advice::for_url)
 }
 
 /// What a check without `--book` has proven. `item` is a request that it has looked up.
@@ -190,9 +198,10 @@ async fn conclude_read_only_check(
         wrong_path_gives_not_found(booking, address, item).await
     };
     if booking.protocol() != Protocol::Octo && stop.unless("the booking system", probe).await? {
+        let advice = url_advice(booking).map(|it| format!("\n{it}.")).unwrap_or_default();
         return Ok(format!(
             "NOT PROVEN: {address} says that an unused reference is absent, but so does a wrong \
-             path.\nOnly --book ITEM shows whether BOOKING_URL is right."
+             path.\nOnly --book ITEM shows whether BOOKING_URL is right.{advice}"
         ));
     }
     Ok("OK: the system answers lookups.\nNot verified: that a lookup finds a booking, and all that \

@@ -1,0 +1,151 @@
+//! `booking check` meets the slips of a first implementation of our protocol. It names their cause,
+//! and every booking that it may have left.
+
+use crate::support::prelude::*;
+use crate::support::service::{Exit, Setup};
+
+tests!(sqlite [
+    a_404_to_the_first_cancellation_fails,
+    a_404_in_the_cleanup_fails,
+    a_system_that_deletes_its_rows_or_answers_410_passes,
+    a_404_passes_if_lookups_show_the_cancellation,
+    every_booking_of_one_reference_is_named,
+    a_refused_repetition_gets_advice,
+    a_lookup_that_never_finds_gets_advice,
+    a_404_without_json_names_both_causes,
+    only_a_404_to_every_change_is_not_proven,
+    a_redirect_gets_a_hint,
+    a_url_that_ends_in_bookings_gets_a_hint,
+]);
+
+fn item() -> Value {
+    json!({"item_code": "ROOM"})
+}
+
+async fn check(program: Setup) -> Exit {
+    program.arguments(["booking", "check", "--book", "ROOM"]).run().await
+}
+
+/// Answers the check's four `PATCH` requests, and its `DELETE` requests with these scripts.
+fn on_delete<const N: usize>(upstream: &Upstream, scripts: [Vec<Step>; N]) {
+    upstream.on_change(std::iter::repeat_n(vec![Answer], 4).chain(scripts));
+}
+
+#[track_caller]
+fn expect_failure(exit: &Exit, texts: &[&str]) {
+    assert_eq!(exit.status, Some(1), "{exit:?}");
+    assert!(texts.iter().all(|text| exit.stderr.contains(text)), "{}", exit.stderr);
+}
+
+#[track_caller]
+fn expect_named_as_left(exit: &Exit, id: &str) {
+    let is_named = exit.stderr.lines().any(|it| it.contains("may be left") && it.contains(id));
+    assert!(is_named && exit.status == Some(1), "{exit:?}");
+}
+
+async fn a_404_to_the_first_cancellation_fails(case: &Case) {
+    let upstream = case.upstream_with(true, false).await;
+    on_delete(&upstream, [vec![Status(404)]]);
+    let exit = check(case.jobs(&upstream)).await;
+    expect_failure(&exit, &["route of DELETE", "not the system's own id"]);
+    expect_named_as_left(&exit, &upstream.bookings()[0].booking_id);
+}
+
+async fn a_404_in_the_cleanup_fails(case: &Case) {
+    let upstream = case.upstream_with(true, false).await;
+    on_delete(&upstream, [vec![Answer], vec![Status(404)]]);
+    let exit = check(case.jobs(&upstream)).await;
+    expect_named_as_left(&exit, &upstream.bookings()[1].booking_id);
+    assert_eq!(exit.stderr.matches("may be left").count(), 1, "{exit:?}");
+}
+
+async fn a_system_that_deletes_its_rows_or_answers_410_passes(case: &Case) {
+    for script in [vec![Answer], vec![Book, Status(410)]] {
+        let upstream = case.upstream_with(true, false).await;
+        on_delete(&upstream, [script]);
+        let exit = check(case.jobs(&upstream)).await;
+        assert!(exit.expect_success().stdout.contains("no booking is left"), "{exit:?}");
+        assert!(upstream.bookings().iter().all(|booking| booking.cancelled));
+    }
+}
+
+async fn a_404_passes_if_lookups_show_the_cancellation(case: &Case) {
+    let upstream = case.upstream().await;
+    on_delete(&upstream, [vec![Book, Status(404)]]);
+    check(case.jobs(&upstream)).await.expect_success();
+}
+
+async fn every_booking_of_one_reference_is_named(case: &Case) {
+    // The case does not know this system, because it would fail for the second booking.
+    let upstream = Upstream::start(false, true).await;
+    let exit = check(case.jobs(&upstream).set("BOOKING_IDEMPOTENT", true)).await;
+    expect_failure(&exit, &["its first booking", "BOOKING_IDEMPOTENT=false"]);
+    let bookings = upstream.bookings();
+    assert_eq!(bookings.len(), 2);
+    bookings.iter().for_each(|booking| expect_named_as_left(&exit, &booking.booking_id));
+    check(case.jobs(&upstream).set("BOOKING_IDEMPOTENT", false)).await.expect_success();
+}
+
+async fn a_refused_repetition_gets_advice(case: &Case) {
+    let upstream = case.upstream().await;
+    upstream.on_post(&item(), [vec![Answer], vec![Refuse(409, "duplicate")]]);
+    let exit = check(case.jobs(&upstream)).await;
+    expect_failure(&exit, &["its first booking", "BOOKING_IDEMPOTENT=false"]);
+}
+
+async fn a_lookup_that_never_finds_gets_advice(case: &Case) {
+    let upstream = case.upstream_with(true, false).await;
+    upstream.on_change([vec![Status(404)]]);
+    let exit = check(case.jobs(&upstream).set("BOOKING_LOOKUP", true)).await;
+    expect_failure(&exit, &["not the system's own id", "BOOKING_LOOKUP=false, and check again"]);
+    expect_named_as_left(&exit, &upstream.bookings()[0].booking_id);
+
+    upstream.on_lookup([vec![Refuse(422, "not an integer")]]);
+    let exit = check(case.jobs(&upstream).set("BOOKING_LOOKUP", true)).await;
+    expect_failure(&exit, &["not the system's own id"]);
+}
+
+async fn a_404_without_json_names_both_causes(case: &Case) {
+    let causes = ["status 404", "the route is wrong", "Content-Type"];
+    let (upstream, service) = case.start_service().await;
+    upstream.on_lookup([vec![Page(404)]]);
+    expect_failure(&check(case.jobs(&upstream)).await, &causes);
+
+    let body = case.body();
+    upstream.on_post(&body, [vec![Book, Status(500)]]);
+    upstream.on_lookup([vec![Page(404)], vec![Answer]]);
+    service.settle(&case.key(), &body).await.expect_reserved();
+    let line = eventually("the lookup is logged", async || {
+        service.log().lines().find(|line| line.contains(causes[0])).map(str::to_owned)
+    })
+    .await;
+    assert!(causes.iter().all(|cause| line.contains(cause)), "{line}");
+}
+
+async fn only_a_404_to_every_change_is_not_proven(case: &Case) {
+    for (second, is_doubted) in [(Status(404), true), (Status(422), false), (Answer, false)] {
+        let upstream = case.upstream().await;
+        upstream.on_change([vec![Status(404)], vec![second], vec![Answer]]);
+        let exit = check(case.jobs(&upstream)).await;
+        assert_eq!(exit.expect_success().stdout.contains("NOT PROVEN"), is_doubted, "{exit:?}");
+    }
+}
+
+async fn a_redirect_gets_a_hint(case: &Case) {
+    let upstream = case.upstream().await;
+    upstream.on_post(&item(), [vec![Redirect(307, "/bookings/".into())]]);
+    expect_failure(&check(case.jobs(&upstream)).await, &["status 307", "trailing slash"]);
+    upstream.on_lookup([vec![Redirect(301, "/bookings/x/".into())]]);
+    expect_failure(&check(case.jobs(&upstream)).await, &["status 301", "trailing slash"]);
+}
+
+async fn a_url_that_ends_in_bookings_gets_a_hint(case: &Case) {
+    const HINT: &str = "BOOKING_URL ends in /bookings";
+    let upstream = case.upstream().await;
+    let program = || case.jobs(&upstream).set("BOOKING_URL", upstream.url() + "/bookings/");
+    let passed = check(program()).await;
+    assert!(!format!("{:?}", passed.expect_success()).contains(HINT));
+    assert!(program().arguments(["booking", "check"]).run().await.stdout.contains(HINT));
+    upstream.on_post(&item(), [vec![Status(404)]]);
+    expect_failure(&check(program()).await, &[HINT]);
+}
