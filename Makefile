@@ -84,7 +84,7 @@ test-docs: build tools ## run the commands, cron lines and proxy files of the pa
 	.ci/needs 'command -v sqlite3' sqlite3
 	.ci/nginx
 	.ci/haproxy
-	bash -c 'source .ci/python && .ci/credentials'
+	bash -c 'source .ci/python && .ci/credentials && .ci/example-system'
 	.ci/with-postgres bash -c '.ci/readme docs/start/idempotency.md && .ci/readme docs/start/idempotency.ja.md'
 	.ci/with-postgres .ci/recipes
 	promtool check rules docs/monitoring/alerts.yaml

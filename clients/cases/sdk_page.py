@@ -91,7 +91,8 @@ def change(service: Service, folder: Path) -> None:
 
 def generate_with_pipx(folder: Path) -> None:
     """Runs the command of both READMEs with a PATH that has pipx, but none of our other Python tools."""
-    (command,) = {line for page in ROOT.glob("README*.md") for line in page.read_text().splitlines() if line.startswith("pipx run")}
+    lines = {line for page in ROOT.glob("README*.md") for line in page.read_text().splitlines()}
+    (command,) = (line for line in lines if line.startswith("pipx run openapi-python-client"))
     for source in [ROOT / "openapi.yaml", ROOT / "clients", Path(sys.executable).with_name("pipx")]:
         (folder / source.name).symlink_to(source)
     pin_versions = "grep -E '^(openapi-python-client|ruff)==' clients/requirements.txt >versions"
