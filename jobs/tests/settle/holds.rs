@@ -13,8 +13,8 @@ use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Details;
 use jobs::booking::shown::Shown;
 use jobs::booking::{
-    Booking, BookingSystem, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason,
-    Refusal, SendResult, Unknown,
+    Booking, BookingSystem, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect,
+    Reason, Refusal, SendResult, Unknown,
 };
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{Outcome, Settler};
@@ -33,17 +33,27 @@ enum ScriptedCall {
     Create(SendResult<Created>),
     /// Under a reference that an earlier attempt may have used.
     CreateAgain(SendResult<Created>),
-    /// Asks something first, which takes [`LATE`]. Then the worker may no longer send.
+    /// Like the other late writes, it runs [`outlast_the_lease`].
     CreateLate,
     Confirm(SendResult<Booking>),
+    ConfirmLate,
     Change(SendResult),
+    ChangeLate,
     Cancel(SendResult),
+    CancelLate,
     LookUp(LookupResult),
     /// Takes [`LATE`].
     LookUpLate(LookupResult),
 }
 
 const LATE: Duration = Duration::from_millis(19_500);
+
+/// Asks something before a write, which takes [`LATE`]. Then the worker may no longer send.
+fn outlast_the_lease<T>(lease_lasts: LeaseLasts<'_>) -> SendResult<T> {
+    skip_for_test(LATE);
+    assert!(!lease_lasts(), "the adapter would write although the lease is ending");
+    SendResult::NoEffect(NoEffect::NoConnection)
+}
 
 #[derive(Debug, Default)]
 struct Supplier {
@@ -79,11 +89,7 @@ impl BookingSystem for Supplier {
             (ScriptedCall::Create(result), false) | (ScriptedCall::CreateAgain(result), true) => {
                 result
             }
-            (ScriptedCall::CreateLate, false) => {
-                skip_for_test(LATE);
-                assert!(!(new.lease_lasts)());
-                SendResult::NoEffect(NoEffect::NoConnection)
-            }
+            (ScriptedCall::CreateLate, false) => outlast_the_lease(new.lease_lasts),
             (scripted, used_before) => {
                 panic!("an unexpected hold: {scripted:?}, used before: {used_before}")
             }
@@ -91,24 +97,37 @@ impl BookingSystem for Supplier {
     }
 
     async fn confirm(&self, held: &NewBooking<'_>) -> SendResult<Booking> {
-        let ScriptedCall::Confirm(result) = self.next(held.reference) else {
-            panic!("an unexpected confirmation")
-        };
-        result
+        match self.next(held.reference) {
+            ScriptedCall::Confirm(result) => result,
+            ScriptedCall::ConfirmLate => outlast_the_lease(held.lease_lasts),
+            scripted => panic!("an unexpected confirmation: {scripted:?}"),
+        }
     }
 
-    async fn change(&self, reference: &str, _: &str, _: &Details, _: LeaseLasts<'_>) -> SendResult {
-        let ScriptedCall::Change(result) = self.next(reference) else {
-            panic!("an unexpected change")
-        };
-        result
+    async fn change(
+        &self,
+        reference: &str,
+        _: &str,
+        _: &Details,
+        lease_lasts: LeaseLasts<'_>,
+    ) -> SendResult {
+        match self.next(reference) {
+            ScriptedCall::Change(result) => result,
+            ScriptedCall::ChangeLate => outlast_the_lease(lease_lasts),
+            scripted => panic!("an unexpected change: {scripted:?}"),
+        }
     }
 
-    async fn cancel(&self, reference: &str, _: &str) -> SendResult {
-        let ScriptedCall::Cancel(result) = self.next(reference) else {
-            panic!("an unexpected cancellation")
-        };
-        result
+    async fn cancel(&self, reference: &str, key: &str) -> SendResult {
+        self.cancel_with(&Context::new(reference), key).await
+    }
+
+    async fn cancel_with(&self, context: &Context<'_>, _: &str) -> SendResult {
+        match self.next(context.reference) {
+            ScriptedCall::Cancel(result) => result,
+            ScriptedCall::CancelLate => outlast_the_lease(context.lease_lasts),
+            scripted => panic!("an unexpected cancellation: {scripted:?}"),
+        }
     }
 
     async fn look_up(&self, reference: &str) -> LookupResult {
@@ -448,8 +467,20 @@ async fn only_the_next_attempt_checks_the_refusal_that_a_worker_has_left() {
     }
 }
 
-/// A question outlasts most of the lease, and the locked database prevents its renewal. The next
-/// worker may soon book, or confirm the hold.
+/// Runs a script in which a question outlasts most of the lease, while the locked database prevents
+/// its renewal. The next worker may soon write, so this one must stop.
+async fn expect_stop_at_end_of_lease(
+    world: &World,
+    leased: LeasedKey,
+    trigger: Trigger,
+    script: Vec<ScriptedCall>,
+) {
+    let writer = world.connect().await;
+    writer.execute_unprepared("BEGIN IMMEDIATE").await.unwrap();
+    let (outcome, _) = run(world, ends_in(leased, 20_000), trigger, script).await;
+    assert_eq!(outcome, Outcome::Pending);
+}
+
 #[tokio::test]
 async fn nothing_is_sent_after_a_question_that_outlasts_the_lease() {
     let late_lookup = ScriptedCall::LookUpLate(LookupResult::Held);
@@ -458,11 +489,32 @@ async fn nothing_is_sent_after_a_question_that_outlasts_the_lease() {
         vec![held(), ScriptedCall::Confirm(refused()), late_lookup],
     ] {
         let world = World::with_short_lock_timeout().await;
-        let leased = ends_in(world.claim().await, 20_000);
-        let writer = world.connect().await;
-        writer.execute_unprepared("BEGIN IMMEDIATE").await.unwrap();
-        assert_eq!(run(&world, leased, Trigger::Request, script).await.0, Outcome::Pending);
+        expect_stop_at_end_of_lease(&world, world.claim().await, Trigger::Request, script).await;
     }
+}
+
+#[tokio::test]
+async fn no_confirmation_is_sent_after_a_question_that_outlasts_the_lease() {
+    let world = World::with_short_lock_timeout().await;
+    let leased = world.claim().await;
+    // The worker of a request might still make a lookup, depending on its backoff.
+    expect_stop_at_end_of_lease(&world, leased, JOB, vec![held(), ScriptedCall::ConfirmLate]).await;
+}
+
+#[tokio::test]
+async fn no_change_is_sent_after_a_question_that_outlasts_the_lease() {
+    let world = World::with_short_lock_timeout().await;
+    let leased = world.claim_change(&world.confirmed_reservation().await, 7).await;
+    expect_stop_at_end_of_lease(&world, leased, Trigger::Request, vec![ScriptedCall::ChangeLate])
+        .await;
+}
+
+#[tokio::test]
+async fn no_cancellation_is_sent_after_a_question_that_outlasts_the_lease() {
+    let world = World::with_short_lock_timeout().await;
+    let leased = world.claim_cancellation(&world.confirmed_reservation().await).await;
+    expect_stop_at_end_of_lease(&world, leased, Trigger::Request, vec![ScriptedCall::CancelLate])
+        .await;
 }
 
 #[tokio::test]
