@@ -178,6 +178,34 @@ pub(super) async fn load(case: &Case, release: &str) {
     let database = case.database.connect_like_the_service().await;
     database.execute_unprepared(&std::fs::read_to_string(dump).unwrap()).await.unwrap();
     database.close().await.unwrap();
+    move_times_to_yesterday(case).await;
+}
+
+/// Moves the columns with times so that the last key is a day old. The events are then due and no
+/// key has expired, whatever the date is.
+async fn move_times_to_yesterday(case: &Case) {
+    // A smaller number is a duration, and not a time after 2001.
+    const EARLIEST_TIME_MS: i64 = 1_000_000_000_000;
+    let last_key = "SELECT max(created_at_ms) AS n FROM idempotency_key";
+    #[expect(clippy::disallowed_methods, reason = "the database runs on this machine")]
+    let yesterday = chrono::Utc::now() - chrono::Days::new(1);
+    let shift_ms = yesterday.timestamp_millis() - case.database.number(last_key).await;
+    let mut updates = Vec::new();
+    for (table, columns) in case.database.columns().await {
+        let moved: Vec<_> = columns
+            .iter()
+            .filter(|name| name.ends_with("_ms"))
+            .map(|name| {
+                let shift =
+                    format!("CASE WHEN {name} < {EARLIEST_TIME_MS} THEN 0 ELSE {shift_ms} END");
+                format!("{name} = {name} + {shift}")
+            })
+            .collect();
+        if !moved.is_empty() {
+            updates.push(format!("UPDATE {table} SET {};", moved.join(", ")));
+        }
+    }
+    case.database.execute(&format!("BEGIN; {} COMMIT", updates.concat())).await;
 }
 
 async fn opens_whole(case: &Case) -> (Upstream, Service) {

@@ -145,7 +145,7 @@ async fn only_our_booking_shown_as_cancelled_or_expired_cancels(case: &Case) {
 
 async fn a_change_by_staff_is_taken_over_only_on_request(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    let times = json!({"starts_at": "2031-05-02T15:00:00Z", "ends_at": "2031-05-02T16:00:00Z"});
+    let times = json!({"starts_at": "2090-05-02T15:00:00Z", "ends_at": "2090-05-02T16:00:00Z"});
     let created = service.post(&case.key(), &changed(&case.body(), times)).await;
     let (id, receiver) = (created.id(), Receiver::start(|_| ReceiverAction::Say("204 Fine")).await);
     let create = ["webhook", "create", "--account", "local", &receiver.url()];
@@ -155,13 +155,13 @@ async fn a_change_by_staff_is_taken_over_only_on_request(case: &Case) {
         service.request("POST", &format!("/reservations/{id}/refresh{query}")).await
     };
     let moved = json!({"booking_id": "BK-new", "quantity": 3, "note": "theirs",
-        "starts_at": "2031-05-03T02:00:00+09:00", "ends_at": "2031-05-02T18:30:00Z"});
+        "starts_at": "2090-05-03T02:00:00+09:00", "ends_at": "2090-05-02T18:30:00Z"});
     ask("?follow=all", &moved).await.expect_problem(400, "request-invalid");
     assert_eq!(ask("", &moved).await.json()["result"], "differs");
     for stays in [
         json!({"note": "theirs"}),
         json!({"quantity": 0}),
-        json!({"quantity": 3, "ends_at": "2031-05-02T14:00:00Z"}),
+        json!({"quantity": 3, "ends_at": "2090-05-02T14:00:00Z"}),
         json!({"quantity": 3, "status": "cancelled", "booking_id": "BK-new"}),
     ] {
         assert_eq!(ask("?follow=changes", &stays).await.json()["result"], "differs", "{stays}");
@@ -174,7 +174,7 @@ async fn a_change_by_staff_is_taken_over_only_on_request(case: &Case) {
     assert_eq!(followed, json!({"result": "changed", "differences": fields, "reservation": now}));
     assert_eq!(
         json!([fields.map(|field| &now[field]), now["note"]]),
-        json!([[3, "2031-05-02T17:00:00Z", "2031-05-02T18:30:00Z", "BK-new"], null])
+        json!([[3, "2090-05-02T17:00:00Z", "2090-05-02T18:30:00Z", "BK-new"], null])
     );
     let (_, event) = eventually("the event arrives", async || receiver.accepted().pop()).await;
     let told = json!([event["type"], event["data"]["operation"]]);
