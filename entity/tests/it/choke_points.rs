@@ -5,9 +5,14 @@ use std::path::{Path, PathBuf};
 
 use crate::support::TestDatabase;
 
+/// The Rust files below a folder. Editors and file managers leave other files there, and hidden ones.
 fn sources(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    entries.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] }).collect()
+    entries
+        .filter(|path| !path.file_name().unwrap().to_string_lossy().starts_with('.'))
+        .flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] })
+        .filter(|path| path.extension().is_some_and(|extension| extension == "rs"))
+        .collect()
 }
 
 /// The code of a file without its modules of tests, which may do more. rustfmt ends such a module
@@ -70,11 +75,9 @@ fn statements_are_sent_by_one_folder_and_calls_by_one_file() {
 fn no_request_reaches_the_xml_parser() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
     for path in ["api/src", "jobs/src"].iter().flat_map(|folder| sources(&root.join(folder))) {
-        if path.extension().is_some_and(|extension| extension == "rs") {
-            let code = without_tests(&path);
-            for word in ["Xml", "into_xml", "parse_from_xml", "quick_xml"] {
-                assert!(!code.contains(word), "{} uses {word}: see deny.toml", path.display());
-            }
+        let code = without_tests(&path);
+        for word in ["Xml", "into_xml", "parse_from_xml", "quick_xml"] {
+            assert!(!code.contains(word), "{} uses {word}: see deny.toml", path.display());
         }
     }
 }

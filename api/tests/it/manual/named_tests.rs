@@ -5,6 +5,10 @@ use std::path::Path;
 /// Appends the text of all files with this extension in a folder.
 fn read_all(folder: &Path, extension: &str, text: &mut String) {
     for path in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+        // Editors and file managers leave hidden files, such as `.#main.rs` and `._main.rs`.
+        if path.file_name().unwrap().to_string_lossy().starts_with('.') {
+            continue;
+        }
         if path.is_dir() {
             read_all(&path, extension, text);
         } else if path.extension().is_some_and(|found| found == extension) {
