@@ -423,7 +423,9 @@ mod tests {
     #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
     async fn a_file_that_is_replaced_while_it_is_opened_is_opened_again() {
         let folder = tempfile::tempdir().unwrap();
-        let [file, new] = ["x.db", "new.db"].map(|name| folder.path().join(name));
+        // `/proc` shows paths without their symbolic links.
+        let real_folder = folder.path().canonicalize().unwrap();
+        let [file, new] = ["x.db", "new.db"].map(|name| real_folder.join(name));
         let create = async |file: &PathBuf, table: &str| {
             let mut database = SqliteConnectOptions::new()
                 .filename(file)
@@ -451,7 +453,9 @@ mod tests {
             Duration::from_secs(60),
         );
         let replace = async {
+            let began = std::time::Instant::now();
             while !is_opened() {
+                assert!(began.elapsed() < Duration::from_secs(60), "the file is never opened");
                 tokio::task::yield_now().await;
             }
             std::fs::rename(&new, &file).unwrap();

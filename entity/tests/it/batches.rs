@@ -335,7 +335,9 @@ async fn claims_responses_and_renewals_may_arrive_together(fresh: TestDatabase) 
     // The first batch takes whatever has arrived. Only those behind it gather.
     let (own, before) = (keys.clone(), fresh.db.statements());
     tokio::spawn(async move { lease(&own, &new_key("first")).await });
+    let began = std::time::Instant::now();
     while fresh.db.statements() == before {
+        assert!(began.elapsed().as_secs() < 60, "the first batch never begins");
         tokio::task::yield_now().await;
     }
     let (claimed, finalized, renewed, ()) = tokio::join!(

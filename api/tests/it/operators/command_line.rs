@@ -249,10 +249,7 @@ async fn a_single_run_that_runs_out_of_time_fails(case: &Case) {
 
 async fn a_single_run_shows_its_progress_on_a_terminal(case: &Case) {
     with_expired_keys(case, 4000).await;
-    let ended = ctl(case, "--once --job cleanup")
-        .wrapped_by(r#"exec script -qec "$*" /dev/null"#)
-        .run()
-        .await;
+    let ended = ctl(case, "--once --job cleanup").on_a_terminal().run().await;
     assert!(
         ended.expect_success().stdout.contains("00 deleted so far")
             && ended.stdout.contains("4000 deleted\r\n"),
@@ -264,7 +261,7 @@ async fn an_empty_list_says_so_only_on_a_terminal(case: &Case) {
     ctl(case, "migration up").run().await.expect_success();
     for command in ["reservations list", "reservations list --search nobody"] {
         assert_eq!(ctl(case, command).run().await.expect_success().stderr, "", "{command}");
-        let ended = ctl(case, command).wrapped_by(r#"exec script -qec "$*" /dev/null"#).run().await;
+        let ended = ctl(case, command).on_a_terminal().run().await;
         assert!(ended.expect_success().stdout.contains("no reservation matches"), "{ended:?}");
     }
 }

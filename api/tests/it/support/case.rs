@@ -100,7 +100,9 @@ impl Case {
     }
 
     async fn create(engine: Engine, begins_empty: bool) -> Self {
-        let folder = TempDir::with_prefix("reservation-test-").expect("a folder");
+        // The programs print paths without their symbolic links, and macOS has one in `TMPDIR`.
+        let parent = std::env::temp_dir().canonicalize().expect("TMPDIR exists");
+        let folder = TempDir::with_prefix_in("reservation-test-", parent).expect("a folder");
         let database = match begins_empty {
             true => Database::create(engine, folder.path()).await,
             false => Database::create_migrated(engine, folder.path()).await,

@@ -115,6 +115,14 @@ impl Setup {
         self
     }
 
+    /// Gives the program a terminal, whose text becomes its standard output. A shell reads the
+    /// arguments again, so they must be plain words.
+    pub fn on_a_terminal(self) -> Self {
+        self.wrapped_by(
+            r#"export program="$1"; shift; exec script -qec "\"\$program\" $*" /dev/null"#,
+        )
+    }
+
     /// Starts the server and waits until it is ready.
     pub async fn start(self) -> Service {
         let service = self.spawn();

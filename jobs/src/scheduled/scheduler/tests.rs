@@ -127,7 +127,9 @@ async fn a_job_never_overlaps_itself_and_a_burst_is_one_run() {
         let job = job.clone();
         async move { job.tick().await }
     });
+    let began = std::time::Instant::now();
     while runs.load(Ordering::SeqCst) == 0 {
+        assert!(began.elapsed().as_secs() < 60, "the run never begins");
         tokio::task::yield_now().await;
     }
     for _ in 0..5 {
