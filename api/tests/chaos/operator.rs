@@ -1,10 +1,10 @@
 //! An operator who settles unknown keys by what the booking system shows, and never uses `--force`.
 
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::Duration;
 
 use super::bookings::Booking;
-use super::common::process::binary;
+use super::common::process::{binary, command_without_settings};
 use super::common::seeded_rng::SeededRng;
 use super::database::UnknownKey;
 use super::world::World;
@@ -65,11 +65,10 @@ fn was_done(key: &UnknownKey, booking: &Booking) -> bool {
 
 /// Returns whether the service believed it.
 async fn say(world: &World, key: &UnknownKey, finding: &[&str]) -> bool {
-    let mut command = Command::new(binary("jobs"));
+    let mut command = command_without_settings(binary("jobs"));
     command
         .args(["keys", "resolve", &key.reference, "--reason", "storm"])
         .args(finding)
-        .env_clear()
         .envs(&world.settings_of_operator);
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     let status = tokio::task::spawn_blocking(move || command.status()).await;
@@ -83,8 +82,8 @@ async fn say(world: &World, key: &UnknownKey, finding: &[&str]) -> bool {
 
 /// What needs a person.
 pub async fn list(world: &World) -> String {
-    let mut command = Command::new(binary("jobs"));
-    command.args(["attention", "list"]).env_clear().envs(&world.settings_of_operator);
+    let mut command = command_without_settings(binary("jobs"));
+    command.args(["attention", "list"]).envs(&world.settings_of_operator);
     let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
     String::from_utf8_lossy(&output.stdout).into_owned()
 }

@@ -1,11 +1,15 @@
 //! Our programs as real processes.
 
 use std::collections::BTreeMap;
+use std::ffi::OsStr;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
+
+/// An `SSL_CERT_FILE` for a program that needs some CA to start. The machine may have none.
+pub const UNUSED_CA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/common/unused_ca.crt");
 
 /// A program, and all that it gets from outside.
 pub struct Program {
@@ -154,30 +158,37 @@ pub fn binary(name: &str) -> PathBuf {
     path
 }
 
-fn run(program: &Program) -> Child {
-    let append = |path: &Path| {
-        File::options().create(true).append(true).open(path).expect("the log file opens")
-    };
-    let mut command = match &program.shell {
-        None => Command::new(&program.path),
-        Some(line) => {
-            let mut command = Command::new("sh");
-            command.args(["-c", line, "sh"]).arg(&program.path);
-            command
-        }
-    };
-    command.args(&program.arguments).current_dir(&program.folder).env_clear();
+/// A command for one of our programs or scripts. It inherits no setting from the shell that runs
+/// the tests, which may export those of a real service.
+pub fn command_without_settings(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    command.env_clear();
     for name in ["PATH", "HOME", "LLVM_PROFILE_FILE"] {
         if let Some(value) = std::env::var_os(name) {
             command.env(name, value);
         }
     }
+    command
+}
+
+fn run(program: &Program) -> Child {
+    let append = |path: &Path| {
+        File::options().create(true).append(true).open(path).expect("the log file opens")
+    };
+    let mut command = match &program.shell {
+        None => command_without_settings(&program.path),
+        Some(line) => {
+            let mut command = command_without_settings("sh");
+            command.args(["-c", line, "sh"]).arg(&program.path);
+            command
+        }
+    };
+    command.args(&program.arguments).current_dir(&program.folder);
     // As in a small container image, which has no CA certificates. Only the exporter of traces
     // needs some, even for plain HTTP.
-    if !program.settings.keys().any(|name| name.starts_with("OTEL_")) {
-        command.env("SSL_CERT_FILE", "/dev/null");
-    }
+    let exports_traces = program.settings.keys().any(|name| name.starts_with("OTEL_"));
     command
+        .env("SSL_CERT_FILE", if exports_traces { UNUSED_CA } else { "/dev/null" })
         .envs(&program.settings)
         .stdin(Stdio::null())
         .stdout(append(&program.log.with_extension("out")))

@@ -513,7 +513,9 @@ async fn a_list_of_products_has_a_limited_length() {
     );
 }
 
+/// Reads only flags, because the shell that runs the tests may export other settings.
 #[derive(clap::Parser)]
+#[command(mut_args = |setting| setting.env(None))]
 struct Settings {
     #[command(flatten)]
     booking: BookingArgs,
@@ -525,7 +527,8 @@ struct Settings {
 async fn the_settings_choose_the_protocol_and_its_headers() {
     use clap::Parser as _;
     let read = |more: &[&str]| {
-        Settings::parse_from([&["octo", "--octo-items", "items.toml"][..], more].concat())
+        Settings::try_parse_from([&["octo", "--octo-items", "items.toml"][..], more].concat())
+            .unwrap()
     };
     let forgotten = read(&[]);
     let refused = config::check(&forgotten.booking, &forgotten.keys).unwrap_err();

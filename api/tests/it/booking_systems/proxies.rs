@@ -1,5 +1,6 @@
 //! `BOOKING_PROXY` and `WEBHOOK_PROXY`. Every address here is one of the test's own, on loopback.
 
+use crate::common::process::UNUSED_CA;
 use crate::support::prelude::*;
 use crate::support::receiver::{Receiver, ReceiverAction};
 
@@ -43,7 +44,7 @@ async fn a_proxy_that_refuses_has_booked_nothing(case: &Case) {
         let setup = case
             .api(&upstream)
             .set("BOOKING_URL", upstream.url().replace("http:", scheme))
-            .set("SSL_CERT_FILE", CERTIFICATES);
+            .set("SSL_CERT_FILE", UNUSED_CA);
         let (service, key) = (
             setup.set("BOOKING_PROXY", proxy.url().replace("/hook", "")).start().await,
             case.key(),
@@ -53,8 +54,6 @@ async fn a_proxy_that_refuses_has_booked_nothing(case: &Case) {
     }
     assert_eq!((proxy.requests().len(), upstream.connections()), (2, 0));
 }
-
-const CERTIFICATES: &str = "/etc/ssl/certs/ca-certificates.crt";
 
 async fn webhooks_go_through_their_proxy(case: &Case) {
     let (proxy, near) = (
@@ -75,7 +74,7 @@ async fn webhooks_go_through_their_proxy(case: &Case) {
     let service = case
         .api(&case.upstream().await)
         .set("WEBHOOK_PROXY", proxy_url)
-        .set("SSL_CERT_FILE", CERTIFICATES)
+        .set("SSL_CERT_FILE", UNUSED_CA)
         .start()
         .await;
     service.settle(&case.key(), &case.body()).await.expect_reserved();

@@ -7,6 +7,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::net::UnixStream;
 use std::process::{Child, Command};
 
+use crate::common::process::command_without_settings;
 use crate::support::prelude::*;
 use crate::support::service::Exit;
 
@@ -100,8 +101,10 @@ fn move_account(case: &Case, account: &str, to: &str) -> Exit {
 }
 
 fn run_script(case: &Case, arguments: [&str; 4], map: &str) -> Exit {
-    let mut script =
-        Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/deployment/cells/move-account"));
+    let mut script = command_without_settings(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../docs/deployment/cells/move-account"
+    ));
     script.args(arguments).env("CELLS", case.folder().join(map));
     script.env("SOCKET", case.folder().join("admin.sock"));
     let ended = script.env("CLAIM_WITHIN", "0").output().unwrap();

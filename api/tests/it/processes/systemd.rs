@@ -1,5 +1,6 @@
 //! The programs as services of systemd.
 
+use crate::common::process::command_without_settings;
 use crate::support::prelude::*;
 use crate::support::wait::TIMEOUT;
 use tokio::net::UnixDatagram;
@@ -105,7 +106,7 @@ async fn a_person_runs_commands_as_the_service(case: &Case) {
     std::fs::write(case.folder().join("r"), "a file that has the name of a reason").unwrap();
     let run = |arguments: &str| {
         let path = format!("{}:{}", case.folder().display(), std::env::var("PATH").unwrap());
-        let mut command = std::process::Command::new("sh");
+        let mut command = command_without_settings("sh");
         command
             .arg(&script)
             .args(arguments.split(' '))

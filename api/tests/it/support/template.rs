@@ -1,13 +1,12 @@
 //! A database that is migrated once per run. Copying it is far cheaper than migrating anew.
 
 use std::path::Path;
-use std::process::Command;
 
 use tokio::sync::OnceCell;
 
 use super::Engine;
 use crate::common::database::{Database, SQLITE_FILE};
-use crate::common::process::binary;
+use crate::common::process::{binary, command_without_settings};
 
 /// Creates a migrated database: a file in the folder, or a database on the server of the run.
 pub async fn copy(engine: Engine, folder: &Path) -> Database {
@@ -32,7 +31,7 @@ async fn migrated_file() -> Vec<u8> {
 
 async fn migrated(engine: Engine, folder: &Path) -> Database {
     let database = Database::create(engine, folder).await;
-    let mut migrate = Command::new(binary("migration"));
+    let mut migrate = command_without_settings(binary("migration"));
     migrate.args(["up", "--database-acquire-timeout=60s", "--database-url", &database.url(None)]);
     let output = migrate.output().unwrap();
     assert!(output.status.success(), "{output:?}");
