@@ -1,5 +1,7 @@
 //! Changes of a reservation without an end, in a system that shows a first and a last day.
 
+use crate::common::mock;
+use crate::common::wire::{HttpConnection, UnframedBody, response};
 use crate::support::prelude::*;
 use crate::support::rooms::{MAPPING, Rooms};
 
@@ -7,6 +9,11 @@ tests!(sqlite [
     the_quantity_of_a_day_ticket_changes,
     a_change_that_sends_no_start_keeps_the_last_day,
     a_later_last_day_stays_and_an_earlier_one_refuses_the_change,
+    a_mapping_that_sends_days_keeps_the_last_day,
+    a_whole_time_is_sent_only_if_the_mapping_falls_back_on_the_start,
+    a_request_that_cannot_be_built_equals_no_other,
+    the_compared_requests_have_all_variables_and_the_token,
+    a_move_or_a_cleared_end_sends_no_start_as_the_end,
 ]);
 
 fn mapping() -> String {
@@ -21,17 +28,9 @@ fn mapping() -> String {
 /// Books the 5th at 10:00, lets the system show the first and the last of these `days`, and asks
 /// for three places. Expects that the days stay, and returns the status and the booked places.
 async fn resize(case: &Case, mapping: &str, days: [&str; 2]) -> (u16, Value) {
-    let case = &Case::new(case.engine).await;
-    std::fs::write(case.folder().join("rooms.toml"), mapping).unwrap();
-    let rooms = Rooms::start().await;
-    let service = rooms.program(case, "api").set("BOOKING_TIMEOUT", "20s").start().await;
-    let ticket = json!({
-        "item_code": "ROOM", "quantity": 2, "reserved_by": "taro",
-        "starts_at": "2099-01-05T10:00:00Z"
-    });
-    let id = service.settle(&case.key(), &ticket).await.expect_reserved().id();
+    let Ticket { service, rooms, id, case } = &Ticket::book(case, mapping, None).await;
     rooms.set(0, json!({"from": days[0], "until": days[1]}));
-    let reply = service.patch(&id, &case.key(), "*", &json!({"quantity": 3})).until_final().await;
+    let reply = service.patch(id, &case.key(), "*", &json!({"quantity": 3})).until_final().await;
     let row = rooms.state().rows[0].clone();
     assert_eq!(json!([row["from"], row["until"]]), json!(days));
     (reply.status, row["people"].clone())
@@ -59,4 +58,108 @@ async fn a_change_that_sends_no_start_keeps_the_last_day(case: &Case) {
     assert_ne!(without_start, change);
     let mapping = format!("{before}[change]{without_start}");
     assert_eq!(resize(case, &mapping, ["2099-01-05"; 2]).await, (200, json!(3)));
+}
+
+const DAY: &str = "2099-01-05";
+const START: &str = "2099-01-05T10:00:00Z";
+const DAY_OR_NULL: &str = r#"json.until = "= ends_at | time('%F', 'UTC') if ends_at else none""#;
+
+/// Replaces the line of `[change]` that sends the end.
+fn sending_end(lines: &str) -> String {
+    let mapping = mapping();
+    let (before, rest) = mapping.rsplit_once("json.until").unwrap();
+    format!("{before}{lines}\n{}", rest.split_once('\n').unwrap().1)
+}
+
+/// A booking of two places from [`START`] on.
+struct Ticket {
+    service: Service,
+    rooms: Rooms,
+    id: String,
+    case: Case,
+}
+
+impl Ticket {
+    async fn book(case: &Case, mapping: &str, ends_at: Option<&str>) -> Self {
+        let case = Case::new(case.engine).await;
+        std::fs::write(case.folder().join("rooms.toml"), mapping).unwrap();
+        let rooms = Rooms::start().await;
+        let api = rooms.program(&case, "api").set("ROOMS_PASSWORD", "s3cret");
+        let service = api.set("BOOKING_TIMEOUT", "20s").start().await;
+        let ticket = json!({
+            "item_code": "ROOM", "quantity": 2, "reserved_by": "taro",
+            "starts_at": START, "ends_at": ends_at
+        });
+        let id = service.settle(&case.key(), &ticket).await.expect_reserved().id();
+        Self { service, rooms, id, case }
+    }
+
+    /// Returns the status, and the end that the booking has afterwards.
+    async fn change(&self, fields: Value) -> (u16, Value) {
+        let reply = self.service.patch(&self.id, &self.case.key(), "*", &fields).await;
+        (reply.status, self.rooms.state().rows[0]["until"].clone())
+    }
+}
+
+async fn a_mapping_that_sends_days_keeps_the_last_day(case: &Case) {
+    let required = r#"json.until = "= ends_at | time('%F', 'UTC')""#;
+    let indexed = r#"json.until = "= ends_at | split('T') | first""#;
+    for end in [DAY_OR_NULL, required, indexed] {
+        let ticket = Ticket::book(case, &sending_end(end), None).await;
+        // A form repeats the start, which sets no time.
+        for fields in [json!({"quantity": 3}), json!({"note": "cot", "starts_at": START})] {
+            assert_eq!(ticket.change(fields).await, (200, json!(DAY)), "{end}");
+        }
+        ticket.service.delete(&ticket.id).await.expect_no_content();
+    }
+}
+
+async fn a_whole_time_is_sent_only_if_the_mapping_falls_back_on_the_start(case: &Case) {
+    let falls_back = sending_end("json.end = '= ends_at or starts_at'");
+    let ticket = Ticket::book(case, &falls_back, None).await;
+    assert_eq!(ticket.change(json!({"quantity": 3})).await, (200, json!(DAY)));
+    assert_eq!(ticket.rooms.state().rows[0]["end"], START);
+    for end in [
+        "json.until = '= ends_at'",
+        "query.until = '= ends_at'",
+        "headers.Until = '= ends_at or omit'",
+    ] {
+        let ticket = Ticket::book(case, &sending_end(end), None).await;
+        assert_eq!(ticket.change(json!({"quantity": 3})).await, (422, json!(DAY)), "{end}");
+        assert_eq!(ticket.rooms.calls("PATCH"), 0);
+        ticket.service.delete(&ticket.id).await.expect_no_content();
+    }
+}
+
+async fn a_request_that_cannot_be_built_equals_no_other(case: &Case) {
+    let ticket =
+        Ticket::book(case, &sending_end("json.until = '= [ends_at, row.no.such]'"), None).await;
+    assert_eq!(ticket.change(json!({"quantity": 3})).await, (422, json!(DAY)));
+}
+
+async fn the_compared_requests_have_all_variables_and_the_token(case: &Case) {
+    let port = mock::serve(&std::sync::Arc::new(()), |_, mut wire: HttpConnection| async move {
+        while wire.read(UnframedBody::Empty).await.is_ok() {
+            let _ = wire.write(&response(200, "application/json", &[], br#"{"token":"T"}"#)).await;
+        }
+    })
+    .await;
+    let names = "json.names = '= [login.token, secret.ROOMS_PASSWORD, key, booking_id, row.id]'";
+    let mapping = format!(
+        "{}\n[login]\nurl = 'http://127.0.0.1:{port}'\nmethod = 'POST'\npath = '/login'",
+        sending_end(&format!("{DAY_OR_NULL}\n{names}"))
+    );
+    let ticket = Ticket::book(case, &mapping, None).await;
+    assert_eq!(ticket.change(json!({"quantity": 3})).await, (200, json!(DAY)));
+    assert_eq!(ticket.rooms.state().rows[0]["names"][0], "T");
+}
+
+async fn a_move_or_a_cleared_end_sends_no_start_as_the_end(case: &Case) {
+    for (end, fields) in [
+        (None, json!({"starts_at": "2099-01-05T12:00:00Z"})),
+        (Some("2099-01-05T11:00:00Z"), json!({"ends_at": null})),
+    ] {
+        let ticket = Ticket::book(case, &sending_end(DAY_OR_NULL), end).await;
+        assert_eq!(ticket.change(fields).await, (200, Value::Null));
+    }
 }

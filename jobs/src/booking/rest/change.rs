@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::change_plan::{ChangePlan, RequestedChange};
 use super::change_reply::{ChangedRow, RowSource};
 use super::mapping::MappedCall;
+use super::request::RequestContent;
 use super::rows::{BookingRow, COMPARED_FIELDS, RowOwner};
 use super::rules::{Response, RuleMeaning};
 use super::template::VariableScope;
@@ -35,7 +36,13 @@ impl RestBookingSystem {
                     .into(),
             ));
         };
-        let values = match change.plan(row, context)? {
+        let mut values = row.booking.shown.values_to_send(after, &context.fields_to_set(after));
+        if change.keeps_day_ticket(&values, row, context)
+            && self.can_send_start_as_end(change.call, &values, row, context, key).await?
+        {
+            values.ends_at = values.starts_at;
+        }
+        let values = match change.plan(values, row, context)? {
             ChangePlan::Send(values) => values,
             ChangePlan::Skip(result) => return Ok(WriteReply::Done { status: 200, result }),
         };
@@ -44,6 +51,33 @@ impl RestBookingSystem {
             self.send_write(row, CallPurpose::Change, change.call, &scope, context, key).await?;
         let changed = self.read_changed_row(response.body, &scope, context).await;
         Ok(change.reply(response.status, row, changed.as_ref(), context))
+    }
+
+    /// Whether the start of a day ticket can stand for its end. That invents no time if it builds
+    /// the same request as the end that was read, because the mapping sends days, or as a null end,
+    /// because the mapping itself falls back on the start.
+    async fn can_send_start_as_end(
+        &self,
+        call: &MappedCall,
+        values: &Details,
+        row: &BookingRow,
+        context: &Context<'_>,
+        key: &str,
+    ) -> Result<bool, CallFailure> {
+        let token = match &self.session {
+            Some(session) => {
+                Some(session.token(context.reference).await.map_err(CallFailure::NoEffect)?)
+            }
+            None => None,
+        };
+        let request_with = |ends_at| {
+            let scope = self.scope(context, Some(&Details { ends_at, ..values.clone() }));
+            let scope = write_scope(&scope, row, key);
+            let (request, _) = self.build_request(call, &scope, token.as_ref(), context);
+            RequestContent::of(request.ok()?)
+        };
+        let with_start = request_with(values.starts_at);
+        Ok(with_start.is_some() && [values.ends_at, None].map(request_with).contains(&with_start))
     }
 
     /// Reads the booking from the response to a change. If the body is no booking, it looks the
@@ -157,14 +191,18 @@ impl RestBookingSystem {
         context: &Context<'_>,
         key: &str,
     ) -> Result<Response, CallFailure> {
-        let scope = scope.union(&VariableScope::of(
-            &json!({"key": key, "booking_id": row.booking.booking_id, "row": row.json}),
-        ));
+        let scope = write_scope(scope, row, key);
         match self.send_with_login(purpose, call, &scope, context).await? {
             (RuleMeaning::Done, response) => Ok(response),
             _ => Err(CallFailure::Unknown(Fault::Unreadable(None))),
         }
     }
+}
+
+/// Adds the names that only a change and a cancellation have.
+fn write_scope(scope: &VariableScope, row: &BookingRow, key: &str) -> VariableScope {
+    let names = json!({"key": key, "booking_id": row.booking.booking_id, "row": row.json});
+    scope.union(&VariableScope::of(&names))
 }
 
 /// The booking that is active. Of several, only the one with the stored id is ours.

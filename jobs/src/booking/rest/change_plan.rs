@@ -52,9 +52,29 @@ impl<'a> RequestedChange<'a> {
         Ok(Self { mapping, call, before, after })
     }
 
-    /// Decides by the `row` that the lookup before the call has found.
+    /// Whether the change keeps the times of a day ticket. Such a ticket shows its only day as the
+    /// last one, so the end in `values` is the beginning of that day, and comes before the start.
+    pub(super) fn keeps_day_ticket(
+        &self,
+        values: &Details,
+        row: &BookingRow,
+        context: &Context<'_>,
+    ) -> bool {
+        self.call.sends.has("starts_at")
+            && self.after.ends_at.is_none()
+            && row.booking.shown.last_day_surrounds(values.starts_at)
+            && !self.sets_time(context)
+    }
+
+    fn sets_time(&self, context: &Context<'_>) -> bool {
+        context.fields_to_set(self.after).iter().any(|field| field.ends_with("_at"))
+    }
+
+    /// Decides whether to send these `values`, by the `row` that the lookup before the call has
+    /// found.
     pub(super) fn plan(
         &self,
+        values: Details,
         row: &BookingRow,
         context: &Context<'_>,
     ) -> Result<ChangePlan, CallFailure> {
@@ -68,13 +88,7 @@ impl<'a> RequestedChange<'a> {
             let applied = AppliedChange::with_booking_id(Some(row.booking.booking_id.clone()));
             return Ok(ChangePlan::Skip(AppliedChange { was_unsent, ..applied }));
         }
-        let mut values = row.booking.shown.values_to_send(after, &context.fields_to_set(after));
         if self.call.sends.has("starts_at") {
-            // A day ticket shows its only day as the last one. As an end, the beginning of that day
-            // would come before the start.
-            if after.ends_at.is_none() && row.booking.shown.last_day_surrounds(values.starts_at) {
-                values.ends_at = None;
-            }
             self.check_start_matches_end(&values, after)?;
         }
         if change_needs_approval(context, &row.booking.shown) {
@@ -104,7 +118,7 @@ impl<'a> RequestedChange<'a> {
     /// After the call, no lookup could tell that state from the effect of the change.
     fn check_state_is_stored(&self, row: &BookingRow, context: &Context<'_>) -> Result<(), Fault> {
         // A lagging search may hide an approval, after which the room decides about a move anew.
-        let moves = context.fields_to_set(self.after).iter().any(|field| field.ends_with("_at"));
+        let moves = self.sets_time(context);
         if moves && !context.was_sent && row.state == State::Pending && context.is_recent {
             return Err(Fault::NotListedYet);
         }

@@ -293,6 +293,19 @@ impl RestBookingSystem {
         }
     }
 
+    fn build_request(
+        &self,
+        call: &MappedCall,
+        scope: &VariableScope,
+        token: Option<&Token>,
+        context: &Context<'_>,
+    ) -> (Result<reqwest::RequestBuilder, MappingError>, remarks::EvaluationNotes) {
+        let names = scope.union(&self.credentials(token));
+        remarks::collect(|| {
+            call.request.build(&self.client, &self.mapping.headers, &names, context.reference)
+        })
+    }
+
     /// Sends one request, and finds the rule for its response. The meanings that all calls share
     /// become errors.
     async fn send<'a>(
@@ -303,10 +316,7 @@ impl RestBookingSystem {
         token: Option<&Token>,
         context: &Context<'_>,
     ) -> Result<(&'a RuleMeaning, Response), CallFailure> {
-        let names = scope.union(&self.credentials(token));
-        let build =
-            || call.request.build(&self.client, &self.mapping.headers, &names, context.reference);
-        let (request, remarks) = remarks::collect(build);
+        let (request, remarks) = self.build_request(call, scope, token, context);
         // A search or a cancellation may be vague about a time, and a booking may not.
         if let Some(why) =
             remarks.unfit.filter(|_| matches!(purpose, CallPurpose::Book | CallPurpose::Change))

@@ -2,7 +2,7 @@
 
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use reqwest::header::{self, HeaderMap, HeaderName, HeaderValue};
-use reqwest::{Method, RequestBuilder};
+use reqwest::{Method, RequestBuilder, Url};
 use serde_json::Value;
 
 use super::document::{MappingError, SourceLocation, TomlNode, TomlTable};
@@ -101,6 +101,25 @@ impl RequestTemplate {
                 .body(form_urlencode(form, scope)?);
         }
         Ok(request.headers(common.values(scope)?).headers(self.headers.values(scope)?))
+    }
+}
+
+/// The parts of a request that the values of a booking can affect.
+#[derive(PartialEq, Eq)]
+pub(super) struct RequestContent {
+    url: Url,
+    headers: HeaderMap,
+    body: Option<Vec<u8>>,
+}
+
+impl RequestContent {
+    pub(super) fn of(request: RequestBuilder) -> Option<Self> {
+        let request = request.build().ok()?;
+        let mut headers = request.headers().clone();
+        // Each request may get a random one.
+        headers.remove("traceparent");
+        let body = request.body().and_then(reqwest::Body::as_bytes).map(<[u8]>::to_vec);
+        Some(Self { url: request.url().clone(), headers, body })
     }
 }
 
