@@ -323,6 +323,21 @@ impl Operator {
         })
     }
 
+    /// Turns the booking system's list into evidence for settling keys. Pass the time of the export
+    /// as `complete_at` only if the list has every booking: a missing booking may then count as not
+    /// booked.
+    ///
+    /// # Errors
+    /// [`OperatorError::Incomplete`]: the list lacks a booking that we know, or shows its id as a
+    /// spreadsheet alters it.
+    pub async fn evidence_of(
+        &self,
+        export: &Export,
+        complete_at: Option<Timestamp>,
+    ) -> Result<Evidence, OperatorError> {
+        self.evidence_with_cause(export, complete_at).await.map_err(|declined| declined.error)
+    }
+
     /// Like [`Operator::evidence_of`], for a list of which every row could be read.
     ///
     /// # Errors

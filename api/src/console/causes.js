@@ -154,6 +154,10 @@ export const CAUSES = {
   nothing_of_ours: ["no row has a reference of this service; name the column with the references", "このサービスの参照番号がどの行にもありません。参照番号の列を指定してください"],
   list_is_a_page: ["the list is not complete: it is one page of several ({value})", "一覧は複数ページのうちの 1 ページだけで、完全ではありません（{value}）"],
   list_lacks_booking: ["the list is not complete: it lacks the confirmed booking {value}", "確定済みの予約 {value} がないため、一覧は完全ではありません"],
+  list_id_altered: [
+    "the list shows a known booking id in another form ({value}), so a spreadsheet may have altered its other ids too; use the original export, or settle each key with the id that the booking system shows",
+    "登録済みの予約の ID が、一覧では別の表記になっています（{value}）。表計算ソフトがほかの ID も書き換えたおそれがあります。予約システムから書き出したファイルをそのまま使うか、予約システムで ID を確認して 1 件ずつ結果を登録してください",
+  ],
   list_of_the_future: ["the time of the export is in the future", "一覧の作成日時が未来になっています"],
 
   // A row is skipped.

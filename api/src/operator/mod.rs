@@ -350,7 +350,7 @@ impl OperatorApi {
         let operator = &service.operator;
         let evidence =
             with_list(&service, list.0, format, complete_at.is_some(), |export| async move {
-                operator.evidence_of(&export, complete_at).await.map_err(problem)
+                operator.evidence_with_cause(&export, complete_at).await.map_err(problem)
             })
             .await?;
         let keys = service.keys.clone();

@@ -131,13 +131,15 @@ impl Operator {
     /// booked.
     ///
     /// # Errors
-    /// [`OperatorError::Incomplete`]: the list lacks a booking that we know.
-    pub async fn evidence_of(
+    /// The list lacks a booking that we know, or shows its id as a spreadsheet alters it.
+    #[doc(hidden)]
+    pub async fn evidence_with_cause(
         &self,
         export: &Export,
         complete_at: Option<Timestamp>,
-    ) -> Result<Evidence, OperatorError> {
+    ) -> Result<Evidence, DeclinedAction> {
         let Export { list, skipped, unread, .. } = export;
+        self.ensure_ids_are_unaltered(&list.ours).await?;
         let gap = skipped.first().filter(|_| complete_at.is_some());
         let gap = gap.map(|(place, _)| {
             Cause::new(
@@ -156,7 +158,7 @@ impl Operator {
             .await?;
         if let (Some(at_ms), Some(oldest)) = (complete_at_ms, oldest.first()) {
             if at_ms > oldest.now_ms {
-                return Err(OperatorError::ListOfTheFuture);
+                return Err(OperatorError::ListOfTheFuture.into());
             }
             // What was booked shortly before the list was made may be missing in it.
             let newest_ms =
@@ -183,7 +185,8 @@ impl Operator {
                     return Err(OperatorError::Incomplete {
                         reservation: lacking.reference,
                         booking: lacking.booking_id,
-                    });
+                    }
+                    .into());
                 }
             }
         }

@@ -3,6 +3,7 @@
 
 pub(crate) mod adoption;
 mod advice;
+mod altered_ids;
 #[doc(hidden)]
 pub mod attention;
 mod booking_check;

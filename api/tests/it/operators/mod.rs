@@ -8,6 +8,7 @@ mod adopt_mapped;
 mod adopt_octo;
 mod adopt_property;
 mod adopt_times;
+mod altered_ids;
 mod attention;
 mod command_line;
 mod compare;

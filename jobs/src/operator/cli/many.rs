@@ -132,7 +132,7 @@ pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<Strin
         settle.complete,
     )
     .await?;
-    let evidence = operator.evidence_of(&export, settle.listed_at).await?;
+    let evidence = operator.evidence_with_cause(&export, settle.listed_at).await?;
     let name = operator_name();
     let by = settle.reason.as_deref().filter(|_| settle.apply).map(|reason| (reason, &*name));
     let mut text = format_parse_summary(&export);
