@@ -30,6 +30,12 @@ pub trait Adapter: std::fmt::Debug + Send + Sync {
         reference.to_owned()
     }
 
+    /// Returns true if the settings list the items, and this is none of them.
+    #[doc(hidden)]
+    fn lacks_item(&self, _item_code: &str) -> bool {
+        false
+    }
+
     /// Returns false if a lookup needs the settings of this item, and they have been removed.
     #[doc(hidden)]
     fn can_look_up_item(&self, _item_code: &str) -> bool {

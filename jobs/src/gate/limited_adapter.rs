@@ -75,6 +75,10 @@ impl Adapter for LimitedAdapter {
         self.booking.form_of(reference)
     }
 
+    fn lacks_item(&self, item_code: &str) -> bool {
+        self.booking.lacks_item(item_code)
+    }
+
     fn can_look_up_item(&self, item_code: &str) -> bool {
         self.booking.can_look_up_item(item_code)
     }

@@ -14,6 +14,8 @@ tests!(sqlite [
     a_hash_gets_a_new_id_and_its_booking_no_second_reservation,
     each_row_that_is_not_adopted_shows_its_hash,
     a_hash_that_looks_like_a_uuid_is_looked_up,
+    an_item_that_the_mapping_lacks_gives_a_warning,
+    a_removed_item_is_adopted,
 ]);
 
 pub(super) const START: &str = "2099-01-05T10:00:00Z";
@@ -179,4 +181,26 @@ async fn a_hash_that_looks_like_a_uuid_is_looked_up(case: &Case) {
     let lost = Booked::and_lost(case, &[("[create]", form)]).await;
     let hash = lost.rooms.state().rows[0]["reference"].as_str().unwrap().to_owned();
     expect(&lost.ctl().arguments(["keys", "lookup", &hash]).run().await, 0, &["booked as 0"]);
+}
+
+async fn an_item_that_the_mapping_lacks_gives_a_warning(case: &Case) {
+    let order = changed(&order(), json!({"item_code": "0101"}));
+    let lost = Booked::for_order(case, &[("items.ROOM", "items.0101")], &order).await;
+    forget_all(case).await;
+    let adopt = |item: &str, flags| {
+        let rest = format!(",item_code,reserved_by\n{},17,{item},taro", lost.id);
+        command(case, lost.ctl(), &rest, flags).run()
+    };
+    let warning = "BOOKING_MAPPING has no item `101`";
+    expect(&adopt("101", "--account local").await, 0, &[warning, "1 would be adopted"]);
+    let corrected = adopt("0101", "--account local --apply --reason r").await;
+    assert!(!corrected.expect_success().stderr.contains("no item"), "{corrected:?}");
+    assert_eq!((ensure(&lost.service, &order).await.status, lost.rooms.calls("POST")), (200, 1));
+}
+
+async fn a_removed_item_is_adopted(case: &Case) {
+    let lost = Booked::and_lost(case, &[]).await;
+    write_mapping(case, &[("items.ROOM", "items.HALL")]);
+    expect(&lost.adopt_by_list().await, 0, &["1 adopted"]);
+    lost.expect_restored().await;
 }

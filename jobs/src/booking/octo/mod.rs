@@ -391,6 +391,10 @@ impl Adapter for OctoBookingSystem {
         }))
     }
 
+    fn lacks_item(&self, item_code: &str) -> bool {
+        !self.items.0.contains_key(item_code)
+    }
+
     fn item_aliases(&self, item_code: &str) -> Vec<String> {
         self.items.aliases(item_code)
     }

@@ -612,6 +612,10 @@ impl Adapter for RestBookingSystem {
         }
     }
 
+    fn lacks_item(&self, item_code: &str) -> bool {
+        self.mapping.items.get(item_code).is_none()
+    }
+
     fn can_look_up_item(&self, item_code: &str) -> bool {
         let needs_item = self.mapping.find.iter().any(|find| find.sends.has("item"));
         !needs_item || self.mapping.items.get(item_code).is_some()

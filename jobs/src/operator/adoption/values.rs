@@ -160,6 +160,7 @@ pub(super) fn reconcile(
     let without_end = || found.shown.merged_into(&Details { ends_at: None, ..known.clone() });
     let current = found.shown.merged_into(&known).or_else(without_end);
     let current = current.filter(|it| it.quantity > 0).ok_or(AdoptionError::InvalidValues)?;
+    warnings.extend(unknown_item_warning(system, &current.item_code));
     warnings.extend(missing_field_warnings(system, request, &current));
     let has_start = given.starts_at.is_some() || request.is_some();
     if !has_start && found.shown.has_only_days() && known.starts_at.or(known.ends_at).is_some() {
@@ -195,6 +196,20 @@ fn dropped_time_warnings(
         }
     }
     warnings
+}
+
+/// An unknown item does not prevent the adoption, because it may have been removed since it was
+/// booked.
+fn unknown_item_warning(system: &dyn Adapter, item_code: &str) -> Option<String> {
+    let file = if system.properties().is_mapping { "BOOKING_MAPPING" } else { "OCTO_ITEMS" };
+    system.lacks_item(item_code).then(|| {
+        format!(
+            "{file} has no item `{item_code}`, so the caller's `ensure`, `PATCH` and `DELETE` can \
+             fail; if the code is wrong, as when a spreadsheet drops leading zeros, correct it \
+             before you adopt it, because no repetition changes it; if the item was removed, \
+             adopt it anyway"
+        )
+    })
 }
 
 /// Warns of the required fields that are unknown. They do not prevent the adoption, because an
