@@ -146,7 +146,10 @@ export const CAUSES = {
   list_encoding: ["line {value} is in another encoding; name the encoding of the list", "{value} 行目の文字コードが違います。一覧の文字コードを指定してください"],
   list_has_nul: ["the list has NUL characters; if it is UTF-16, name the encoding utf-16le", "一覧に NUL 文字があります。UTF-16 の場合は、文字コードに utf-16le を指定してください"],
   list_not_json: ["the list is not valid JSON: {value}", "一覧を JSON として読み取れません: {value}"],
-  quote_not_closed: ["a quotation mark after line {value} is never closed", "{value} 行目以降に、閉じられていない引用符があります"],
+  quote_not_closed: [
+    "a quotation mark after line {value} is never closed, or a note of several lines there contains a reference; close the quotation mark, or put that note on one line, in a text editor",
+    "{value} 行目以降に、閉じられていない引用符があるか、参照番号を含む複数行の備考があります。テキストエディターで引用符を閉じるか、その備考を 1 行にしてください",
+  ],
   no_columns: ["no line names the columns, and none begins with a reference", "見出しの行も、参照番号で始まる行もありません"],
   no_reference_column: ["name the column with the references; the list has {value}", "参照番号の列を指定してください。一覧の列: {value}"],
   no_booking_id_column: ["name the column with the booking ids; the list has {value}", "予約システムの ID の列を指定してください。一覧の列: {value}"],

@@ -19,6 +19,7 @@ mod erase_person;
 mod interrupted;
 mod key_results;
 mod large_lists;
+mod list_cells;
 mod names;
 pub(crate) mod operator;
 mod operator_api;

@@ -37,7 +37,7 @@ const STATUS_HEADER_HINTS: [&str; 12] = [
     "結果",
 ];
 /// Parts of the name of a column that may speak against a booking.
-const CANCELLED_HEADER_HINTS: [&str; 10] = [
+const CANCELLED_HEADER_HINTS: [&str; 12] = [
     "cancel",
     "deleted",
     "refunded",
@@ -48,9 +48,13 @@ const CANCELLED_HEADER_HINTS: [&str; 10] = [
     "annul",
     "キャンセル",
     "取消",
+    // `取り消し` alone would also match `取り消し期限`, a deadline that active bookings have.
+    "取り消し日",
+    "削除フラグ",
 ];
-/// A column with one of these words may be a status, whatever its name.
-const STATUS_WORDS: [&str; 17] = [
+/// A column with one of these words may be a status, whatever its name. Only a whole cell counts,
+/// because `キャンセル不可` is a rate.
+const STATUS_WORDS: [&str; 23] = [
     "confirmed",
     "cancelled",
     "canceled",
@@ -65,8 +69,14 @@ const STATUS_WORDS: [&str; 17] = [
     "storniert",
     "確定",
     "キャンセル",
+    "キャンセル済",
     "キャンセル済み",
     "取消",
+    "取消済",
+    "取消済み",
+    "取り消し",
+    "取り消し済",
+    "取り消し済み",
     "仮予約",
 ];
 

@@ -31,7 +31,11 @@ pub enum ListError {
     Rounded { row: String, booking_id: String },
     #[error("{row}: several references in one place")]
     References { row: String },
-    #[error("a quotation mark after line {line} is never closed")]
+    #[error(
+        "a quotation mark after line {line} is never closed, or a note of several lines there \
+         contains a reference; close the quotation mark, or put that note on one line, in a text \
+         editor"
+    )]
     Quote { line: u64 },
     #[error(
         "none of the {0} bookings in the list has a reference of this service (a UUID of version \
