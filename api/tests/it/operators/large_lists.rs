@@ -9,6 +9,7 @@ tests!(sqlite [
     no_shape_of_json_fills_the_memory: "needs Linux",
     concurrent_uploads_take_the_memory_of_one: "slow",
     a_command_refuses_a_huge_file_before_reading_it,
+    a_list_with_another_status_key_in_each_row_is_read,
 ] postgres [
     an_upload_whose_caller_has_left_holds_up_no_other,
 ]);
@@ -89,4 +90,15 @@ async fn a_command_refuses_a_huge_file_before_reading_it(case: &Case) {
     let compare = case.jobs(&upstream).arguments(["bookings", "compare", path.to_str().unwrap()]);
     let ended = compare.run().await;
     assert!(ended.expect_refusal().stderr.contains("larger than 512 MiB"), "{ended:?}");
+}
+
+/// Reading every column for every row would take minutes.
+async fn a_list_with_another_status_key_in_each_row_is_read(case: &Case) {
+    const ROWS: usize = 20_000;
+    let (_upstream, service) = case.start_service().await;
+    let row = |number| changed(&booking(number), json!({format!("status {number}"): "ok"}));
+    let request = service.request("POST", "/operator/lists/preview");
+    let request = request.header("Content-Type", "application/octet-stream");
+    let list = Value::from_iter((0..ROWS).map(row)).to_string();
+    assert_eq!(request.bytes(list).unchecked().await.json()["ours"], ROWS);
 }

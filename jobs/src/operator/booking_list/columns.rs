@@ -1,10 +1,11 @@
 //! Knows the columns by their names, and reads a row by them.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use super::cells::{
     contains_reference_prefix, is_float_formatted, is_real_id, normalize_name, unquoted,
 };
+use super::objections::{Objection, SharedObjections};
 use super::table::{Row, Table};
 use super::{Export, ExportError, ExportFormat, ReferenceForms, RowError};
 use crate::operator::bookings::{ListedBooking, ListedStatus};
@@ -127,7 +128,8 @@ pub(super) struct ColumnLayout {
     /// All columns of that name.
     booking_id: Vec<usize>,
     quantity: Option<usize>,
-    statuses: Vec<(usize, ColumnKind)>,
+    statuses: BTreeMap<usize, ColumnKind>,
+    objections: SharedObjections,
     /// Some row has a status, so a row without one says nothing.
     is_filled: bool,
     confirmed: Option<String>,
@@ -240,19 +242,23 @@ impl ColumnLayout {
             }
             _ => (table.names.is_none() || has_status_word(at)).then_some(ColumnKind::MaybeStatus),
         };
-        let statuses: Vec<_> = (0..names.len()).filter_map(|at| Some((at, kind(at)?))).collect();
+        let statuses: BTreeMap<_, _> =
+            (0..names.len()).filter_map(|at| Some((at, kind(at)?))).collect();
         let is_filled =
             statuses.iter().any(|(at, kind)| *kind == ColumnKind::Status && filled.contains(at));
         let quantity = column_indexes(header, None, &QUANTITY_HEADERS).first().copied();
-        Ok(Self {
+        let layout = Self {
             names,
             reference,
             booking_id,
             quantity,
             statuses,
+            objections: SharedObjections::default(),
             is_filled,
             confirmed: format.list.confirmed_status.clone(),
-        })
+        };
+        let objections = SharedObjections::find(table, |at, cell| layout.objection(at, cell));
+        Ok(Self { objections, ..layout })
     }
 
     /// An export without rows, which names the columns.
@@ -260,7 +266,7 @@ impl ColumnLayout {
         Export {
             reference_column: self.names[self.reference].clone(),
             booking_id_column: self.names[self.booking_id[0]].clone(),
-            status_columns: self.statuses.iter().map(|(at, _)| self.names[*at].clone()).collect(),
+            status_columns: self.statuses.keys().map(|at| self.names[*at].clone()).collect(),
             ..Export::default()
         }
     }
@@ -296,24 +302,31 @@ impl ColumnLayout {
             }
             Some(reference) => Ok(ParsedRow::Ours {
                 booking: ListedBooking { reference, booking_id },
-                standing: self.row_status(cell),
+                standing: self.row_status(row),
                 quantity: self.quantity.map_or("", cell),
             }),
         }
     }
 
-    /// A cancellation in any column wins. Otherwise the first column that raises a doubt counts.
-    fn row_status<'a>(&self, cell: impl Fn(usize) -> &'a str) -> ListedStatus<'a> {
-        let read = |&(at, kind): &(usize, ColumnKind)| self.read_status(kind, cell(at));
-        let can_cancel = self
-            .statuses
-            .iter()
-            .filter(|(_, kind)| matches!(kind, ColumnKind::Status | ColumnKind::Cancelled));
-        if can_cancel.map(read).any(|said| said == ListedStatus::Cancelled) {
-            return ListedStatus::Cancelled;
+    fn row_status<'a>(&self, row: &'a Row) -> ListedStatus<'a> {
+        match self.objections.strongest(row, &self.names, |at, cell| self.objection(at, cell)) {
+            None => ListedStatus::Confirmed,
+            Some(Objection::Cancelled(_)) => ListedStatus::Cancelled,
+            Some(Objection::Doubt(at)) => self.cell_status(at, row.cell(at, &self.names[at])),
         }
-        let doubt = self.statuses.iter().map(read).find(|said| *said != ListedStatus::Confirmed);
-        doubt.unwrap_or(ListedStatus::Confirmed)
+    }
+
+    fn objection(&self, at: usize, cell: &str) -> Option<Objection> {
+        match self.cell_status(at, cell) {
+            ListedStatus::Confirmed => None,
+            ListedStatus::Cancelled => Some(Objection::Cancelled(at)),
+            ListedStatus::Unclear(_) => Some(Objection::Doubt(at)),
+        }
+    }
+
+    fn cell_status<'a>(&self, at: usize, cell: &'a str) -> ListedStatus<'a> {
+        let kind = self.statuses.get(&at);
+        kind.map_or(ListedStatus::Confirmed, |kind| self.read_status(*kind, unquoted(cell)))
     }
 
     fn read_status<'a>(&self, kind: ColumnKind, cell: &'a str) -> ListedStatus<'a> {

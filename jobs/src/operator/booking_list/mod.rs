@@ -14,6 +14,7 @@ mod columns;
 mod error;
 mod forms;
 mod json;
+mod objections;
 mod reservations;
 mod rows;
 mod table;

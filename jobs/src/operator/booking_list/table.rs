@@ -58,11 +58,13 @@ impl Fields {
     }
 
     fn get(&self, name: &str) -> Option<&str> {
-        self.get_own(name).or_else(|| {
-            let shared = self.ancestors().find_map(|outer| outer.get_own(name))?;
-            let cut = shared.char_indices().nth(SHARED_CELL_CHARS);
-            Some(cut.map_or(shared, |(end, _)| &shared[..end]))
-        })
+        self.get_own(name)
+            .or_else(|| self.ancestors().find_map(|outer| outer.get_own(name)).map(shared_part))
+    }
+
+    /// Returns its own cells with their columns, as a row inside it reads them.
+    pub(super) fn shared_cells(&self, names: &[String]) -> impl Iterator<Item = (usize, &str)> {
+        self.own.iter().map(|(name, cell)| (column_of(name, names), shared_part(cell)))
     }
 
     fn ancestors(&self) -> impl Iterator<Item = &Self> {
@@ -79,7 +81,35 @@ impl Fields {
     }
 }
 
+fn shared_part(cell: &str) -> &str {
+    cell.char_indices().nth(SHARED_CELL_CHARS).map_or(cell, |(end, _)| &cell[..end])
+}
+
+/// The `names` of a table of objects are sorted.
+fn column_of(name: &str, names: &[String]) -> usize {
+    names.partition_point(|other| other.as_str() < name)
+}
+
 impl Row {
+    /// The columns whose cells are neither missing nor inherited.
+    pub(super) fn own_columns(&self, names: &[String]) -> Vec<usize> {
+        match self {
+            Self::Line(cells) => (0..cells.len().min(names.len())).collect(),
+            Self::Object(fields) => {
+                fields.own.iter().map(|(name, _)| column_of(name, names)).collect()
+            }
+        }
+    }
+
+    /// The objects from which the row inherits cells.
+    pub(super) fn outer_objects(&self) -> impl Iterator<Item = &Fields> {
+        let fields = match self {
+            Self::Line(_) => None,
+            Self::Object(fields) => Some(fields),
+        };
+        fields.into_iter().flat_map(Fields::ancestors)
+    }
+
     /// The number of cells in a line. An object fits any header.
     pub(super) const fn width(&self) -> Option<usize> {
         match self {
@@ -128,7 +158,7 @@ impl Table {
                 Row::Line(cells) => cells.iter().enumerate().for_each(|(at, cell)| visit(at, cell)),
                 Row::Object(fields) => {
                     for (name, cell) in fields.unseen(&mut seen) {
-                        visit(names.partition_point(|other| other < name), cell);
+                        visit(column_of(name, names), cell);
                     }
                 }
             }
