@@ -11,7 +11,7 @@ use sea_orm_migration::sea_orm::sqlx::sqlite::SqliteConnectOptions;
 use sea_orm_migration::sea_orm::sqlx::{self, ConnectOptions as _, Connection as _};
 use sea_orm_migration::sea_orm::{ConnectOptions, Database, DatabaseConnection, DbErr, RuntimeErr};
 
-use crate::postgres_environment::{check_ssl_mode, password_file_advice};
+use crate::postgres_environment::{check_ssl_mode, check_tls_files, password_file_advice};
 use crate::retired::notice_text;
 use crate::session::Sessions;
 pub use crate::sqlite_files::{Identity as FileIdentity, identity};
@@ -174,6 +174,7 @@ pub async fn open(
     options.map_sqlx_postgres_opts(normalize_postgres_options);
     if let DatabaseLocation::Postgres(options) = &place {
         check_ssl_mode(url, options)?;
+        check_tls_files(url, options)?;
         // Check before the pool connects, because its connections change settings. Behind a pooler
         // in transaction mode, those would stay in a session that other applications use.
         match server::connect(options, timeout).await {

@@ -38,7 +38,7 @@ fn ca_file_advice(url: &str, reason: &str) -> Option<String> {
     let url = for_sqlx(url).ok()?;
     let in_url = parameter(&url, &ROOT_CERTIFICATE).map(decode);
     let file = in_url.or_else(|| non_empty_env_var("PGSSLROOTCERT"))?;
-    let advice = tls_advice::for_ca_file(&std::fs::read(&file).ok()?)?;
+    let advice = tls_advice::for_ca_file(&program::settings_file::read(&file).ok()?)?;
     Some(format!("{file} {advice}"))
 }
 

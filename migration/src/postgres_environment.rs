@@ -1,4 +1,4 @@
-//! Finds mistakes in `PGSSLMODE` and the password file, which sqlx passes over.
+//! Finds mistakes in `PGSSLMODE`, the files for TLS and the password file, which sqlx passes over.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
@@ -8,7 +8,9 @@ use sea_orm_migration::sea_orm::sqlx;
 use sea_orm_migration::sea_orm::sqlx::postgres::{PgConnectOptions, PgSslMode};
 
 use crate::connect::{ConnectError, is_socket};
-use crate::postgres_url::{SSL_MODE, has_password, non_empty_env_var, parameter};
+use crate::postgres_url::{
+    ROOT_CERTIFICATE, SSL_MODE, decode, has_password, non_empty_env_var, parameter,
+};
 use crate::server;
 
 /// sqlx takes an unreadable `PGSSLMODE` for `prefer`, which checks no certificate. This refuses a
@@ -30,6 +32,37 @@ pub(crate) fn check_ssl_mode(url: &str, options: &PgConnectOptions) -> Result<()
         });
     }
     print_warning(format_args!("warning: {mistake}, so it is ignored"));
+    Ok(())
+}
+
+/// Refuses a certificate or a key that would fill the memory, if sqlx may read it in this mode.
+pub(crate) fn check_tls_files(url: &str, options: &PgConnectOptions) -> Result<(), ConnectError> {
+    let mode = options.get_ssl_mode();
+    let uses_tls = !matches!(mode, PgSslMode::Disable | PgSslMode::Allow);
+    let uses_ca = matches!(mode, PgSslMode::VerifyCa | PgSslMode::VerifyFull);
+    // The URL for sqlx also names `SSL_CERT_FILE`, which belongs to the machine and has no limit.
+    let machine_roots = non_empty_env_var("SSL_CERT_FILE");
+    for (is_used, names, variable) in [
+        (uses_ca, &ROOT_CERTIFICATE[..], "PGSSLROOTCERT"),
+        (uses_tls, &["sslcert", "ssl-cert"], "PGSSLCERT"),
+        (uses_tls, &["sslkey", "ssl-key"], "PGSSLKEY"),
+    ] {
+        let (setting, file) = match parameter(url, names) {
+            Some(file) => (names[0], Some(decode(file))),
+            None => (variable, non_empty_env_var(variable)),
+        };
+        if is_used
+            && file != machine_roots
+            && let Some(file) = file
+        {
+            program::settings_file::check_size(file).map_err(|error| {
+                ConnectError::Unreachable {
+                    place: server::address(options),
+                    reason: format!("{setting}: {error}"),
+                }
+            })?;
+        }
+    }
     Ok(())
 }
 

@@ -31,7 +31,7 @@ pub(super) fn identity(url: &Url) -> Result<Option<Identity>, String> {
 }
 
 fn read(path: &Path) -> Result<Identity, String> {
-    let bytes = std::fs::read(path)
+    let bytes = program::settings_file::read(path)
         .map_err(|error| format!("must be the path of a readable file: {error}"))?;
     let no_pem = "is no PEM file; convert a PFX file with `openssl pkcs12 -in FILE -nodes`";
     // OpenSSL writes the name of a PFX file above the blocks, in no valid encoding.

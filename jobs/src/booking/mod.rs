@@ -31,6 +31,7 @@ pub mod shown;
 mod system;
 pub(crate) mod traffic;
 pub(crate) mod transcript;
+mod typography;
 #[doc(hidden)]
 pub mod zone;
 

@@ -4,6 +4,8 @@
 use std::process::ExitCode;
 
 pub mod arguments;
+#[doc(hidden)]
+pub mod settings_file;
 mod signals;
 pub mod terminal;
 

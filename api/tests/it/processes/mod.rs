@@ -8,6 +8,7 @@ mod incidents;
 mod missing_jobs;
 mod monitoring;
 mod open_files;
+mod settings_files;
 mod shutdown;
 mod starts;
 mod systemd;

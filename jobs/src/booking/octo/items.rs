@@ -9,8 +9,8 @@ use serde::Deserialize;
 
 use super::messages::Booking;
 use super::time;
-use crate::booking::is_same_id;
 use crate::booking::zone::Zone;
+use crate::booking::{is_same_id, typography};
 use crate::process::text_file;
 
 /// The items by their `item_code`.
@@ -96,7 +96,7 @@ impl Items {
     /// One line that names the file and the line of the mistake.
     pub fn read(path: &Path) -> Result<Self, String> {
         let named = |error: String| format!("OCTO_ITEMS ({}): {error}", path.display());
-        let bytes = std::fs::read(path).map_err(|error| named(error.to_string()))?;
+        let bytes = program::settings_file::read(path).map_err(|error| named(error.to_string()))?;
         let text = text_file::decode(&bytes, encoding_rs::UTF_8)
             .map_err(|error| named(format!("{error}; save the file as UTF-8")))?;
         Self::parse(&text).map_err(named)
@@ -112,10 +112,10 @@ impl Items {
             let line = before.matches('\n').count();
             let message = match code_with_dot(text) {
                 Some(code) => format!("the dot in {code} needs quotes: [items.\"{code}\"]"),
-                None if text.lines().nth(line).is_some_and(|line| line.contains('\u{a0}')) => {
-                    "a space here is a no-break space; type it again".into()
-                }
-                None => error.message().lines().collect::<Vec<_>>().join(" "),
+                None => typography::with_hints(
+                    error.message(),
+                    text.lines().nth(line).unwrap_or_default(),
+                ),
             };
             format!("line {}: {message}", line + 1)
         })?;
@@ -186,7 +186,8 @@ mod tests {
             "OCTO_ITEMS (/nowhere/items.toml): No such file or directory (os error 2)"
         );
         let spaced = Items::parse(&TOUR.replace("unit =", "unit\u{a0}=")).unwrap_err();
-        assert_eq!(spaced, "line 4: a space here is a no-break space; type it again");
+        assert!(spaced.starts_with("line 4: "), "{spaced}");
+        assert!(spaced.ends_with("; a space here is a no-break space; type it again"), "{spaced}");
     }
 
     #[test]

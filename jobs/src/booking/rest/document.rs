@@ -6,6 +6,8 @@ use serde_json::Value;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use crate::booking::typography;
+
 /// Something wrong in the file, found at the start or when an expression fails. The message
 /// contains no value of a request or a response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -57,20 +59,9 @@ pub(super) fn parse(text: &str) -> Result<TomlNode, MappingError> {
     let root = DeTable::parse(text).map_err(|error| {
         let line = lines.line_at(error.span().map_or(0, |span| span.start));
         let written = text.lines().nth(line - 1).unwrap_or_default();
-        let message = typography_hint(written)
-            .map_or_else(|| error.message().replace('\n', " "), str::to_owned);
-        MappingError { line, message }
+        MappingError { line, message: typography::with_hints(error.message(), written) }
     })?;
     lines.build_node(String::new(), Spanned::new(0..0, DeValue::Table(root.into_inner())))
-}
-
-/// Names what a word processor or a web page may have done to a text that cannot be parsed.
-pub(super) fn typography_hint(text: &str) -> Option<&'static str> {
-    if text.contains('\u{a0}') {
-        return Some("a space here is a no-break space; type it again");
-    }
-    text.contains(['“', '”', '‘', '’'])
-        .then_some("the quotation marks here are typographic; type straight ones instead")
 }
 
 /// The offsets of the line ends.

@@ -76,9 +76,9 @@ pub(super) fn redacted_cause(error: &Error) -> String {
 /// The error continues a sentence about the expression.
 pub(super) fn compile(source: &str) -> Result<Expression<'static, 'static>, String> {
     let compiled = ENVIRONMENT.compile_expression_owned(source.to_owned());
-    let hint = super::document::typography_hint(source);
     let compiled = compiled.map_err(|error| {
-        format!("is no expression: {}", hint.or(error.detail()).unwrap_or("syntax error"))
+        let error = error.detail().unwrap_or("syntax error");
+        format!("is no expression: {}", crate::booking::typography::with_hints(error, source))
     })?;
     // The library would notice an unknown name only when a booking needs it.
     let code = strip_string_literals(source).replace('|', " | ");

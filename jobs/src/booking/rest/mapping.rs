@@ -103,7 +103,7 @@ impl Mapping {
     /// # Errors
     /// One line for the user, which names the line of the mistake.
     pub fn read(path: &Path) -> Result<Self, String> {
-        let bytes = std::fs::read(path).map_err(|error| error.to_string())?;
+        let bytes = program::settings_file::read(path).map_err(|error| error.to_string())?;
         let text = text_file::decode(&bytes, encoding_rs::UTF_8)
             .map_err(|error| format!("{error}; save the file as UTF-8"))?;
         Self::parse(&text.replace("\r\n", "\n")).map_err(|error| error.to_string())

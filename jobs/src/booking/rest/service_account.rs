@@ -57,7 +57,7 @@ impl ServiceAccountConfig {
     ) -> Result<ServiceAccount, MappingError> {
         let text_of = |template: &Template| template.evaluate_as(secrets, "a text", as_text);
         let wrong = |what: &str| self.key_file.place.error(format!("names a key file {what}"));
-        let bytes = std::fs::read(text_of(&self.key_file)?)
+        let bytes = program::settings_file::read(text_of(&self.key_file)?)
             .map_err(|error| wrong(&format!("that cannot be read: {error}")))?;
         let file: Value = text_file::decode(&bytes, encoding_rs::UTF_8)
             .ok()
