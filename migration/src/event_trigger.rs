@@ -1,6 +1,6 @@
-//! On PostgreSQL, the trigger that writes the events of webhooks exists only while there is a
-//! webhook. Another trigger makes it, and a restore of the data alone may switch that one off. So
-//! each start looks for it.
+//! On PostgreSQL, the trigger `webhook_event` writes the events of webhooks. It exists only while
+//! there is a webhook, and the trigger `webhook_watch` creates it. A data-only restore may disable
+//! `webhook_watch` while it loads the webhooks, so each start checks for `webhook_event`.
 
 use sea_orm_migration::sea_orm::{ConnectionTrait, DatabaseBackend, DbErr, Statement};
 

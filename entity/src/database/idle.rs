@@ -28,8 +28,7 @@ pub(super) struct PooledConnection {
 }
 
 impl PooledConnection {
-    /// `since`: when the pool was asked. Whatever was lost after that, the pool may have
-    /// overlooked.
+    /// `since` is when we asked the pool. Any session lost after that outdates this connection.
     pub(super) fn new(inner: PoolConnection<Postgres>, since: Instant) -> Self {
         Self { inner, since, used_at: since }
     }

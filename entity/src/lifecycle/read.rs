@@ -220,8 +220,10 @@ impl Keys {
         self.find_one("find by reference", self.db.bytewise(Column::Reference).eq(reference)).await
     }
 
-    /// Finds in one statement the keys that have these ids as their reference and are not
-    /// completed, and the unsettled changes and cancellations of these reservations.
+    /// Finds two kinds of keys of these reservations, in one statement:
+    ///
+    /// - keys that are not completed, and whose reference is one of the ids;
+    /// - changes and cancellations that are in progress or have an unknown outcome.
     #[doc(hidden)]
     pub async fn find_uncompleted(
         &self,

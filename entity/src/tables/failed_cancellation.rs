@@ -18,7 +18,7 @@ use crate::lifecycle::ERASED_NAME;
 pub struct Model {
     #[sea_orm(primary_key, auto_increment = false)]
     pub reservation_id: String,
-    /// When an operator last acted on the reservation before, or 0.
+    /// The time of the last operator action on the reservation before this failure, or 0.
     #[sea_orm(primary_key, auto_increment = false)]
     pub after_action_ms: i64,
     pub at_ms: i64,

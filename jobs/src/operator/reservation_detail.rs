@@ -119,7 +119,7 @@ pub struct ReservationEvent {
     pub booking_stands: Option<bool>,
 }
 
-/// What the sentence beside it says, for programs.
+/// The cause of a failure as a code, for programs. A sentence beside it explains it to people.
 #[derive(Debug, Object)]
 pub struct FailureCause {
     /// Such as `no_connection`. Show the sentence for a code that you do not know.
@@ -187,7 +187,7 @@ impl SearchMatches {
     }
 }
 
-/// Checks the text of a search, and returns what it must be as the end of a sentence.
+/// Returns the cleaned search text. The error begins with "must be".
 pub fn search_text(text: &str) -> Result<String, String> {
     // A name from a spreadsheet may come with a tab or a line break.
     reservation::client_reference(text.replace(|c: char| c.is_control() && c != '\0', " ").trim())

@@ -56,7 +56,7 @@ pub(crate) fn is_loopback(url: &Url) -> bool {
 
 /// Parses an http or https address without query and fragment.
 pub(crate) fn base_url(text: &str) -> Result<Url, String> {
-    // The parser repairs these slips as a browser would.
+    // Refuse these slips, because `Url::parse` would silently repair them.
     let has_host = text.split_once("://").is_some_and(|(_, rest)| !rest.starts_with('/'));
     if !has_host || text.contains(char::is_whitespace) {
         return Err("must be an address such as https://booking.example/v1".into());

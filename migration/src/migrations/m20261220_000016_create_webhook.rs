@@ -77,8 +77,8 @@ const WRITE_EVENTS: &str = "INSERT INTO webhook_event
         END, {now}, {now}
     FROM webhook WHERE account = NEW.account AND disabled_at_ms IS NULL;";
 
-/// The canonical form of a request begins with its reference. Another request is not parsed, so an
-/// unreadable one can still be settled.
+/// Here `reference` is the order number, which comes first in a canonical request that has one.
+/// The trigger parses only such requests, so an unreadable one can still be settled.
 fn write_events(has_reference: &str, reference: &str, now: &str) -> String {
     WRITE_EVENTS
         .replace("{has_reference}", has_reference)

@@ -130,7 +130,7 @@ fn parse_path_template(
     uses: &mut UsedVariables,
 ) -> Result<Vec<Vec<Template>>, MappingError> {
     let place = &node.place;
-    // Addresses appear in the logs of proxies.
+    // A path may not use `secret`, because proxies log URLs.
     let names: Vec<_> = names.iter().copied().filter(|name| *name != "secret").collect();
     let mut rest = node.text()?;
     if !rest.starts_with('/') {
