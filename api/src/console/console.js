@@ -11,7 +11,7 @@ import { showKeys } from "./key-table.js";
 import { ageInSeconds } from "./key.js";
 import { $, duration, element, fill, group, t, time } from "./page.js";
 import { CREATION, describeLookup } from "./question.js";
-import { ask, query, say, sayUnread, showSignedIn, start } from "./session.js";
+import { ask, NoResponse, query, say, sayUnread, showSignedIn, start } from "./session.js";
 import { settleByList, settleOne, settleSelected, sharedWording } from "./settle.js";
 import { showSummary } from "./summary.js";
 import { TEXTS } from "./texts.js";
@@ -229,7 +229,7 @@ async function show(name) {
     if (isOpen(name)) drawUnreadKey();
     else $("detail").hidden = true;
     // The next good poll takes back that the server does not answer.
-    if (error.message.startsWith(t("away"))) sayUnread(error.message);
+    if (error instanceof NoResponse) sayUnread(error.message);
     else say(error.message);
   }
 }

@@ -47,6 +47,9 @@ export function showSignedIn(yes) {
     $("sign-out").hidden = !yes || !token;
 }
 
+/** The service did not respond: the request failed, or a gateway responded in its place. */
+export class NoResponse extends Error {}
+
 /**
  * Calls the operator API: with a body by POST. An error has a message for the reader, and a
  * problem as its cause.
@@ -60,7 +63,7 @@ export async function ask(path, body, signal) {
     const request = fetch(`${ROOT}/operator/${path}`, { headers, signal, ...post });
     const isWrite = body && !isFile && path !== "search" && !("dry_run" in body && body.dry_run);
     const doubt = isWrite ? ` ${t("mayBeDone")}` : "";
-    const response = await request.catch(() => Promise.reject(new Error(t("away") + doubt)));
+    const response = await request.catch(() => Promise.reject(new NoResponse(t("away") + doubt)));
     const answer = await response.json().catch(() => null);
     if (response.ok && answer) return answer;
     if ([401, 403].includes(response.status)) showSignedIn(false);
@@ -72,7 +75,8 @@ export async function ask(path, body, signal) {
     }
     const missing = path.startsWith("deliveries") ? "noEvent" : "notFound";
     if (response.status === 404) throw new Error(t(missing));
-    const message = answer?.detail ? explainProblem(answer) : `${t("away")} (${response.status})`;
+    if (!answer?.detail) throw new NoResponse(`${t("away")} (${response.status})${doubt}`, { cause: answer });
+    const message = explainProblem(answer);
     // A gateway's own JSON may have a `detail` too, but it has no `retry`.
     throw new Error(answer?.retry ? message : message + doubt, { cause: answer });
 }
