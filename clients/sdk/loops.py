@@ -80,7 +80,8 @@ def go(source: Path) -> Command:
 def java(source: Path) -> Command:
     """Needs no Maven: the generator's own jar has Jackson, but not the module that `openApiNullable` needs."""
     only = "apis,models,supportingFiles,apiTests=false,modelTests=false,apiDocs=false,modelDocs=false"
-    folder = openapi_generator("java", "openApiNullable=false", "--library", "native", "--global-property", only)
+    properties = "openApiNullable=false,enumUnknownDefaultCase=true"
+    folder = openapi_generator("java", properties, "--library", "native", "--global-property", only)
     classes, generator = folder / "classes", files("openapi_generator_cli") / "openapi-generator.jar"
     debian = [f"/usr/share/java/{name}.jar" for name in ["jsr305", "geronimo-annotation-1.3-spec", "httpmime", "httpcore"]]
     path = os.pathsep.join([str(classes), str(generator), *debian])
