@@ -235,6 +235,36 @@ test("a gateway's JSON error warns that the decision may have taken effect", asy
     assert.match(await page.locator("#message", { hasText: "Upstream timeout." }).textContent(), /may have taken effect/);
 });
 
+async function searchKey(page, name) {
+    await page.fill("#search input", name);
+    await page.press("#search input", "Enter");
+}
+
+test("a gateway's 404 is an outage, and does not deny the key", async (t) => {
+    const { page, a } = await twoUnknownKeys(t);
+    let gateway;
+    await page.route("**/operator/**", (route) => (gateway ? route.fulfill({ status: 404, ...gateway }) : route.fallback()));
+    for (gateway of [{ body: "<h1>Not Found</h1>" }, { json: { code: "not-found", detail: "Not Found" } }]) {
+        await Promise.all([page.waitForResponse(`**/keys/${a}`), searchKey(page, a)]);
+        const message = await page.waitForFunction(() => document.getElementById("message").textContent);
+        assert.match(await message.jsonValue(), /^The server does not answer/);
+        gateway = undefined;
+        await page.locator("#message:empty").waitFor({ state: "attached" });
+    }
+    await answerBooked(page, a);
+    await page.route("**/resolve", (route) => route.fulfill({ status: 404, body: "no route" }));
+    await page.click("#yes");
+    await page.locator("#message", { hasText: /404.*may have taken effect/ }).waitFor();
+});
+
+test("the service's own 404 says that there is no such key, also after a poll", async (t) => {
+    const { page } = await twoUnknownKeys(t);
+    await searchKey(page, "never-sent");
+    await page.locator("#message", { hasText: "There is no such key" }).waitFor();
+    for (let polls = 0; polls < 2; polls += 1) await page.waitForResponse("**/operator/summary");
+    assert.match(await page.textContent("#message"), /There is no such key/);
+});
+
 // Chromium restores a form after Back, as Firefox does after a reload.
 test("the browser restores no filter that would hide keys", async (t) => {
     const { page, service, a } = await twoUnknownKeys(t);

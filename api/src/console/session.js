@@ -73,12 +73,14 @@ export async function ask(path, body, signal) {
         hasLostAction ||= Boolean(body) && path !== "search";
         throw new Error(t(hasLostAction ? "actionLost" : "tokenInvalid"));
     }
-    const missing = path.startsWith("deliveries") ? "noEvent" : "notFound";
-    if (response.status === 404) throw new Error(t(missing));
-    if (!answer?.detail) throw new NoResponse(`${t("away")} (${response.status})${doubt}`, { cause: answer });
-    const message = explainProblem(answer);
     // A gateway's own JSON may have a `detail` too, but it has no `retry`.
-    throw new Error(answer?.retry ? message : message + doubt, { cause: answer });
+    if (answer?.detail && answer.retry) {
+        const missing = path.startsWith("deliveries") ? "noEvent" : "notFound";
+        throw new Error(response.status === 404 ? t(missing) : explainProblem(answer), { cause: answer });
+    }
+    // A gateway's "Not Found" would read as if the key did not exist.
+    if (answer?.detail && response.status !== 404) throw new Error(explainProblem(answer) + doubt, { cause: answer });
+    throw new NoResponse(`${t("away")} (${response.status})${doubt}`, { cause: answer });
 }
 
 /**
