@@ -51,8 +51,8 @@ export async function execute(page, operation = CREATE) {
 export const field = (page, operation, name) => page.locator(`${operation} ${name === "body" ? ".body-param__text" : `input[placeholder="${name}"]`}`);
 
 /** Opens the page with a token, and with these operations ready for Execute. */
-export async function openForms(t, browser, url, operations) {
-  const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
+export async function openForms(t, browser, url, operations, locale = "en-GB") {
+  const page = await browser.newPage({ locale, viewport: { width: 1280, height: 800 } });
   t.after(() => page.close());
   page.setDefaultTimeout(60_000);
   // Swagger UI draws all documented responses again after every input, which would take most of a test's time.

@@ -5,7 +5,7 @@ import { after, before, test } from "node:test";
 
 import { launch } from "./chromium.mjs";
 import { eventually } from "./console-fixture.mjs";
-import { CANCEL, CHANGE, DELETE, ENSURE, execute, field, openForms, READ, setBody } from "./docs-fixture.mjs";
+import { CANCEL, CHANGE, CREATE, DELETE, ENSURE, execute, field, openForms, READ, setBody } from "./docs-fixture.mjs";
 import { startService, TOKEN } from "./service.mjs";
 
 let browser, service;
@@ -188,6 +188,50 @@ test("a gateway's text or redirect does not read as a success", async (t) => {
     }
 });
 
+test("each error of a gateway keeps the warning about a reload, until the service responds", async (t) => {
+    const page = await openForms(t, browser, service.url, [CREATE]);
+    const lineFor = async (status) => {
+        await page.click(`${CREATE} .execute`);
+        return page.locator(`${CREATE} .result-line`, { hasText: `${status}` }).textContent();
+    };
+    for (const response of [{ status: 502 }, { status: 404, body: "no route" }, { status: 429, json: { code: "QUOTA" } }]) {
+        // The service books, and the gateway loses its response.
+        await page.route("**/reservations", (route) => route.fetch().then(() => route.fulfill(response)), { times: 1 });
+        assert.match(await lineFor(response.status), /from a gateway.*Do not reload/);
+    }
+    assert.equal(await lineFor(201), "201 · a replay of the stored response");
+});
+
+test("the service's own 404 gets no warning", async (t) => {
+    const page = await openForms(t, browser, service.url, [DELETE]);
+    await field(page, DELETE, "id").fill(randomUUID());
+    await execute(page, DELETE);
+    assert.equal(await page.textContent(`${DELETE} .result-line`), "404 · not-found");
+});
+
+test("the warnings are in Japanese where the guide is", async (t) => {
+    const page = await openForms(t, browser, service.url, [ENSURE, CHANGE], "ja-JP");
+    const line = page.locator(`${CHANGE} .result-line:lang(ja)`);
+    await book(page);
+    await respondWith(page, CHANGE, { status: 502 });
+    assert.match(await page.textContent(`${CHANGE} .result-line`), /^ゲートウェイからの 502 · 応答がありません.*再読み込みはしないで/);
+    await book(page);
+    assert.match(await noteOf(page, CHANGE).textContent(), /id を残したため、以前の予約/);
+    await field(page, CHANGE, "Idempotency-Key").fill("テスト");
+    await page.click(`${CHANGE} .execute`);
+    await line.filter({ hasText: "送信されていません。Idempotency-Key には" }).waitFor();
+});
+
+test("the forms name the reservation that was last read, as the guide says", async (t) => {
+    const page = await open(t, READ, CANCEL);
+    const earlier = await book(page);
+    await book(page);
+    await field(page, READ, "id").fill(earlier.id);
+    await execute(page, READ);
+    assert.equal(await field(page, CANCEL, "body").inputValue(), earlier.body);
+    assert.match(await page.innerText(".try"), /last booked or read.*Check the number/s);
+});
+
 test("the response to a refresh frees its form, although it has no id of its own", async (t) => {
     const refresh = DELETE.replace(/\w+$/, "refreshReservation");
     const page = await open(t, refresh);
@@ -274,7 +318,7 @@ test(`in a random order, each request carries what the user last entered (SEED=$
             await foldAndUnfold(page, operation);
             assert.equal(await page.textContent(`${operation} .result-line`), "", log.join("\n"));
             await route.fulfill({ status: pick([200, 404, 408, 504]), body: "gateway" });
-            await page.locator(`${operation} .result-line`, { hasText: /^(4|.*from a gateway)/ }).waitFor();
+            await page.locator(`${operation} .result-line`, { hasText: "from a gateway" }).waitFor();
             await respondWith(page, operation, pick(INCONCLUSIVE));
             await steps.book();
             await noteOf(page, operation).waitFor({ state: entered.has(operation) ? "detached" : "visible" });

@@ -3,8 +3,31 @@
 /* global SwaggerUIBundle, BODY, beginRequest, formOf, offer, prefillOf, prefills, problemCode, resetBody */
 const newKey = () => '"' + (crypto.randomUUID ? crypto.randomUUID() : Date.now() + '-' + Math.random().toString(36).slice(2)) + '"';
 const ui = document.getElementById('ui');
-if (navigator.language.startsWith('ja')) document.querySelector('.try').replaceWith(document.getElementById('japanese').content);
+const language = navigator.language.startsWith('ja') ? 'ja' : 'en';
+if (language === 'ja') document.querySelector('.try').replaceWith(document.getElementById('japanese').content);
 document.querySelector('.try details').open = matchMedia('(min-width: 1100px)').matches;
+
+// What the page says about a request, in the language of the guide.
+const TEXTS = {
+  en: {
+    notSent: 'This attempt was not sent. Use only ASCII characters in {header}.',
+    noResponse: 'No response. It may have taken effect, so send it again unchanged.',
+    doNotReload: ' Do not reload, because that makes a new key.',
+    fromGateway: '{status} from a gateway',
+    replay: 'a replay of the stored response',
+    noReplay: 'not a replay',
+    keptField: 'This form kept its {field} for a retry, so it may name an earlier reservation. Check that before a new request.',
+  },
+  ja: {
+    notSent: '今回の試行は送信されていません。{header} には ASCII 文字だけを使ってください。',
+    noResponse: '応答がありません。反映されている可能性があるため、内容を変えずに再送してください。',
+    doNotReload: 'キーが変わってしまうので、再読み込みはしないでください。',
+    fromGateway: 'ゲートウェイからの {status}',
+    replay: '保存済みのレスポンス',
+    noReplay: '新しいレスポンス',
+    keptField: 'このフォームは再送に備えて {field} を残したため、以前の予約を指している可能性があります。新しいリクエストを送る前に確認してください。',
+  },
+}[language];
 
 // Execute appears below a long form, often outside the window.
 ui.addEventListener('click', ({ target }) => {
@@ -77,8 +100,8 @@ function prefilling({ React, fn: { execute } }) {
           resetBody(form);
           props.onResetClick(pathMethod);
         };
-        const note = hasSkipped && React.createElement('p', { className: 'earlier-reservation', role: 'status' },
-          `This form kept its ${field} for a retry, so it may name an earlier reservation. Check that before a new request.`);
+        const note = hasSkipped && React.createElement('p', { className: 'earlier-reservation', role: 'status', lang: language },
+          TEXTS.keptField.replace('{field}', field));
         return React.createElement(FormContext.Provider, { value: form },
           React.createElement('div', { onInput }, React.createElement(Parameters, { ...props, onResetClick }), note));
       },
@@ -120,26 +143,25 @@ const folds = () => ({
   },
 });
 
-// Neither a gateway's 5xx nor its login page tells whether the service has acted.
+// Neither a gateway's error nor its login page tells whether the service has acted, on this attempt or an earlier one.
 function isAnswered(response) {
   const status = response?.get('status');
   if (status < 400) return [204, 304].includes(status) || /json/i.test(response.getIn(['headers', 'content-type']));
-  return status < 500 || Boolean(response && problemCode(response.get('text')));
+  return Boolean(response && problemCode(response.get('text')));
 }
 
 function describeFailure(request, hasKey) {
   const header = unsendableHeader(request?.toJS().headers);
-  if (header) return `This attempt was not sent. Use only ASCII characters in ${header}.`;
-  const reload = hasKey ? ' Do not reload, because that makes a new key.' : '';
-  return `No response. It may have taken effect, so send it again unchanged.${reload}`;
+  if (header) return TEXTS.notSent.replace('{header}', header);
+  return TEXTS.noResponse + (hasKey ? TEXTS.doNotReload : '');
 }
 
 function describeResponse(response, request, hasKey) {
   const status = response?.get('status');
   if (!status) return response?.get('error') ? describeFailure(request, hasKey) : '';
-  if (!isAnswered(response)) return `${status} from a gateway · ${describeFailure(request, hasKey)}`;
+  if (!isAnswered(response)) return `${TEXTS.fromGateway.replace('{status}', status)} · ${describeFailure(request, hasKey)}`;
   const isReplay = String(response.getIn(['headers', 'idempotent-replayed'])) === 'true';
-  const replay = isReplay ? 'a replay of the stored response' : hasKey && 'not a replay';
+  const replay = isReplay ? TEXTS.replay : hasKey && TEXTS.noReplay;
   return [status, status >= 400 && problemCode(response.get('text')), replay].filter(Boolean).join(' · ');
 }
 
@@ -168,7 +190,7 @@ const resultLine = () => ({
       const text = response === form.outdated ? '' : describeResponse(response, request, hasKey);
       return React.createElement(React.Fragment, null,
         React.createElement(Execute, { ...props, onExecute, specActions: { ...props.specActions, validateParams } }),
-        React.createElement('output', { className: 'result-line', translate: 'no' }, text));
+        React.createElement('output', { className: 'result-line', translate: 'no', lang: language }, text));
     },
   },
 });
