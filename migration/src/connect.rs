@@ -308,7 +308,9 @@ async fn find_postgres_reason(url: &str, options: &PgConnectOptions, error: &DbE
     match tokio::time::timeout(Duration::from_secs(2), options.connect()).await {
         Ok(Ok(connection)) => {
             let _ = connection.close().await;
-            reason(error)
+            "it accepts the login, but ran no statement in time; if it is a connection pooler, \
+             look for the cause in the pooler's log"
+                .into()
         }
         Ok(Err(error)) => explain(&error),
         Err(_elapsed) => "it does not respond".into(),

@@ -3,7 +3,8 @@
 use crate::common::proxy::{Disturbance, Proxy, ProxyAction};
 use crate::support::pgbouncer::PgBouncer;
 use crate::support::prelude::*;
-use sea_orm::ConnectionTrait as _;
+use crate::support::service::Setup;
+use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 tests!(postgres [
@@ -15,6 +16,8 @@ tests!(postgres [
     an_unsupported_pooler_mode_is_refused_by_name,
     a_pooler_that_is_slow_to_connect_is_noticed,
     a_start_outlasts_a_pooler_that_fails_the_first_statement,
+    a_pooler_without_a_free_session_is_named_as_the_cause,
+    a_pooler_that_accepts_no_login_is_not_said_to_accept_it,
 ]);
 
 /// This parameter allows transaction mode.
@@ -152,11 +155,15 @@ async fn a_refused_start_leaves_no_setting_in_the_shared_session(case: &Case) {
     expect_default_settings(case, &pooler).await;
 }
 
-async fn expect_default_settings(case: &Case, pooler: &PgBouncer) {
+async fn other_client(case: &Case, pooler: &PgBouncer) -> sea_orm::DatabaseConnection {
     let mut options = sea_orm::ConnectOptions::new(pooler.url(case.database.name(), SHARED));
     // PgBouncer refuses a parameter that sqlx sends by default.
     options.map_sqlx_postgres_opts(|options| options.extra_float_digits(None));
-    let other = sea_orm::Database::connect(options).await.unwrap();
+    sea_orm::Database::connect(options).await.unwrap()
+}
+
+async fn expect_default_settings(case: &Case, pooler: &PgBouncer) {
+    let other = other_client(case, pooler).await;
     for (setting, value) in [("lock_timeout", "0"), ("enable_seqscan", "on")] {
         let check = format!("DO $$ BEGIN ASSERT current_setting('{setting}') = '{value}'; END $$");
         other.execute_unprepared(&check).await.unwrap_or_else(|error| panic!("{setting}: {error}"));
@@ -216,4 +223,41 @@ async fn a_start_outlasts_a_pooler_that_fails_the_first_statement(case: &Case) {
     let url = (*case.database).url(Some(proxy.port()));
     let service = case.api(&case.upstream().await).set("DATABASE_URL", url).start().await;
     service.post(&case.key(), &case.body()).await.expect_created();
+}
+
+async fn failed_start(program: Setup, url: &str) -> String {
+    let ended = program.set("DATABASE_URL", url).set("DATABASE_ACQUIRE_TIMEOUT", "1s").run().await;
+    assert!(ended.expect_refusal().stderr.contains("cannot open the database"), "{ended:?}");
+    ended.stderr
+}
+
+async fn a_pooler_without_a_free_session_is_named_as_the_cause(case: &Case) {
+    let upstream = case.upstream().await;
+    let pooler = PgBouncer::start(case.database.server(), "transaction", 1).await;
+    let url = pooler.url(case.database.name(), SHARED);
+    let other = other_client(case, &pooler).await;
+    let only_session = other.begin().await.unwrap();
+    for arguments in [&[][..], &["token", "list"]] {
+        let error = eventually("a busy machine completes the login in time", async || {
+            let program = case.api(&upstream).arguments(arguments.iter().copied());
+            let error = failed_start(program, &url).await;
+            (!error.contains("does not respond")).then_some(error)
+        })
+        .await;
+        assert!(error.contains("accepts the login, but ran no statement in time"), "{error}");
+        assert!(error.contains("the pooler's log"), "{error}");
+    }
+    only_session.rollback().await.unwrap();
+    let service = case.api(&upstream).set("DATABASE_URL", url).start().await;
+    service.post(&case.key(), &case.body()).await.expect_created();
+}
+
+/// PgBouncer completes no login before it has reached its server once.
+async fn a_pooler_that_accepts_no_login_is_not_said_to_accept_it(case: &Case) {
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let server = format!("postgres://postgres@{}", silent.local_addr().unwrap());
+    let pooler = PgBouncer::start(&server, "session", 1).await;
+    let url = pooler.url(case.database.name(), "");
+    let error = failed_start(case.api(&case.upstream().await), &url).await;
+    assert!(!error.contains("accepts the login") && !error.contains("pool timed out"), "{error}");
 }
