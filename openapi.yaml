@@ -757,7 +757,7 @@ paths:
                   "$ref": "#/components/examples/booking-system-misconfigured"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`booking-system-misconfigured`: this request booked nothing."
+          description: "`booking-system-misconfigured`: this attempt booked nothing."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -781,7 +781,7 @@ paths:
                   "$ref": "#/components/examples/storage-unavailable"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: this request booked nothing. `outcome-pending`: retry."
+          description: "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: this attempt booked nothing. `outcome-pending`: retry."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -1274,7 +1274,7 @@ paths:
                   "$ref": "#/components/examples/reference-reused"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`reference-reused`: the order is already booked, or in progress, with other values. `booking-rejected`: the booking system refused; a corrected order may book. Or the order was cancelled."
+          description: "`reference-reused`: this number is already booked, or in progress, with other values. If that is another order, leave it alone. `booking-rejected`: the booking system refused; a corrected order may book. Or the order was cancelled."
           headers:
             Idempotent-Replayed:
               description: "`true` if this response was stored for an earlier request; absent from the first response."
@@ -1332,7 +1332,7 @@ paths:
                   "$ref": "#/components/examples/booking-system-misconfigured"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`booking-system-misconfigured`: this request booked nothing."
+          description: "`booking-system-misconfigured`: this attempt booked nothing."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -1356,7 +1356,7 @@ paths:
                   "$ref": "#/components/examples/storage-unavailable"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: this request booked nothing. `outcome-pending`: retry."
+          description: "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: this attempt booked nothing. `outcome-pending`: retry."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -1758,7 +1758,7 @@ paths:
       tags:
         - "Reservations"
     patch:
-      description: "Changes the quantity, the period or the note, in the booking system and here. `If-Match` names the version that\nyou want to change. It is not checked again for a replay.\n\n**Send only the fields that you want to change: null erases a value.** Some generated clients send null for every\nfield that you did not set, so a change of the quantity erases the times and the note. Among those of\nopenapi-generator, the clients for Dart and PowerShell do so, and `ChangeReservation.from_dict` in Python."
+      description: "Changes the quantity, the period or the note, in the booking system and here. `If-Match` names the version that\nyou want to change. It is not checked again for a replay.\n\n**Send only the fields that you want to change: null erases a value.** Some generated clients send null for every\nfield that you did not set, so a change of the quantity erases the times and the note."
       operationId: "changeReservation"
       parameters:
         -
@@ -2933,7 +2933,7 @@ components:
     reference-reused:
       value:
         code: "reference-reused"
-        detail: "This order already has a reservation with other values. This attempt did nothing. Change or cancel that reservation."
+        detail: "This number already has a reservation with other values. This attempt did nothing. If that is this same order, change it once confirmed; for another item or name, cancel it by its id, and after the 204 use a new number. Before that, a new number can book twice. If it is another order, leave it alone: each order needs its own number."
         instance: "/reservations/01a2353c-9c63-727a-835f-6f36fd3e6a8c"
         mismatch:
           - "/quantity"
@@ -3006,7 +3006,7 @@ components:
     storage-unavailable:
       value:
         code: "storage-unavailable"
-        detail: "The service cannot reach its storage, so this request sent nothing to the booking system. Send it again with the same key."
+        detail: "The service cannot reach its storage, so this attempt sent nothing to the booking system. Send it again with the same key."
         retry: "same_key"
         status: 503
         title: "Storage unavailable"
@@ -3623,7 +3623,7 @@ components:
           nullable: true
           type: "string"
         id:
-          description: "UUIDv7. The booking system knows the booking by the same id."
+          description: "Id of the reservation, a UUIDv7."
           maxLength: 36
           minLength: 36
           type: "string"

@@ -104,8 +104,11 @@ async fn show_reservation(
             "This order has a cancelled reservation with other values, and its number cannot book \
              again. This attempt did nothing. Only a new order needs a new number."
         } else {
-            "This order already has a reservation with other values. This attempt did nothing. \
-             Change or cancel that reservation."
+            "This number already has a reservation with other values. This attempt did nothing. \
+             If that is this same order, change it once confirmed; for another item or name, \
+             cancel it by its id, and after the 204 use a new number. Before that, a new number \
+             can book twice. If it is another order, leave it alone: each order needs its own \
+             number."
         };
         return Err(Problem::new(Code::ReferenceReused, detail)
             .instance(location)

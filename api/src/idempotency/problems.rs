@@ -97,7 +97,7 @@ pub(super) fn with_nothing_sent_detail(problem: Problem, intent: &RequestIntent)
         Code::StorageUnavailable => {
             let under_its_key = same_key_hint(intent);
             problem.detail_is(format!(
-                "The service cannot reach its storage, so this request sent nothing to the booking \
+                "The service cannot reach its storage, so this attempt sent nothing to the booking \
                  system. Send it again{under_its_key}."
             ))
         }

@@ -66,11 +66,11 @@ const RESPONSES_BY_OPERATION: &[(&str, &[ResponseRow])] = &[
                  effect. Read the key first: a new key on a `POST` can book twice. \
                  `booking-rejected`: the booking system refused; stored and replayed.",
             ),
-            (502, "`booking-system-misconfigured`: this request booked nothing."),
+            (502, "`booking-system-misconfigured`: this attempt booked nothing."),
             (
                 503,
                 "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: \
-                 this request booked nothing. `outcome-pending`: retry.",
+                 this attempt booked nothing. `outcome-pending`: retry.",
             ),
         ],
     ),
@@ -95,15 +95,15 @@ const RESPONSES_BY_OPERATION: &[(&str, &[ResponseRow])] = &[
             ),
             (
                 422,
-                "`reference-reused`: the order is already booked, or in progress, with \
-                 other values. `booking-rejected`: the booking system refused; \
-                 a corrected order may book. Or the order was cancelled.",
+                "`reference-reused`: this number is already booked, or in progress, with other \
+                 values. If that is another order, leave it alone. `booking-rejected`: the \
+                 booking system refused; a corrected order may book. Or the order was cancelled.",
             ),
-            (502, "`booking-system-misconfigured`: this request booked nothing."),
+            (502, "`booking-system-misconfigured`: this attempt booked nothing."),
             (
                 503,
                 "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: \
-                 this request booked nothing. `outcome-pending`: retry.",
+                 this attempt booked nothing. `outcome-pending`: retry.",
             ),
         ],
     ),

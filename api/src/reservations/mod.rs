@@ -117,8 +117,7 @@ impl ReservationsApi {
     /// you want to change. It is not checked again for a replay.
     ///
     /// **Send only the fields that you want to change: null erases a value.** Some generated clients send null for every
-    /// field that you did not set, so a change of the quantity erases the times and the note. Among those of
-    /// openapi-generator, the clients for Dart and PowerShell do so, and `ChangeReservation.from_dict` in Python.
+    /// field that you did not set, so a change of the quantity erases the times and the note.
     #[oai(path = "/reservations/:id", method = "patch", operation_id = "changeReservation")]
     async fn change(
         &self,

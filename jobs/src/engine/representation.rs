@@ -44,7 +44,7 @@ pub enum ShownStatus {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Object)]
 #[oai(rename = "Reservation")]
 pub struct ReservationBody {
-    /// UUIDv7. The booking system knows the booking by the same id.
+    /// Id of the reservation, a UUIDv7.
     #[oai(validator(min_length = 36, max_length = 36))]
     pub id: String,
     /// State of the reservation.

@@ -52,7 +52,8 @@ pub(super) fn text(code: Code) -> ProblemPageText {
                  become `?`, because different requests would then share one key. \
                  Send one header line with the key in double quotes: `Idempotency-Key: \
                  \"8e03978e-40d5-43e8-bc93-6894a57f9324\"`. Inside the quotes, write `\\\"` for a \
-                 quote and `\\\\` for a backslash.",
+                 quote and `\\\\` for a backslash. Replace the key only if every attempt got this \
+                 error, because any other attempt may have booked.",
         },
         Code::RequestInvalid => ProblemPageText {
             happened: "The body, a query parameter or a header does not match the API description. \
@@ -161,9 +162,12 @@ pub(super) fn text(code: Code) -> ProblemPageText {
                  with different content. `mismatch` lists the members that differ, and \
                  `reservation` shows the reservation if it is booked or cancelled. This attempt \
                  did nothing.",
-            to_do: "Do not send the order under another reference, because that would book twice. \
-                 If the reservation is confirmed, change or cancel it. A cancelled one can neither \
-                 be changed nor booked again. Only a really new order needs a new reference.",
+            to_do: "Check whose order has this number. If that is this same order, change it once \
+                 confirmed; for another item or name, cancel it by its id, and after the 204 use \
+                 a new number. Before that, a new number can book twice. While your first request \
+                 is under way, send exactly that request again. If it is another order, leave it \
+                 alone: each order needs its own number. A cancelled reservation cannot be \
+                 changed, and its number never books again.",
         },
         Code::BookingRejected => ProblemPageText {
             happened: "The booking system refused the request, for example because the item is \

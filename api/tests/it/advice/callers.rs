@@ -15,6 +15,9 @@ tests!(sqlite [
     a_corrected_request_keeps_its_key,
     a_queued_request_is_not_called_unused,
     a_partly_cancelled_order_says_so,
+    two_guests_with_one_order_number_get_a_booking_each,
+    a_guest_who_edits_an_order_keeps_one_booking,
+    a_storage_failure_does_not_deny_an_earlier_booking,
     a_cancelled_order_is_not_to_be_changed,
     without_deduplication_no_repetition_is_taken_for_a_refusal,
 ]);
@@ -205,14 +208,102 @@ async fn a_partly_cancelled_order_says_so(case: &Case) {
     assert_eq!((listed["items"].as_array().unwrap().len(), active_bookings(&upstream)), (1, 1));
 }
 
+async fn ensure(service: &Service, order: &Value) -> Reply {
+    service.request("POST", "/reservations/ensure").json(order).await
+}
+
+#[derive(Clone, Copy)]
+enum AdviceSource {
+    Detail,
+    Page,
+}
+
+/// Sends an order whose number is taken. Returns the advice, and the id of the reservation that the
+/// problem shows.
+async fn reuse_number(service: &Service, order: &Value, source: AdviceSource) -> (String, String) {
+    let refused = ensure(service, order).await;
+    let problem = refused.expect_problem(422, "reference-reused").json();
+    let advice = match source {
+        AdviceSource::Detail => detail(&refused),
+        AdviceSource::Page => service.get("/problems/reference-reused").unchecked().await.text(),
+    };
+    (advice, problem["reservation"]["id"].as_str().unwrap().to_owned())
+}
+
+fn renumbered(case: &Case, order: &Value) -> Value {
+    changed(order, json!({"client_reference": case.key()}))
+}
+
+async fn two_guests_with_one_order_number_get_a_booking_each(case: &Case) {
+    let (upstream, service) = start(case).await;
+    for (number, source) in [("17", AdviceSource::Detail), ("18", AdviceSource::Page)] {
+        let ann = changed(&order(case, number), json!({"reserved_by": "Ann", "quantity": 2}));
+        let bob = changed(&ann, json!({"reserved_by": "Bob", "quantity": 1}));
+        let booked = ensure(&service, &ann).await.json();
+        let (advice, id) = reuse_number(&service, &bob, source).await;
+        if !advice.contains("If it is another order, leave it alone") {
+            service.delete(&id).await.expect_no_content();
+        }
+        assert_eq!(ensure(&service, &renumbered(case, &bob)).await.status, 201);
+        assert_eq!(ensure(&service, &ann).await.json(), booked);
+    }
+    assert_eq!(active_bookings(&upstream), 4);
+}
+
+async fn a_guest_who_edits_an_order_keeps_one_booking(case: &Case) {
+    let (upstream, service) = start(case).await;
+    for (number, source) in [("17", AdviceSource::Detail), ("18", AdviceSource::Page)] {
+        let first = order(case, number);
+        ensure(&service, &first).await.expect_created();
+
+        let more = json!({"quantity": 2});
+        let (advice, id) = reuse_number(&service, &changed(&first, more.clone()), source).await;
+        if advice.contains("this same order, change it") {
+            service.patch(&id, &case.key(), "*", &more).until_final().await;
+        }
+        assert_eq!(upstream.bookings_of(&first)[0].details["quantity"], 2);
+
+        let mut other_item = order(case, number);
+        let (advice, id) = reuse_number(&service, &other_item, source).await;
+        if advice.contains("for another item or name, cancel it by its id") {
+            service.delete(&id).await.expect_no_content();
+        }
+        if advice.contains("after the 204 use a new number") {
+            other_item = renumbered(case, &other_item);
+        }
+        ensure(&service, &other_item).await.expect_created();
+    }
+    assert_eq!(active_bookings(&upstream), 2);
+}
+
+async fn a_storage_failure_does_not_deny_an_earlier_booking(case: &Case) {
+    let (upstream, first) = start(case).await;
+    // This process does not have the response in its memory.
+    let second = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").start().await;
+    let (key, body) = (case.key(), case.body());
+    first.post(&key, &body).await.expect_created();
+    case.database.execute("ALTER TABLE idempotency_key RENAME TO away").await;
+    let failed = second.post(&key, &body).await;
+    case.database.execute("ALTER TABLE away RENAME TO idempotency_key").await;
+
+    let mut texts = vec![detail(failed.expect_problem(503, "storage-unavailable"))];
+    let document = second.get("/openapi.json").await.json();
+    for route in ["/reservations", "/reservations/ensure"] {
+        let responses = &document["paths"][route]["post"]["responses"];
+        texts.extend(["502", "503"].map(|status| responses[status]["description"].to_string()));
+    }
+    let is_about_one_attempt = texts.iter().all(|text| text.contains("this attempt"));
+    first.settle(&if is_about_one_attempt { key } else { case.key() }, &body).await;
+    assert_eq!(active_bookings(&upstream), 1, "{texts:?}");
+}
+
 async fn a_cancelled_order_is_not_to_be_changed(case: &Case) {
     let (_upstream, service) = start(case).await;
-    let ensure = |body: &Value| service.request("POST", "/reservations/ensure").json(body);
     let body = order(case, "17");
-    let id = ensure(&body).await.id();
+    let id = ensure(&service, &body).await.id();
     let advises_a_change = async || {
-        let reused = ensure(&changed(&body, json!({"quantity": 2}))).await;
-        detail(reused.expect_problem(422, "reference-reused")).contains("Change or cancel")
+        let reused = ensure(&service, &changed(&body, json!({"quantity": 2}))).await;
+        detail(reused.expect_problem(422, "reference-reused")).contains("change it")
     };
     assert!(advises_a_change().await);
     service.delete(&id).await.expect_no_content();
