@@ -63,6 +63,10 @@ export const CAUSES = {
     "the key was parked before a move, so only the old booking system knows its outcome; ask there, because a wrong release can book twice",
     "移行前に保留にしたキーのため、結果は移行前の予約システムでしか分かりません。誤って解放すると二重予約になるおそれがあります。移行前の予約システムで確認してください",
   ],
+  reported_created: [
+    "the booking system reported a booking for this key, so “not found” proves nothing; search there by the guest and the item, because a wrong release can book twice",
+    "予約システムは、このキーの予約を作成したと応答しています。照会で見つからなくても、予約がないとは限りません。誤って解放すると二重予約になるおそれがあります。予約システムで予約者と商品から探してください",
+  ],
 
   // Something needs a person.
   reason_not_stored: [
