@@ -128,10 +128,14 @@ impl Script {
         (named && !blank && length <= 255 && !is_odd).then_some(booking_id)
     }
 
-    /// Whether the response says that it has booked, even if its booking is unreadable.
+    /// Whether the response says that it has booked, although its booking is unreadable.
     fn reports_booking(&self) -> bool {
+        if !self.whole {
+            return self.status == 201 && !self.body.is_empty();
+        }
         let json: serde_json::Value = serde_json::from_str(&self.text()).unwrap_or_default();
-        self.status == 201 || ["id", "booking_id"].iter().any(|name| !json[name].is_null())
+        let has_id = ["id", "booking_id"].iter().any(|name| !json[name].is_null());
+        self.booking_id(false).is_none() && (self.status == 201 || (self.status == 200 && has_id))
     }
 
     /// A byte that is not UTF-8 becomes U+FFFD.
@@ -214,6 +218,10 @@ fn every_response_is_classified_as_documented() {
                 system.look_up(REFERENCE).await,
             )
         });
+        let reply =
+            runtime.block_on(adapter::Adapter::create(&system, &new, &Context::new(REFERENCE)));
+        let is_report = matches!(reply, WriteReply::Unknown(Fault::ReportedCreated { .. }));
+        prop_assert_eq!(is_report, script.reports_booking());
         let id = |sent: &SendResult<Created>| match sent {
             SendResult::Done { result: Created::Booked(booking), .. } => {
                 Some(booking.booking_id.clone())
@@ -237,14 +245,7 @@ fn every_response_is_classified_as_documented() {
         match status {
             200 | 201 => match script.booking_id(false) {
                 Some(want) => prop_assert_eq!(id(&booked), Some(want)),
-                None => {
-                    prop_assert_eq!(&booked, &SendResult::Unknown(Unknown::Unreadable));
-                    let context = Context::new(REFERENCE);
-                    let reply = runtime.block_on(adapter::Adapter::create(&system, &new, &context));
-                    let is_report =
-                        matches!(reply, WriteReply::Unknown(Fault::ReportedCreated { .. }));
-                    prop_assert_eq!(is_report, script.reports_booking());
-                }
+                None => prop_assert_eq!(&booked, &SendResult::Unknown(Unknown::Unreadable)),
             },
             409 if !script.retry_after.is_empty() => {
                 prop_assert_eq!(&booked, &SendResult::Unknown(Unknown::Status(409)))

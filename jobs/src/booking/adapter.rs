@@ -206,7 +206,9 @@ impl<T> From<TransportFailure> for WriteReply<T> {
     fn from(failed: TransportFailure) -> Self {
         match failed {
             TransportFailure::NotSent(why) => Self::NoEffect(why),
-            TransportFailure::Unknown(why) => Self::Unknown(why),
+            TransportFailure::Unknown(why) | TransportFailure::UnreadBody { why, .. } => {
+                Self::Unknown(why)
+            }
         }
     }
 }

@@ -229,9 +229,9 @@ impl Client {
         let json = is_json(response.headers());
         let headers = response.headers().clone();
         self.age_detector.observe(&headers);
-        let body = read_limited(response, limit_bytes).await.map_err(TransportFailure::Unknown)?;
-        let body = content_coding::decode(&headers, body, limit_bytes)
-            .map_err(TransportFailure::Unknown)?;
+        let unread = |why| TransportFailure::UnreadBody { status: status.as_u16(), why };
+        let body = read_limited(response, limit_bytes).await.map_err(unread)?;
+        let body = content_coding::decode(&headers, body, limit_bytes).map_err(unread)?;
         let body = charset::to_utf8(&headers, body);
         if let Some(why) = nginx_page::fault(&self.base, status.as_u16(), &body) {
             return Err(TransportFailure::NotSent(why));
@@ -290,12 +290,19 @@ pub(crate) async fn call_webhook(request: RequestBuilder) -> reqwest::Result<Res
 pub(super) enum TransportFailure {
     NotSent(Fault),
     Unknown(Fault),
+    /// The outcome is unknown too, but the head of the response has arrived.
+    UnreadBody {
+        status: u16,
+        why: Fault,
+    },
 }
 
 impl From<TransportFailure> for Fault {
     fn from(failed: TransportFailure) -> Self {
         match failed {
-            TransportFailure::NotSent(why) | TransportFailure::Unknown(why) => why,
+            TransportFailure::NotSent(why)
+            | TransportFailure::Unknown(why)
+            | TransportFailure::UnreadBody { why, .. } => why,
         }
     }
 }
@@ -316,6 +323,14 @@ impl HttpReply {
     /// running, and may yet book.
     pub(super) fn has_retry_after(&self) -> bool {
         self.headers.contains_key(header::RETRY_AFTER)
+    }
+
+    /// Whether the body is, or claims to be, a document, but is not valid JSON. An empty body and
+    /// plain words such as "Created" are intact.
+    pub(super) fn is_garbled(&self) -> bool {
+        let first = self.body.trim_ascii_start().first();
+        first.is_some_and(|first| is_json(&self.headers) || b"{[<".contains(first))
+            && serde_json::from_slice::<serde::de::IgnoredAny>(&self.body).is_err()
     }
 
     /// The status says nothing about the booking.

@@ -47,10 +47,11 @@ pub enum Fault {
     /// A response that cannot be read, is too large, or names another booking.
     #[error("an unreadable response{}", after_colon(*.0))]
     Unreadable(Option<&'static str>),
-    /// The response to a creation says that it has booked, but its booking cannot be read.
-    /// `is_garbled`: its body is neither empty nor JSON, so a repetition may get a readable one.
-    #[error("an unreadable response{}", after_colon(*.cause))]
-    ReportedCreated { cause: Option<&'static str>, is_garbled: bool },
+    /// The response to a creation says that it has booked, but its booking cannot be read. Outside
+    /// the worker, only `why` counts. `is_garbled`: the body is cut off or malformed, so a
+    /// repetition may get a readable one.
+    #[error("{why}")]
+    ReportedCreated { why: Box<Fault>, is_garbled: bool },
     #[error("a response with the unknown content coding {0}")]
     ContentCoding(String),
     /// The booking system has not decided yet.

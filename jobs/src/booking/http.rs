@@ -12,7 +12,7 @@ use crate::booking::adapter::{
     Adapter, AdapterProperties, AppliedChange, BookingState, Fault, InspectedBooking, Lookup,
     WriteReply,
 };
-use crate::booking::client::{Client, HttpReply, HttpSettings, SetUpError};
+use crate::booking::client::{Client, HttpReply, HttpSettings, SetUpError, TransportFailure};
 use crate::booking::shown::Shown;
 use crate::booking::{
     Booking, Context, Created, NewBooking, Reason, Refusal, Standing, ignored_times, is_booking_id,
@@ -78,12 +78,17 @@ impl Adapter for HttpBookingSystem {
             context.extras,
         ));
         match self.0.send_instrumented("book", request).await {
+            Err(TransportFailure::UnreadBody { status: 201, why }) => {
+                WriteReply::Unknown(Fault::ReportedCreated { why: why.into(), is_garbled: true })
+            }
             Err(failed) => failed.into(),
-            Ok(HttpReply { status: status @ (200 | 201), body, .. }) => {
-                match read_booking(&body, new.reference, false) {
-                    Ok(_) if has_ended(&body) => WriteReply::Refused(Refusal::with_status(status)),
+            Ok(reply @ HttpReply { status: status @ (200 | 201), .. }) => {
+                match read_booking(&reply.body, new.reference, false) {
+                    Ok(_) if has_ended(&reply.body) => {
+                        WriteReply::Refused(Refusal::with_status(status))
+                    }
                     Ok(booking) => WriteReply::Done { status, result: Created::Booked(booking) },
-                    Err(why) => WriteReply::Unknown(classify_unread_creation(status, &body, why)),
+                    Err(why) => WriteReply::Unknown(classify_unread_creation(&reply, why)),
                 }
             }
             Ok(reply @ HttpReply { status: 404 | 405, .. }) => {
@@ -210,15 +215,13 @@ impl Adapter for HttpBookingSystem {
 ///
 /// `id` never replaces `booking_id`. A system that was not written for our protocol would then look
 /// healthy, and book twice at its first timeout.
-fn classify_unread_creation(status: u16, body: &[u8], why: Fault) -> Fault {
-    let json = serde_json::from_slice::<Value>(body).ok();
-    let has_id = json.as_ref().is_some_and(|it| !it["id"].is_null() || !it["booking_id"].is_null());
-    match why {
-        Fault::Unreadable(cause) if status == 201 || has_id => {
-            let is_garbled = json.is_none() && !body.trim_ascii().is_empty();
-            Fault::ReportedCreated { cause, is_garbled }
-        }
-        why => why,
+fn classify_unread_creation(reply: &HttpReply, why: Fault) -> Fault {
+    let json: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
+    let has_id = !json["id"].is_null() || !json["booking_id"].is_null();
+    if reply.status == 201 || has_id {
+        Fault::ReportedCreated { why: why.into(), is_garbled: reply.is_garbled() }
+    } else {
+        why
     }
 }
 
@@ -386,6 +389,8 @@ mod tests {
         for (status, body, expected) in [
             (201, r#"{"id":1}"#, intact),
             (201, "[]", intact),
+            (201, "Created", intact),
+            (201, "<br>", garbled),
             (201, "", intact),
             (201, "\r\n", intact),
             (201, r#"{"booking_id":"#, garbled),
@@ -397,7 +402,10 @@ mod tests {
             (200, "", None),
         ] {
             let unread = read_booking(body.as_bytes(), "ours", false).unwrap_err();
-            let fault = classify_unread_creation(status, body.as_bytes(), unread.clone());
+            let headers = reqwest::header::HeaderMap::new();
+            let reply =
+                HttpReply { status, headers, retry_after_s: 1, json: false, body: body.into() };
+            let fault = classify_unread_creation(&reply, unread.clone());
             assert_eq!(fault.to_string(), unread.to_string());
             let report = match fault {
                 Fault::ReportedCreated { is_garbled, .. } => Some(is_garbled),

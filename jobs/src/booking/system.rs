@@ -395,6 +395,7 @@ impl From<Fault> for Unknown {
             | Fault::LoginRefused { status, .. }
             | Fault::Status { status, .. } => Self::Status(status),
             Fault::ContentCoding(name) => Self::ContentCoding(name),
+            Fault::ReportedCreated { why, .. } => (*why).into(),
             Fault::NotShown => Self::NotShown,
             Fault::Undecided
             | Fault::Exists

@@ -147,9 +147,11 @@ pub(super) fn print_exchange(request: &str, reply: &Result<HttpReply, TransportF
         Ok(reply) => {
             print_note(format_args!("< {} {}", reply.status, String::from_utf8_lossy(&reply.body)))
         }
-        Err(TransportFailure::NotSent(why) | TransportFailure::Unknown(why)) => {
-            print_note(format_args!("< {why}"))
-        }
+        Err(
+            TransportFailure::NotSent(why)
+            | TransportFailure::Unknown(why)
+            | TransportFailure::UnreadBody { why, .. },
+        ) => print_note(format_args!("< {why}")),
     }
 }
 

@@ -112,8 +112,8 @@ fn indicates_outage(fault: &Fault) -> bool {
     match fault {
         Fault::Disconnected(_)
         | Fault::Status { status: 200 | 300..400 | 500.., .. }
-        | Fault::ReportedCreated { .. }
         | Fault::ContentCoding(_) => true,
+        Fault::ReportedCreated { why, .. } => indicates_outage(why),
         Fault::Unreadable(_) => *fault != Fault::SEVERAL_BOOKINGS,
         _ => false,
     }
@@ -135,6 +135,7 @@ impl<T> CallResult for WriteReply<T> {
                 LoadSignal::Busy(Duration::from_secs(*retry_after_s))
             }
             Self::NoEffect(_) => LoadSignal::None,
+            Self::Unknown(Fault::ReportedCreated { why, .. }) => load_signal_for_fault(why),
             Self::Unknown(why) => load_signal_for_fault(why),
         }
     }

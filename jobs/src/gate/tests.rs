@@ -846,9 +846,15 @@ fn unknown(fault: Fault) -> CallOutcome {
 }
 
 #[test]
+fn a_201_whose_body_times_out_counts_as_a_timeout() {
+    let created = Fault::ReportedCreated { why: Fault::TimedOut.into(), is_garbled: true };
+    assert!(matches!(unknown(created), CallOutcome::TimedOut));
+}
+
+#[test]
 fn a_page_in_place_of_a_response_opens_the_breaker_but_no_word_of_a_working_system_does() {
     let status = |status| Fault::Status { status, retry_after: None };
-    let created = Fault::ReportedCreated { cause: None, is_garbled: false };
+    let created = Fault::ReportedCreated { why: Fault::Unreadable(None).into(), is_garbled: false };
     let of_a_page = [status(200), status(302), status(307), Fault::Unreadable(None), created];
     let of_a_working_system = [
         Fault::Undecided,

@@ -14,6 +14,7 @@ tests!(both [
     an_operator_is_warned_and_can_enter_the_denied_booking,
     a_report_without_a_call_in_doubt_does_not_count,
     an_inherited_refusal_does_not_outweigh_the_report,
+    a_201_whose_body_is_lost_is_a_report,
     a_page_of_a_gateway_is_no_report,
     without_lookups_a_second_report_ends_the_repetitions,
     without_lookups_a_garbled_report_is_repeated,
@@ -202,6 +203,17 @@ async fn an_inherited_refusal_does_not_outweigh_the_report(case: &Case) {
     assert_eq!(count_keys(case, "state = 'outcome_unknown' AND next_look_at_ms > 1").await, 1);
 }
 
+async fn a_201_whose_body_is_lost_is_a_report(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    for fault in [Half, Packed("gzip", Arc::new("{}".into()))] {
+        let body = case.body();
+        upstream.on_post(&body, [vec![fault]]);
+        upstream.on_lookup([vec![Status(404)], vec![Answer]]);
+        service.settle(&case.key(), &body).await.expect_reserved();
+        assert_eq!(upstream.posts(&body).len(), 1);
+    }
+}
+
 async fn a_page_of_a_gateway_is_no_report(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let body = case.body();
@@ -225,7 +237,7 @@ async fn without_lookups_a_second_report_ends_the_repetitions(case: &Case) {
 
 async fn without_lookups_a_garbled_report_is_repeated(case: &Case) {
     let request = Reported::without_lookups(case).await;
-    request.upstream.on_post(&request.body, [vec![Garbage], vec![Answer]]);
+    request.upstream.on_post(&request.body, [created("garbage"), vec![Answer]]);
     request.recover().await;
     request.retry().await.expect_reserved();
 }

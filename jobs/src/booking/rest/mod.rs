@@ -348,7 +348,9 @@ impl RestBookingSystem {
         };
         let reply = reply.map_err(|failed| match failed {
             TransportFailure::NotSent(why) => CallFailure::NoEffect(why),
-            TransportFailure::Unknown(why) => CallFailure::Unknown(why),
+            TransportFailure::Unknown(why) | TransportFailure::UnreadBody { why, .. } => {
+                CallFailure::Unknown(why)
+            }
         })?;
         let response = Response::of(&reply, scope);
         let status = response.status;
