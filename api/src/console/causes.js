@@ -58,14 +58,18 @@ export const CAUSES = {
   not_dismissible: ["the list has no entry for this reservation that can be dismissed", "この予約には、一覧から外せる項目がありません"],
   no_entry_of_kind: ["the entry has changed, or is no longer on the list", "この項目は内容が変わったか、すでに一覧にありません"],
 
-  // A release may be wrong.
+  // A decision has a risk.
   parked_before_move: [
     "the key was parked before a move, so only the old booking system knows its outcome; ask there, because a wrong release can book twice",
     "移行前に保留にしたキーのため、結果は移行前の予約システムでしか分かりません。誤って解放すると二重予約になるおそれがあります。移行前の予約システムで確認してください",
   ],
   reported_created: [
-    "the booking system reported a booking for this key, so “not found” proves nothing; search there by the guest and the item, because a wrong release can book twice",
-    "予約システムは、このキーの予約を作成したと応答しています。照会で見つからなくても、予約がないとは限りません。誤って解放すると二重予約になるおそれがあります。予約システムで予約者と商品から探してください",
+    "the booking system reported a booking for this key, so “not found” proves nothing; search there by the guest and the item, because each call may have booked, and a wrong release can book twice",
+    "予約システムは、このキーの予約を作成したと応答しています。照会で見つからなくても、予約がないとは限りません。誤って解放すると二重予約になるおそれがあります。予約システムで予約者と商品から探してください。呼び出しのたびに予約されている可能性もあります",
+  ],
+  cancellation_may_miss: [
+    "if the booking system does not find this booking by our reference, its cancellation reports success while it stays; until “booking check --book” passes, also make any cancellation there",
+    "予約システムがこの予約を参照番号で見つけられない場合、キャンセルが成功と表示されても予約は残ります。booking check --book が通るまでは、キャンセルは予約システムでも行ってください",
   ],
 
   // Something needs a person.

@@ -228,8 +228,8 @@ impl OperatorApi {
         let finding = parse_finding(booking_id, not_booked)?;
         let (service, caller) = lenient_operator_context(request)?;
         let key = find_unchanged_key(&service.operator, reference.0, &action).await?;
-        let warning = service.operator.release_warning(&key).await.map_err(problem)?;
-        let warning = warning.filter(|_| finding == Finding::NotBooked).map(Into::into);
+        let warning = service.operator.warning_for(&key, &finding).await.map_err(problem)?;
+        let warning = warning.map(Into::into);
         let state = if action.dry_run {
             service.operator.settle(&key, &finding, None, force).await.map_err(problem)?
         } else {

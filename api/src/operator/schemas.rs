@@ -34,11 +34,11 @@ impl From<&Cause> for CauseBody {
     }
 }
 
-/// Why "not booked" may be wrong for this key, although the booking system shows no booking.
+/// Why "not booked" may be wrong for this key, although the booking system shows no booking, or what to mind after "booked".
 #[derive(Debug, Object)]
 #[oai(rename = "ReleaseWarning")]
 pub struct WarningBody {
-    /// `parked_before_move`, or `parked` if no move is recorded. `reported_created` if the booking system has reported a booking. Show `text` for any other code.
+    /// `parked_before_move`, or `parked` if no move is recorded. `reported_created` if the booking system has reported a booking, and `cancellation_may_miss` if you resolve that key as booked. Show `text` for any other code.
     code: String,
     text: String,
 }

@@ -10,7 +10,7 @@ use entity::database::StoreError;
 use entity::key::{KeyMarks, Record};
 use entity::tables::origin_change;
 
-use super::{Cause, Operator};
+use super::{Cause, Finding, Operator};
 
 pub(super) const PARKED_BEFORE_MOVE: &str = "parked_before_move";
 pub(super) const REPORTED_CREATED: &str = "reported_created";
@@ -42,6 +42,23 @@ impl Operator {
     pub async fn release_warning(&self, key: &Record) -> Result<Option<Cause>, StoreError> {
         Ok(self.release_warnings(&[key]).await?.remove(&key.reference))
     }
+
+    /// Returns the warning for an operator who settles the key with this `finding`.
+    #[doc(hidden)]
+    pub async fn warning_for(
+        &self,
+        key: &Record,
+        finding: &Finding,
+    ) -> Result<Option<Cause>, StoreError> {
+        if *finding == Finding::NotBooked {
+            return self.release_warning(key).await;
+        }
+        let text = "if the booking system does not find this booking by our reference, its \
+             cancellation gets 204 while it stays; until `booking check --book ITEM` passes, also \
+             make any cancellation there";
+        let may_miss = is_reported_created(key, &self.keys.marks(key).await?);
+        Ok(may_miss.then(|| Cause::new("cancellation_may_miss", text)))
+    }
 }
 
 /// Whether the booking system has reported a booking for a call that is still in doubt.
@@ -56,7 +73,8 @@ fn warning(key: &Record, marks: &KeyMarks, moved_at_ms: Option<i64>) -> Option<C
         Some(Cause::new(PARKED_BEFORE_MOVE, text))
     } else if is_reported_created(key, marks) {
         let text = "the booking system reported a booking for this key, so \"not found\" proves \
-             nothing; search there by the guest and the item, because a wrong release can book twice";
+             nothing; search there by the guest and the item, because each call may have booked, and \
+             a wrong release can book twice";
         Some(Cause::new(REPORTED_CREATED, text))
     } else {
         // No move is recorded before the first start at the new origin, or for a new path.

@@ -136,10 +136,6 @@ impl Operator {
             }
             // Without BOOKING_LOOKUP, only a booking that it shows means something.
             _ if !answers_lookups && !matches!(found, Lookup::Found(_)) => return Ok(()),
-            // The system contradicts itself, so only the operator can tell.
-            (Lookup::NotFound, _) if is_reported_created(key, &self.keys.marks(key).await?) => {
-                return Ok(());
-            }
             (Lookup::Held, _) => return Err(Contradiction::HELD.error("")),
             (Lookup::Unknown(why), _) => {
                 return Err(Contradiction::INCONCLUSIVE.error(&why.to_string()));
@@ -178,6 +174,10 @@ impl Operator {
         let booking = match found {
             LookupResult::Found(booking) => booking,
             LookupResult::Held | LookupResult::Unknown(_) => return Ok(None),
+            // The system contradicts itself, so only an operator can tell.
+            LookupResult::NotFound if is_reported_created(key, &self.keys.marks(key).await?) => {
+                return Ok(None);
+            }
             LookupResult::NotFound
             | LookupResult::Spent
             | LookupResult::HoldCancelled

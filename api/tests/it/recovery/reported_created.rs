@@ -151,6 +151,7 @@ async fn an_operator_is_warned_and_can_enter_the_denied_booking(case: &Case) {
     request.recover().await;
     let lookup = request.command("keys lookup KEY").await;
     assert!(lookup.stderr.contains(WARNING) && !lookup.stdout.contains("not booked"), "{lookup:?}");
+    assert!(request.command("keys show KEY").await.stdout.contains(WARNING));
     let release = request.command("keys release KEY --reason none --dry-run").await;
     assert!(release.expect_success().stderr.contains(WARNING), "{release:?}");
 
@@ -163,7 +164,8 @@ async fn an_operator_is_warned_and_can_enter_the_denied_booking(case: &Case) {
 
     let id = request.upstream.bookings().remove(0).booking_id;
     let resolve = format!("keys resolve KEY --booking-id {id} --reason seen");
-    request.command(&resolve).await.expect_success();
+    let resolved = request.command(&resolve).await;
+    assert!(resolved.expect_success().stderr.contains("204 while it stays"), "{resolved:?}");
     assert_eq!(request.retry().await.json()["booking_id"], id);
     assert_eq!(request.posts(), 1);
 }

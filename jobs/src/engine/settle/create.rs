@@ -121,7 +121,7 @@ impl CreationWorker<'_, '_> {
             (SendVerdict::Go, Step::NewReference) => Continue(self.store_new_reference().await),
             (SendVerdict::CancelHold, _) => self.cancel_hold(&Refusal::withdrawn()).await,
             (SendVerdict::Withdraw, _) => self.reject(&Refusal::withdrawn()).await,
-            (SendVerdict::LeaveToOperator, _) => self.leave_to_operator().await,
+            (SendVerdict::LeaveToOperator, _) => Break(self.attempt.store_unknown(None).await),
             (SendVerdict::Release, _) | (_, Step::Release) => Break(self.attempt.release().await),
             (SendVerdict::Stop, _) | (_, Step::Stop) => Break(self.attempt.stop().await),
         }
@@ -325,7 +325,7 @@ impl CreationWorker<'_, '_> {
         // Only a system without lookups gets a repetition. Further ones would get the same
         // response, and each of them may book.
         if self.is_reported_created(before) && !is_garbled {
-            return self.leave_to_operator().await;
+            return self.leave_report_to_operator().await;
         }
         // Commit the mark before the backoff. After a crash without it, the next worker would
         // believe "not found".
@@ -333,6 +333,16 @@ impl CreationWorker<'_, '_> {
         let Attempt { settler, lease, .. } = &*self.attempt;
         self.attempt.retry_statement(|| settler.keys().mark_reported_created(lease)).await;
         self.back_off_or_stop().await
+    }
+
+    async fn leave_report_to_operator(&mut self) -> StepResult {
+        tracing::warn!(
+            reference = %self.attempt.record.reference,
+            "the booking system reported a booking which a repetition does not return, so an \
+             operator must settle the key. If BOOKING_IDEMPOTENT is wrong, each call may have \
+             booked; run `reservation-ctl booking check --book ITEM`"
+        );
+        Break(self.attempt.store_unknown(None).await)
     }
 
     fn log_denial_once(&mut self) {
@@ -369,7 +379,7 @@ impl CreationWorker<'_, '_> {
         if self.is_reported_created(&write.before) && matches!(refusal.status, Some(400..)) {
             return match write.before.capabilities.lookup {
                 true => Continue(Step::LookUp),
-                false => self.leave_to_operator().await,
+                false => self.leave_report_to_operator().await,
             };
         }
         match refusal::verify_by_lookup(self.attempt, self.request, &write).await {
@@ -516,10 +526,6 @@ impl CreationWorker<'_, '_> {
         } else {
             Step::Stop
         })
-    }
-
-    async fn leave_to_operator(&mut self) -> StepResult {
-        Break(self.attempt.store_unknown(None).await)
     }
 
     async fn reject(&mut self, refusal: &Refusal) -> StepResult {

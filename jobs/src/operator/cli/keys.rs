@@ -19,6 +19,7 @@ use crate::config::{account, duration};
 use crate::operator::adoption::{parse_guest, parse_item_code, parse_note};
 use crate::operator::question::{format_meaning, format_question};
 use crate::operator::refusal::StoredRefusal;
+use crate::operator::release_warning::REPORTED_CREATED;
 use crate::operator::{Finding, History, KeyName, KeyTrace, Operator, OperatorError};
 use crate::process::boot_clock::millis;
 
@@ -276,6 +277,10 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                 && key.key_state() == KeyState::OutcomeUnknown
                 && !operator.keys.is_waiting(key).await?
             {
+                let warning = operator.release_warning(key).await?;
+                if let Some(warning) = warning.filter(|it| it.code == REPORTED_CREATED) {
+                    let _ = writeln!(text, "warning           {warning}");
+                }
                 text += &format_question(key, reservation.as_ref());
             }
             Ok(text + &format_history(&history))
@@ -335,7 +340,7 @@ async fn resolve(
     force: bool,
 ) -> Result<String, Box<dyn Error>> {
     let key = named_key::for_write(operator, &name.into()).await?;
-    let warning = operator.release_warning(&key).await?.filter(|_| *finding == Finding::NotBooked);
+    let warning = operator.warning_for(&key, finding).await?;
     let has_202 = operator.keys.marks(&key).await?.is_accepted;
     let before = reservation::find_any(operator.keys.db(), &key.reservation_id).await?;
     let said = (!action.dry_run).then(|| action.audit_action(&finding.said(key.operation)));
