@@ -5,8 +5,8 @@ use reqwest::Url;
 
 use super::fault::Fault;
 
-pub(crate) const PATH_HOLDS_REFERENCE: &str =
-    "the path /bookings/{reference} holds our reference, a UUID, and not the system's own id";
+pub(crate) const PATH_HOLDS_REFERENCE: &str = "note that the path /bookings/{reference} holds our reference, a UUID, and \
+     not the system's own id";
 
 const BARE_404: &str = "this 404 has two possible causes: BOOKING_URL or the route is wrong, or the \
      system says \"no such booking\" without a JSON body and `Content-Type: application/json`";
@@ -18,7 +18,7 @@ const REDIRECT: &str = "the service follows no redirect, so serve the paths with
 pub(crate) fn for_booking_path(fault: &Fault) -> Option<&'static str> {
     match fault {
         Fault::NotAccepted { status: 404 } | Fault::Status { status: 404, .. } => Some(BARE_404),
-        // A framework has failed to read our UUID as a number. For a write, these are refusals.
+        // A framework may have failed to read our UUID as a number. For a write, these are refusals.
         Fault::Status { status: 400 | 422, .. } => Some(PATH_HOLDS_REFERENCE),
         _ => for_creation(fault),
     }

@@ -10,6 +10,8 @@ tests!(sqlite [
     a_system_that_deletes_its_rows_or_answers_410_passes,
     a_404_passes_if_lookups_show_the_cancellation,
     every_booking_of_one_reference_is_named,
+    a_repetition_with_an_unknown_outcome_may_leave_a_booking,
+    a_cancellation_by_the_systems_own_id_gets_advice,
     a_refused_repetition_gets_advice,
     a_lookup_that_never_finds_gets_advice,
     a_404_without_json_names_both_causes,
@@ -84,6 +86,21 @@ async fn every_booking_of_one_reference_is_named(case: &Case) {
     assert_eq!(bookings.len(), 2);
     bookings.iter().for_each(|booking| expect_named_as_left(&exit, &booking.booking_id));
     check(case.jobs(&upstream).set("BOOKING_IDEMPOTENT", false)).await.expect_success();
+}
+
+async fn a_repetition_with_an_unknown_outcome_may_leave_a_booking(case: &Case) {
+    let upstream = case.upstream().await;
+    upstream.on_post(&item(), [vec![Answer], vec![Status(500)]]);
+    let exit = check(case.jobs(&upstream)).await;
+    expect_named_as_left(&exit, &upstream.bookings()[0].reference);
+}
+
+async fn a_cancellation_by_the_systems_own_id_gets_advice(case: &Case) {
+    for status in [404, 422] {
+        let upstream = case.upstream().await;
+        on_delete(&upstream, [vec![Status(status)]]);
+        expect_failure(&check(case.jobs(&upstream)).await, &["not the system's own id"]);
+    }
 }
 
 async fn a_refused_repetition_gets_advice(case: &Case) {

@@ -4,6 +4,7 @@ use super::BookingCheck;
 use super::look_up::is_absent_or_inactive;
 use super::output::{describe_result, print_step};
 use super::trial::{TrialBooking, new_key};
+use crate::booking::Refusal;
 use crate::booking::adapter::{Fault, Lookup, WriteReply};
 use crate::booking::http_advice::PATH_HOLDS_REFERENCE;
 use crate::gate::CallResult as _;
@@ -17,13 +18,13 @@ impl BookingCheck<'_> {
         let key = new_key();
         let first = self.system.cancel(&trial.context(), &key).await;
         if !matches!(first, WriteReply::Done { .. } | WriteReply::Unknown(Fault::Undecided)) {
-            let advice = self.advice_for(first.fault());
+            let advice = self.advice_for_cancellation(&first, first.fault());
             return Err(format!("the cancellation gave {}{advice}", describe_result(&first)));
         }
         if self.may_have_missed(trial, &first) {
             return Err(format!(
                 "the cancellation of an active booking gave status 404, so a caller would get 204 \
-                 while its booking stays; check the route of DELETE: {PATH_HOLDS_REFERENCE}"
+                 while its booking stays; check the route of DELETE, and {PATH_HOLDS_REFERENCE}"
             ));
         }
         trial.was_cancelled = true;
@@ -37,7 +38,7 @@ impl BookingCheck<'_> {
         if self.settings.capabilities.lookup {
             let found = self.look_up_until(trial, "it has ended", is_absent_or_inactive).await;
             if !is_absent_or_inactive(&found) {
-                let advice = self.advice_for(found.fault());
+                let advice = self.advice_for_cancellation(&first, found.fault());
                 return Err(format!(
                     "a lookup does not show that the booking is cancelled{advice}"
                 ));
@@ -119,6 +120,17 @@ impl BookingCheck<'_> {
         }
         trial.may_exist = false;
         Ok(())
+    }
+
+    /// Explains a failed cancellation by its `result`, or by the `fault` of a call.
+    fn advice_for_cancellation(&self, result: &WriteReply, fault: Option<&Fault>) -> String {
+        match result {
+            WriteReply::Done { status: 404, .. }
+            | WriteReply::Refused(Refusal { status: Some(400 | 422), .. }) => {
+                self.advice_if_own_protocol(Some(PATH_HOLDS_REFERENCE))
+            }
+            _ => self.advice_for(fault),
+        }
     }
 
     /// Whether a 404 may mean that the system does not know our reference at all, and not that the

@@ -53,7 +53,7 @@ impl BookingCheck<'_> {
         if self.has_own_protocol() && refusals.iter().all(|status| *status == 404) {
             findings.unproven.push(format!(
                 "every PATCH got 404, so callers cannot change a booking. If they should, check \
-                 the route of PATCH: {PATH_HOLDS_REFERENCE}"
+                 the route of PATCH, and {PATH_HOLDS_REFERENCE}"
             ));
         }
         Ok(())

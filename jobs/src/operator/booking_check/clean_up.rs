@@ -48,7 +48,7 @@ impl BookingCheck<'_> {
             is_cancelled &= self.has_cancelled(&result) && !self.may_have_missed(trial, &result);
         }
         // Our protocol cancels and looks up by the reference, which may reach only one of them.
-        if self.has_own_protocol() && trial.ids.len() > 1 {
+        if self.has_own_protocol() && (trial.ids.len() > 1 || trial.may_have_unnamed_copy) {
             return false;
         }
         if has_lookup && !self.can_cancel() {

@@ -13,6 +13,7 @@ impl BookingCheck<'_> {
         print_step("Sending the same booking again");
         let result = self.create(trial, true).await;
         trial.record_booking_id(&result);
+        trial.may_have_unnamed_copy = matches!(result, WriteReply::Unknown(_));
         self.expect_booking(trial).await?;
         // Any other refusal, such as "full" or 429, says nothing about the next repetition.
         if !matches!(

@@ -17,6 +17,8 @@ pub(super) struct TrialBooking {
     pub(super) ids: BTreeSet<String>,
     /// A request that may have booked was sent, and the cleanup has to deal with it.
     pub(super) may_exist: bool,
+    /// The repetition has an unknown outcome, so it may have made a booking that `ids` lacks.
+    pub(super) may_have_unnamed_copy: bool,
     /// The response says that nothing was booked.
     pub(super) was_declined: bool,
     /// The response is a final no.
@@ -39,6 +41,7 @@ impl TrialBooking {
             extras: extras.clone(),
             ids: BTreeSet::new(),
             may_exist: false,
+            may_have_unnamed_copy: false,
             was_declined: false,
             was_refused: false,
             was_found: false,
