@@ -326,10 +326,11 @@ impl HttpReply {
     }
 
     /// Whether the body is, or claims to be, a document, but is not valid JSON. An empty body and
-    /// plain words such as "Created" are intact.
+    /// plain words such as "Created" are intact. PHP may print a warning before the document.
     pub(super) fn is_garbled(&self) -> bool {
-        let first = self.body.trim_ascii_start().first();
-        first.is_some_and(|first| is_json(&self.headers) || b"{[<".contains(first))
+        let has_document = self.body.iter().any(|byte| b"{[<".contains(byte));
+        (has_document || is_json(&self.headers))
+            && !self.body.trim_ascii().is_empty()
             && serde_json::from_slice::<serde::de::IgnoredAny>(&self.body).is_err()
     }
 

@@ -391,6 +391,7 @@ mod tests {
             (201, "[]", intact),
             (201, "Created", intact),
             (201, "<br>", garbled),
+            (201, r#"Warning: x in y.php {"booking_id":"1"}"#, garbled),
             (201, "", intact),
             (201, "\r\n", intact),
             (201, r#"{"booking_id":"#, garbled),
