@@ -68,8 +68,8 @@ export const CAUSES = {
     "予約システムは、このキーの予約を作成したと応答しています。照会で見つからなくても、予約がないとは限りません。誤って解放すると二重予約になるおそれがあります。予約システムで予約者と商品から探してください。呼び出しのたびに予約されている可能性もあります",
   ],
   cancellation_may_miss: [
-    "if the booking system does not find this booking by our reference, its cancellation reports success while it stays; until “booking check --book” passes, also make any cancellation there",
-    "予約システムがこの予約を参照番号で見つけられない場合、キャンセルが成功と表示されても予約は残ります。booking check --book が通るまでは、キャンセルは予約システムでも行ってください",
+    "if the booking system does not find this booking by our reference, a cancellation reports success while the booking stays; until “booking check --book ITEM” passes, also make any cancellation there",
+    "予約システムがこの予約を参照番号で見つけられない場合、キャンセルが成功と表示されても予約は残ります。booking check --book ITEM が通るまでは、キャンセルは予約システムでも行ってください",
   ],
 
   // Something needs a person.

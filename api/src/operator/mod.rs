@@ -357,11 +357,11 @@ impl OperatorApi {
         let filter =
             filter(Some(KeyState::OutcomeUnknown), account.0, older_than_s.0, limit.0, after.0);
         let page = service.storage(async move { keys.list(&filter).await }).await?;
-        let mut warnings =
-            operator.release_warnings(&Vec::from_iter(&page)).await.map_err(problem)?;
+        let warnings = operator.settle_warnings(&Vec::from_iter(&page)).await.map_err(problem)?;
         let proposals = service.operator.settle_with_causes(&evidence, page, None).await;
         let proposals = proposals.into_iter().map(|(key, finding)| {
-            ProposalBody::new(&key, finding, warnings.remove(&key.reference))
+            let warning = finding.as_ref().ok().and_then(|it| warnings.get(&key, it));
+            ProposalBody::new(&key, finding, warning)
         });
         Ok(Json(proposals.collect()))
     }
@@ -404,14 +404,15 @@ impl OperatorApi {
                 Err(error) => results.push(SettledBody::new(reference, Err(error))),
             }
         }
-        let to_release: Vec<_> = seen
-            .iter()
-            .filter(|(_, decision)| *decision == Decision::Settle(Finding::NotBooked))
-            .map(|(key, _)| key)
-            .collect();
-        let warnings = service.operator.release_warnings(&to_release).await.map_err(problem)?;
-        for (key, done) in service.operator.apply_decisions(seen, by).await {
-            let warning = warnings.get(&key.reference).cloned();
+        let keys = Vec::from_iter(seen.iter().map(|(key, _)| key));
+        let possible = service.operator.settle_warnings(&keys).await.map_err(problem)?;
+        let warnings = Vec::from_iter(seen.iter().map(|(key, decision)| match decision {
+            Decision::Settle(finding) => possible.get(key, finding),
+            Decision::LookAgain => None,
+        }));
+        // The results keep the order of the decisions.
+        let applied = service.operator.apply_decisions(seen, by).await;
+        for ((key, done), warning) in applied.into_iter().zip(warnings) {
             results.push(SettledBody::new(key.reference, done).with_warning(warning));
         }
         Ok(Json(results))

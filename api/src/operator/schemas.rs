@@ -505,7 +505,7 @@ impl ProposalBody {
         };
         Self {
             key: key.into(),
-            warning: warning.filter(|_| not_booked).map(Into::into),
+            warning: warning.map(Into::into),
             booking_id,
             not_booked,
             cause: unclear.as_ref().map(Into::into),

@@ -44,6 +44,8 @@ pub use cause::Cause;
 pub(crate) use cause::Contradiction;
 #[doc(hidden)]
 pub use cause::DeclinedAction;
+#[doc(hidden)]
+pub use release_warning::SettleWarnings;
 
 pub use find::{History, KeyName, KeyTrace};
 // The name of earlier releases.

@@ -1,6 +1,6 @@
 //! Warns an operator who calls a key not booked, where a lookup may deny a booking that exists.
 //! After a move, the new booking system denies every booking of the old one. A system with a faulty
-//! lookup denies a booking that it has reported.
+//! lookup denies a booking that it has reported, and may miss its cancellation too.
 //!
 //! A refusal would send the operator to `--force`, which also skips the in-flight window.
 
@@ -14,27 +14,56 @@ use super::{Cause, Finding, Operator};
 
 pub(super) const PARKED_BEFORE_MOVE: &str = "parked_before_move";
 pub(super) const REPORTED_CREATED: &str = "reported_created";
+pub(super) const CANCELLATION_MAY_MISS: &str = "cancellation_may_miss";
+
+/// The warnings for some keys, whichever way an operator settles them.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct SettleWarnings {
+    /// By reference, as is `if_booked`.
+    if_not_booked: HashMap<String, Cause>,
+    if_booked: HashMap<String, Cause>,
+}
+
+impl SettleWarnings {
+    #[must_use]
+    pub fn get(&self, key: &Record, finding: &Finding) -> Option<Cause> {
+        let warnings = match finding {
+            Finding::Booked(_) => &self.if_booked,
+            Finding::NotBooked => &self.if_not_booked,
+        };
+        warnings.get(&key.reference).cloned()
+    }
+}
 
 impl Operator {
-    /// Returns the warnings for these keys by their references. Call it before the release, which
-    /// removes their marks.
+    /// Call it before the keys are settled, which removes their marks.
+    #[doc(hidden)]
+    pub async fn settle_warnings(&self, keys: &[&Record]) -> Result<SettleWarnings, StoreError> {
+        let mut warnings = SettleWarnings::default();
+        if keys.is_empty() {
+            return Ok(warnings);
+        }
+        let moved_at_ms = origin_change::changed_at_ms(self.keys.db()).await?;
+        let references: Vec<_> = keys.iter().map(|key| key.reference.as_str()).collect();
+        for (key, marks) in self.keys.find_uncompleted(&references).await? {
+            if is_reported_created(&key, &marks) {
+                warnings.if_booked.insert(key.reference.clone(), cancellation_may_miss());
+            }
+            if let Some(warning) = warning(&key, &marks, moved_at_ms) {
+                warnings.if_not_booked.insert(key.reference, warning);
+            }
+        }
+        Ok(warnings)
+    }
+
+    /// Returns the warnings for a release of these keys, by their references.
     #[doc(hidden)]
     pub async fn release_warnings(
         &self,
         keys: &[&Record],
     ) -> Result<HashMap<String, Cause>, StoreError> {
-        if keys.is_empty() {
-            return Ok(HashMap::new());
-        }
-        let moved_at_ms = origin_change::changed_at_ms(self.keys.db()).await?;
-        let references: Vec<_> = keys.iter().map(|key| key.reference.as_str()).collect();
-        let found = self.keys.find_uncompleted(&references).await?;
-        Ok(found
-            .into_iter()
-            .filter_map(|(key, marks)| {
-                warning(&key, &marks, moved_at_ms).map(|it| (key.reference, it))
-            })
-            .collect())
+        Ok(self.settle_warnings(keys).await?.if_not_booked)
     }
 
     /// Like [`Operator::release_warnings`], for one key.
@@ -50,15 +79,15 @@ impl Operator {
         key: &Record,
         finding: &Finding,
     ) -> Result<Option<Cause>, StoreError> {
-        if *finding == Finding::NotBooked {
-            return self.release_warning(key).await;
-        }
-        let text = "if the booking system does not find this booking by our reference, its \
-             cancellation gets 204 while it stays; until `booking check --book ITEM` passes, also \
-             make any cancellation there";
-        let may_miss = is_reported_created(key, &self.keys.marks(key).await?);
-        Ok(may_miss.then(|| Cause::new("cancellation_may_miss", text)))
+        Ok(self.settle_warnings(&[key]).await?.get(key, finding))
     }
+}
+
+fn cancellation_may_miss() -> Cause {
+    let text = "if the booking system does not find this booking by our reference, a cancellation \
+         gets 204 while the booking stays; until `booking check --book ITEM` passes, also make any \
+         cancellation there";
+    Cause::new(CANCELLATION_MAY_MISS, text)
 }
 
 /// Whether the booking system has reported a booking for a call that is still in doubt.

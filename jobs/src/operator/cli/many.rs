@@ -16,8 +16,10 @@ use super::{Action, operator_name, read_booking_export};
 use crate::config::duration;
 use crate::operator::booking_list::{Export, ExportFormat};
 use crate::operator::many::Decision;
-use crate::operator::release_warning::{PARKED_BEFORE_MOVE, REPORTED_CREATED};
-use crate::operator::{Cause, Finding, KeyName, Operator};
+use crate::operator::release_warning::{
+    CANCELLATION_MAY_MISS, PARKED_BEFORE_MOVE, REPORTED_CREATED,
+};
+use crate::operator::{Cause, KeyName, Operator};
 use crate::process::boot_clock::millis;
 
 #[derive(Debug, Clone, clap::Args)]
@@ -144,12 +146,14 @@ pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<Strin
         if page.is_empty() {
             break;
         }
-        let mut warnings = operator.release_warnings(&Vec::from_iter(&page)).await?;
-        // After a restore every key is parked, and a list is the usual way to settle them.
-        warnings.retain(|_, warning| matches!(warning.code, PARKED_BEFORE_MOVE | REPORTED_CREATED));
+        let warnings = operator.settle_warnings(&Vec::from_iter(&page)).await?;
         for (key, finding) in operator.settle_with_causes(&evidence, page, by).await {
-            if let (Ok(Finding::NotBooked), Some(warning)) =
-                (&finding, warnings.get(&key.reference))
+            // After a restore every key is parked, and a list is the usual way to settle them.
+            if let Some(warning) = finding.as_ref().ok().and_then(|it| warnings.get(&key, it))
+                && matches!(
+                    warning.code,
+                    PARKED_BEFORE_MOVE | REPORTED_CREATED | CANCELLATION_MAY_MISS
+                )
             {
                 print_warning(format_args!("warning: {}: {warning}", key.reference));
             }
