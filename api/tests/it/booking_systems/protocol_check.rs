@@ -11,6 +11,7 @@ tests!(sqlite [
     a_404_passes_if_lookups_show_the_cancellation,
     every_booking_of_one_reference_is_named,
     a_repetition_with_an_unknown_outcome_may_leave_a_booking,
+    a_concurrent_copy_with_an_unknown_outcome_is_not_proven,
     a_cancellation_by_the_systems_own_id_gets_advice,
     a_refused_repetition_gets_advice,
     a_lookup_that_never_finds_gets_advice,
@@ -93,6 +94,20 @@ async fn a_repetition_with_an_unknown_outcome_may_leave_a_booking(case: &Case) {
     upstream.on_post(&item(), [vec![Answer], vec![Status(500)]]);
     let exit = check(case.jobs(&upstream)).await;
     expect_named_as_left(&exit, &upstream.bookings()[0].reference);
+    expect_named_as_left(&exit, "a second one with another id");
+}
+
+async fn a_concurrent_copy_with_an_unknown_outcome_is_not_proven(case: &Case) {
+    for (reply, is_proven) in [(Status(500), false), (Half, false), (Busy(409, "1"), true)] {
+        let upstream = case.upstream().await;
+        upstream.on_post(&item(), [vec![Answer], vec![Answer], vec![Answer], vec![reply]]);
+        let exit = check(case.jobs(&upstream)).await;
+        let says = |text: &str| exit.expect_success().stdout.contains(text);
+        assert_eq!(says("no booking is left"), is_proven, "{exit:?}");
+        assert_eq!(says("NOT PROVEN: that two concurrent copies"), !is_proven, "{exit:?}");
+        let reference = &upstream.bookings()[1].reference;
+        assert_eq!(says(&format!("{reference} may be left")), !is_proven, "{exit:?}");
+    }
 }
 
 async fn a_cancellation_by_the_systems_own_id_gets_advice(case: &Case) {

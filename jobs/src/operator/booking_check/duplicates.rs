@@ -1,8 +1,9 @@
 //! Tests the claim that the system deduplicates.
 
-use super::BookingCheck;
 use super::output::{describe_result, print_step};
 use super::trial::TrialBooking;
+use super::{BookingCheck, CheckFindings};
+use crate::booking::Booking;
 use crate::booking::adapter::{Fault, Lookup, WriteReply};
 
 pub(super) const RETURN_FIRST_BOOKING: &str = "answer a repeated reference with its first booking, \
@@ -53,6 +54,7 @@ impl BookingCheck<'_> {
     pub(super) async fn check_concurrent_duplicates(
         &self,
         trial: &mut TrialBooking,
+        findings: &mut CheckFindings,
     ) -> Result<(), String> {
         print_step(format_args!(
             "Sending two copies at once under the reference {}",
@@ -70,6 +72,21 @@ impl BookingCheck<'_> {
         let ((one, one_is_believed), (other, other_is_believed)) = tokio::join!(copy(), copy());
         trial.record_booking_id(&one);
         trial.record_booking_id(&other);
+        // Only the search of a mapping lists every booking of a reference. The step does not fail,
+        // because a unique constraint that works may cause a 500 too.
+        if (self.has_own_protocol() || !self.settings.capabilities.lookup)
+            && let Some(result) = [&one, &other].into_iter().find(|it| may_have_booked_anew(it))
+        {
+            findings.unproven.push(format!(
+                "that two concurrent copies of a request book once, because one gave {}",
+                describe_result(result)
+            ));
+            findings.possible_copy = Some(format!(
+                "a second booking with the reference {} may be left, so search for it in the \
+                 booking system",
+                self.system.form_of(&trial.reference)
+            ));
+        }
         if one_is_believed && other_is_believed {
             trial.was_declined = true;
             return Err(format!("both copies gave {}", describe_result(&one)));
@@ -83,5 +100,17 @@ impl BookingCheck<'_> {
             return Err(format!("one copy counts as refused although the other booked; {advice}"));
         }
         Ok(())
+    }
+}
+
+/// Whether a copy may have made a booking of its own, whose id the response does not show.
+const fn may_have_booked_anew(result: &WriteReply<Booking>) -> bool {
+    match result {
+        // The system has noticed the other copy.
+        WriteReply::Unknown(
+            Fault::Exists | Fault::Undecided | Fault::Status { status: 409, .. },
+        ) => false,
+        WriteReply::Unknown(_) => true,
+        _ => false,
     }
 }

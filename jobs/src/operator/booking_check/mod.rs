@@ -43,6 +43,8 @@ pub(crate) struct CheckFindings {
     pub(crate) kept_id: Option<String>,
     /// Asks the user to verify the cancellations that no lookup could.
     pub(crate) unverified_cancellations: Option<String>,
+    /// Asks the user to search for a second booking that no lookup would show.
+    pub(crate) possible_copy: Option<String>,
     /// How long the system took to refuse a second booking of the slot.
     pub(crate) clash_refused_in_ms: Option<i64>,
     paging: PagingFinding,
@@ -108,7 +110,10 @@ pub(crate) async fn run(
             is_stopped |= is_gone.is_none();
             if is_gone != Some(true) {
                 let reference = system.form_of(&trial.reference);
-                let ids: String = trial.ids.iter().map(|id| format!(" (id {id})")).collect();
+                let mut ids: String = trial.ids.iter().map(|id| format!(" (id {id})")).collect();
+                if trial.may_have_unnamed_copy {
+                    ids.push_str(", or a second one with another id,");
+                }
                 wrong.push(format!(
                     "a booking with the reference {reference}{ids} may be left; cancel it in the \
                      booking system, but first compare its reference or its guest, because an id \
@@ -147,6 +152,7 @@ pub(crate) async fn run(
     findings.doubts().iter().for_each(print_step);
     wrong.extend(findings.describe_kept_booking());
     wrong.extend(findings.unverified_cancellations);
+    wrong.extend(findings.possible_copy);
     Err(wrong)
 }
 
@@ -261,7 +267,7 @@ impl BookingCheck<'_> {
             self.cancel_twice(booked).await?;
         }
         if self.settings.capabilities.idempotent {
-            self.check_concurrent_duplicates(second).await
+            self.check_concurrent_duplicates(second, findings).await
         } else {
             Ok(())
         }

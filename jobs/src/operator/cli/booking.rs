@@ -259,9 +259,10 @@ fn format_findings(
         None if clash => "NOT PROVEN: that a taken slot is refused. Nobody decided.\n".into(),
         None => String::new(),
     };
-    let left = findings.describe_kept_booking().unwrap_or_else(|| {
-        findings.unverified_cancellations.as_deref().unwrap_or("no booking is left").into()
-    });
+    let kept = findings.describe_kept_booking();
+    let left = [&kept, &findings.possible_copy, &findings.unverified_cancellations];
+    let left = Vec::from_iter(left.into_iter().filter_map(Option::as_deref));
+    let left = if left.is_empty() { "no booking is left" } else { &left.join("; ") };
     let copies = if deduplicates && findings.kept_id.is_some() {
         "NOT PROVEN: that two concurrent copies of a request book once. Without [cancel], that \
          test would leave another booking.\n"
