@@ -8,6 +8,8 @@ use sea_orm::{
     QueryResult, Statement,
 };
 
+use super::wait::TIMEOUT;
+
 pub const SQLITE_FILE: &str = "reservations.db";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,9 +122,16 @@ impl Database {
     }
 
     pub async fn connect(&self) -> DatabaseConnection {
-        self.try_connect()
+        let connection = self
+            .try_connect()
             .await
-            .unwrap_or_else(|e| panic!("the test cannot connect to {}: {e}", self.server))
+            .unwrap_or_else(|e| panic!("the test cannot connect to {}: {e}", self.server));
+        if self.engine == Engine::Sqlite {
+            // On a slow disk, the programs may hold the write lock beyond the default of 5 s.
+            let wait = format!("PRAGMA busy_timeout = {}", TIMEOUT.as_millis());
+            connection.execute_unprepared(&wait).await.expect("the timeout is set");
+        }
+        connection
     }
 
     /// Runs SQL that the service itself never runs.

@@ -55,6 +55,16 @@ impl<'a> Office<'a> {
         self.service.patch(id, &self.key, "*", change)
     }
 
+    /// Sends a `DELETE` that the room refuses, through a server that waits for that refusal. A retry
+    /// after a 503 would begin anew, and might never see it on a slow disk.
+    async fn refused_delete(&self, id: &str) -> Reply {
+        (0..20).for_each(|_| self.rooms.on("DELETE", ScriptedAction::Fail(409)));
+        let setup = self.rooms.program(self.case, "api").set("SCHEDULER", "off");
+        let patient = setup.start().await;
+        let refused = async || Some(patient.delete(id).await).filter(|it| it.status != 503);
+        eventually("it is refused", refused).await
+    }
+
     /// Repeats the request until it is told that it waits, and returns its reservation's id.
     async fn until_it_waits(&self, request: impl Fn() -> Request) -> String {
         self.until_told("waits for approval", request).await

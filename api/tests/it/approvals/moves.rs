@@ -182,9 +182,7 @@ async fn a_reservation_is_cancelled_while_its_move_waits(case: &Case) {
         .header("If-Match", "\"v9\"")
         .await
         .expect_problem(412, "version-stale");
-    (0..20).for_each(|_| office.rooms.on("DELETE", ScriptedAction::Fail(409)));
-    let refused = async || Some(office.service.delete(&id).await).filter(|it| it.status != 503);
-    eventually("it is refused", refused).await.expect_problem(409, "reservation-busy");
+    office.refused_delete(&id).await.expect_problem(409, "reservation-busy");
     assert!(!office.change(&id, &later()).await.is_final());
 
     office.rooms.forget_script();

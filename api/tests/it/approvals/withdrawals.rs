@@ -154,9 +154,7 @@ async fn a_booking_that_is_confirmed_first_is_cancelled_or_listed(case: &Case) {
 async fn a_refused_withdrawal_ends_a_delete_but_not_a_closing(case: &Case) {
     let mut office = Office::open(case).await;
     let id = office.waiting().await;
-    // A `DELETE` that was answered too late makes a new wish.
-    (0..20).for_each(|_| office.rooms.on("DELETE", ScriptedAction::Fail(409)));
-    office.delete(&id).await.expect_problem(409, "reservation-busy");
+    office.refused_delete(&id).await.expect_problem(409, "reservation-busy");
     office.rooms.decide(0, "booked");
     office.check_wishes().await;
     office.check_wishes().await;

@@ -159,7 +159,7 @@ async fn the_release_job_and_the_operator_search_by_item_and_period(case: &Case)
     )];
     let program = |name| server.program(case, name, &scan).set("BOOKING_TIMEOUT", "3s");
     let service = program("api").set("LEASE", "1s").start().await;
-    service.settle(&case.key(), &request("taro")).await.expect_created();
+    service.settle(&case.key(), &request("taro")).await.expect_reserved();
     let key = case.key();
     server.gateway.on("hanako", Call::Create, Fault::Late);
     let waiting = tokio::spawn(service.post(&key, &request("hanako")).attempt());

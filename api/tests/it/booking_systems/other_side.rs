@@ -55,13 +55,8 @@ async fn a_key_that_the_booking_system_forgot_is_not_sent_again(case: &Case) {
 
 async fn a_404_from_a_gateway_is_not_believed(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
-    let service = case
-        .api(&upstream)
-        .set("LEASE", "1s")
-        .set("ANSWER_WITHIN", "1s")
-        .set("ABSENT_AFTER", "100ms")
-        .start()
-        .await;
+    let service =
+        case.api(&upstream).set("ANSWER_WITHIN", "1s").set("ABSENT_AFTER", "100ms").start().await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Book, Status(504)]]);
     upstream.on_lookup([vec![Page(404)]]);

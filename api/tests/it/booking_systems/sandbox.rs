@@ -17,7 +17,7 @@ tests!(both [
 
 pub(crate) async fn start_with_sandbox(case: &Case) -> Service {
     let setup = case.program("api").set("SANDBOX_LISTEN", format!("127.0.0.1:{}", free_port()));
-    setup.set("LEASE", "3s").set("BOOKING_TIMEOUT", "2s").set("ABSENT_AFTER", "1s").start().await
+    setup.set("BOOKING_TIMEOUT", "2s").set("ABSENT_AFTER", "1s").start().await
 }
 
 fn item(code: &str) -> Value {
@@ -107,6 +107,7 @@ async fn sandbox_bookings_survive_a_restart(case: &Case) {
     })
     .await;
     service.kill_9();
+    case.expire_leases().await;
     service.restart().await;
     let reply = service.settle(&key, &body).await;
     assert_eq!((reply.status, &reply.json()["status"]), (201, &json!("confirmed")), "{reply:?}");

@@ -31,7 +31,7 @@ async fn without_storage_nothing_is_booked(case: &Case) {
     }
     let service =
         case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "5s").start().await;
-    service.settle(&case.key(), &case.body()).await.expect_created();
+    service.settle(&case.key(), &case.body()).await.expect_reserved();
     let (key, body) = (case.key(), case.body());
     let blocked = match case.engine {
         Engine::Sqlite => Some(case.database.block_writes().await),
@@ -157,8 +157,7 @@ async fn a_response_that_cannot_be_stored_yet_is_stored_later(case: &Case) {
         .await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Barrier("answer now"), Answer]]);
-    let first = service.post(&key, &body).in_flight();
-    upstream.wait_for_post(&body).await;
+    let first = service.post_until_sent(&upstream, &key, &body).await;
     let blocked = case.database.block_writes().await;
     upstream.open_barrier("answer now");
     let booking = upstream.wait_for_booking(&body).await;
@@ -191,8 +190,7 @@ async fn a_caller_gets_503_at_the_end_of_the_lease_if_storage_is_down(case: &Cas
     let service = setup.set("ANSWER_WITHIN", "1h").start().await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Barrier("answer now"), Answer]]);
-    let first = service.post(&key, &body).in_flight();
-    upstream.wait_for_post(&body).await;
+    let first = service.post_until_sent(&upstream, &key, &body).await;
     let blocked = match case.engine {
         Engine::Sqlite => Some(case.database.block_writes().await),
         Engine::Postgres => {

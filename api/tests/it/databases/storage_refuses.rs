@@ -32,7 +32,7 @@ async fn a_read_only_database_books_nothing(case: &Case) {
     let upstream = case.upstream().await;
     let service =
         case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "5s").start().await;
-    service.settle(&case.key(), &case.body()).await.expect_created();
+    service.settle(&case.key(), &case.body()).await.expect_reserved();
     let (key, body, name) = (case.key(), case.body(), case.database.name());
     case.database
         .run_as_admin(&format!("ALTER DATABASE {name} SET default_transaction_read_only = on"))
@@ -55,7 +55,7 @@ async fn a_database_without_free_connections_books_nothing(case: &Case) {
         .set("DATABASE_ACQUIRE_TIMEOUT", "1s")
         .set("LEASE", "5s");
     let service = setup.start().await;
-    service.settle(&case.key(), &case.body()).await.expect_created();
+    service.settle(&case.key(), &case.body()).await.expect_reserved();
     let (key, body, name) = (case.key(), case.body(), case.database.name());
     case.database.run_as_admin(&format!("ALTER ROLE {name} CONNECTION LIMIT 0")).await;
     case.database.end_sessions(None).await;
@@ -119,7 +119,7 @@ async fn a_full_disk_causes_no_booking_and_no_loss(case: &Case) {
         .set("LEASE", "2s")
         .set("ANSWER_WITHIN", "2s");
     let service = setup.start().await;
-    service.settle(&case.key(), &case.body()).await.expect_created();
+    service.settle(&case.key(), &case.body()).await.expect_reserved();
     let (key, body) = (case.key(), case.body());
     service.set_disk_full(true);
     expect_no_booking(&service, &upstream, &key, &body).await;
@@ -128,8 +128,7 @@ async fn a_full_disk_causes_no_booking_and_no_loss(case: &Case) {
 
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Barrier("answer now"), Answer]]);
-    let first = service.post(&key, &body).in_flight();
-    upstream.wait_for_post(&body).await;
+    let first = service.post_until_sent(&upstream, &key, &body).await;
     service.set_disk_full(true);
     upstream.open_barrier("answer now");
     let booking = upstream.wait_for_booking(&body).await;

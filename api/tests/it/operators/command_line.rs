@@ -272,7 +272,7 @@ async fn wide_and_combining_characters_keep_a_table_aligned(case: &Case) {
     let items = ["ROOM-10", "会議室A", "Cafe\u{301}-10"];
     for item in items {
         let body = changed(&case.body(), json!({"item_code": item}));
-        service.settle(&case.key(), &body).await.expect_created();
+        service.settle(&case.key(), &body).await.expect_reserved();
     }
     let ended = ctl(case, "reservations list").run().await;
     let table = &ended.expect_success().stdout;

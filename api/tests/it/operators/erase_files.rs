@@ -32,7 +32,6 @@ fn guest(case: &Case, name: &str) -> Value {
 }
 
 async fn neither_file_keeps_an_erased_name(case: &Case) {
-    case.use_short_timeouts();
     let upstream = case.upstream().await;
     let service = case.api(&upstream).start().await;
     let id = service.post(&case.key(), &guest(case, "Hopper")).await.id();
@@ -43,8 +42,10 @@ async fn neither_file_keeps_an_erased_name(case: &Case) {
     assert!(!files_have(case, "Hopper"));
 
     // The service deletes this key before the command runs.
-    let hasty = case.api(&upstream).set("LEASE", "1s").set("KEY_RETENTION", "2s").start().await;
-    let id = hasty.post(&case.key(), &guest(case, "Lovelace")).until_final().await.id();
+    let id = service.post(&case.key(), &guest(case, "Lovelace")).await.id();
+    // Without the pragma, this update would itself leave a copy of the row in the file.
+    let expire = "PRAGMA secure_delete = ON; UPDATE idempotency_key SET expires_at_ms = 1";
+    case.database.execute(&format!("{expire} WHERE reference = '{id}'")).await;
     let keys = format!("SELECT count(*) AS n FROM idempotency_key WHERE reference = '{id}'");
     eventually("the key is deleted", async || {
         (case.database.number(&keys).await == 0).then_some(())

@@ -28,7 +28,11 @@ async fn the_banner_names_the_database_the_lease_and_the_schedules(case: &Case) 
         }
     }
     let api = || case.api(&upstream).set("DATABASE_URL", &url).set("LEASE", "45s");
-    let embedded = api().set("CLEANUP_SCHEDULE", "0 0 3 * * *").start().await;
+    let embedded = api()
+        .set("RELEASE_SCHEDULE", "* * * * * *")
+        .set("CLEANUP_SCHEDULE", "0 0 3 * * *")
+        .start()
+        .await;
     assert_eq!(line(&embedded, "Keys"), "lease 45s, retention 1h");
     let schedules = "at '* * * * * *', deletes expired keys at '0 0 3 * * *' (UTC)";
     assert!(line(&embedded, "Scheduler").ends_with(schedules));

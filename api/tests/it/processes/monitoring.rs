@@ -92,7 +92,7 @@ fn expect_labels(query: &str, legend: &str, samples: &str) {
 /// Prometheus sees no increase in a series that begins at 1.
 async fn failures_of_every_call_are_counted_from_zero(case: &Case) {
     let (_, service) = case.start_service().await;
-    let text = service.get("/metrics").await.text();
+    let text = service.metrics().await;
     let expect_zero =
         |series: &str| assert!(text.contains(&format!("{PREFIX}{series} 0\n")), "{series}");
     for call in ["book", "confirm", "change", "cancel"] {
@@ -108,10 +108,10 @@ async fn failures_of_every_call_are_counted_from_zero(case: &Case) {
 
 async fn a_scrape_answers_while_the_database_is_away(case: &Case) {
     let (_, service) = case.start_service().await;
-    let scrape = async || service.get("/metrics").await.text();
-    assert!(scrape().await.contains("reservation_api_keys{"));
+    service.metrics().await;
     let lock = case.database.block_writes().await;
-    assert!(scrape().await.contains("reservation_api_keys{"), "the last values stay");
+    let scrape = service.get("/metrics").await.text();
+    assert!(scrape.contains("reservation_api_keys{"), "the last values stay");
     drop(lock);
 }
 

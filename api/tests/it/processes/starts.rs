@@ -240,24 +240,31 @@ async fn a_start_that_waits_for_a_writer_names_its_process(case: &Case) {
 
 /// Another process may migrate the database for minutes. The first report comes after two seconds.
 async fn a_start_waits_longer_than_a_request(case: &Case) {
-    let (upstream, service) = case.start_service().await;
-    drop(service);
-    let writer = case.database.block_writes().await;
-    let waiting = PROGRAMS.map(|command| {
-        program(case, &upstream, command).set("DATABASE_ACQUIRE_TIMEOUT", "500ms").spawn()
-    });
-    for process in &waiting {
-        wait_for_log_line(process, "still waiting for").await;
-        assert!(!process.has_exited(), "{}", process.log());
-    }
-    writer.release().await;
-    for ((name, arguments), process) in PROGRAMS.iter().zip(&waiting) {
-        match (*name, arguments.is_empty()) {
-            ("api", true) => process.wait_until_ready().await,
-            ("jobs", true) => process.terminate(),
-            _ => assert_eq!(process.wait_for_exit().await, Some(0), "{}", process.log()),
-        }
-    }
+    together(
+        PROGRAMS
+            .map(async |command| {
+                // With one database, each would have to wait for the commits of the others after its start.
+                let case = Case::new(case.engine).await;
+                let (upstream, service) = case.start_service().await;
+                drop(service);
+                let writer = case.database.block_writes().await;
+                let process = program(&case, &upstream, command)
+                    .set("DATABASE_ACQUIRE_TIMEOUT", "500ms")
+                    .spawn();
+                wait_for_log_line(&process, "still waiting for").await;
+                assert!(!process.has_exited(), "{}", process.log());
+                writer.release().await;
+                match command {
+                    ("api", []) => process.wait_until_ready().await,
+                    ("jobs", []) => process.terminate(),
+                    _ => assert_eq!(process.wait_for_exit().await, Some(0), "{}", process.log()),
+                }
+                drop(process);
+                case.verify_and_remove().await;
+            })
+            .map(Box::pin),
+    )
+    .await;
 }
 
 async fn a_sqlite_file_is_created_only_with_its_mode(case: &Case) {

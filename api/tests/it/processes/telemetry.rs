@@ -86,7 +86,7 @@ async fn a_take_over_links_to_the_trace_of_the_first_attempt(case: &Case) {
     assert!(!has_trace());
     case.expire_leases().await;
     let service = setup().set("OTEL_BSP_SCHEDULE_DELAY", "100").start().await;
-    service.settle(&key, &body).await.expect_created();
+    service.settle(&key, &body).await.expect_reserved();
     eventually("the link arrives", async || has_trace().then_some(())).await;
 }
 
@@ -224,7 +224,7 @@ async fn neither_log_nor_traces_hold_personal_data_or_secrets(case: &Case) {
         .post(&key, &json!({"item_code": SECRET, SECRET: SECRET}))
         .await
         .expect_problem(400, "request-invalid");
-    let metrics = service.get("/metrics").await.text();
+    let metrics = service.metrics().await;
     service.terminate();
     service.wait_for_exit().await;
     assert!(service.log().len() > 10_000, "the log is talkative");

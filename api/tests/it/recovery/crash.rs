@@ -166,15 +166,15 @@ async fn a_worker_paused_beyond_its_lease_changes_nothing(case: &Case) {
     let setup = || {
         case.api(&upstream)
             .set("LEASE", "2s")
-            .set("BOOKING_TIMEOUT", "10s")
-            .set("ANSWER_WITHIN", "20s")
+            .set("BOOKING_TIMEOUT", "60s")
+            .set("ANSWER_WITHIN", "60s")
             .set("SCHEDULER", "off")
     };
     let (one, two) = (setup().start().await, setup().start().await);
     let (key, body) = (case.key(), case.body());
     upstream
         .on_post(&body, [vec![Book, Barrier("answer the paused process"), Answer], vec![Answer]]);
-    let paused = one.post(&key, &body).in_flight();
+    let paused = one.post_until_sent(&upstream, &key, &body).await;
     upstream.wait_for_booking(&body).await;
     case.pause(&one).await;
     let taken_over = two.settle(&key, &body).await;

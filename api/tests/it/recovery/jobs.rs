@@ -246,7 +246,11 @@ async fn a_separate_scheduler_serves_its_health_and_metrics(case: &Case) {
     })
     .await;
     assert_eq!(get("/health/live").await.unwrap().status, 200);
-    let metrics = get("/metrics").await.unwrap().text();
+    let metrics = eventually("a scrape reads the database", async || {
+        Some(get("/metrics").await.unwrap().text())
+            .filter(|it| it.contains("reservation_api_keys{"))
+    })
+    .await;
     assert!(
         metrics.contains("reservation_api_keys{state=\"outcome_unknown\"} 0")
             && metrics.ends_with("# EOF\n"),

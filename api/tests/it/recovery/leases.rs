@@ -223,8 +223,7 @@ async fn a_response_is_stored_once_the_database_accepts_writes(case: &Case) {
     let service = setup.set("ANSWER_WITHIN", "50s").start().await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Barrier("answer now"), Answer]]);
-    let first = service.post(&key, &body).in_flight();
-    upstream.wait_for_post(&body).await;
+    let first = service.post_until_sent(&upstream, &key, &body).await;
     let blocked = case.database.block_writes().await;
     upstream.open_barrier("answer now");
     upstream.wait_for_booking(&body).await;

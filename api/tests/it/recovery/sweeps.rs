@@ -146,12 +146,7 @@ async fn a_failing_cleanup_affects_nothing_else_and_catches_up(case: &Case) {
         }
         Engine::Sqlite => case.database.url(),
     };
-    let setup = case
-        .api(&upstream)
-        .set("DATABASE_URL", url)
-        .set("LEASE", "1s")
-        .set("BOOKING_TIMEOUT", "1s");
-    let service = setup.set("KEY_RETENTION", "2s").start().await;
+    let service = case.api(&upstream).set("DATABASE_URL", url).start().await;
     let name = case.database.name();
     let (refuse, allow) = match case.engine {
         // PostgreSQL lets an owner lose rights on its own table.
@@ -170,6 +165,7 @@ async fn a_failing_cleanup_affects_nothing_else_and_catches_up(case: &Case) {
     case.database.execute(&refuse).await;
     let expired = service.post(&case.key(), &case.body()).await;
     expired.expect_created();
+    case.database.execute("UPDATE idempotency_key SET expires_at_ms = 1").await;
     let row =
         format!("SELECT count(*) AS n FROM idempotency_key WHERE reference = '{}'", expired.id());
     // Every cleanup run fails, and the metrics show it. The release job and the callers are not
@@ -187,7 +183,10 @@ async fn a_failing_cleanup_affects_nothing_else_and_catches_up(case: &Case) {
         })
         .await;
     }
-    assert!(age_ms(&service, RELEASE).await.unwrap() < age_ms(&service, CLEANUP).await.unwrap());
+    eventually("the metrics show that the release job works", async || {
+        (age_ms(&service, RELEASE).await? + 4000 < age_ms(&service, CLEANUP).await?).then_some(())
+    })
+    .await;
     service.post(&case.key(), &case.body()).await.expect_created();
     case.database.execute(&allow).await;
     eventually("the cleanup catches up", async || {
@@ -241,8 +240,7 @@ async fn unreadable_rows_do_not_delay_the_others(case: &Case) {
 async fn during_a_lock_the_service_reads_and_reports_no_successful_run(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").start().await;
-    let reservation = service.post(&case.key(), &case.body()).await;
-    reservation.expect_created();
+    let reservation = service.settle(&case.key(), &case.body()).await.expect_reserved();
     eventually("both jobs have run", async || {
         age_ms(&service, RELEASE).await.and(age_ms(&service, CLEANUP).await)
     })

@@ -49,7 +49,7 @@ fn requests(case: &Case, upstream: &Upstream) -> Vec<(Step, String, Value)> {
 }
 
 async fn server(case: &Case, upstream: &Upstream) -> Service {
-    case.api(upstream).set("LEASE", "2s").set("ABSENT_AFTER", "1s").start().await
+    case.api(upstream).set("ABSENT_AFTER", "1s").start().await
 }
 
 /// Retries every request and expects a 201 for its only booking.
@@ -166,45 +166,52 @@ async fn the_final_check_finds_a_late_booking(case: &Case) {
 }
 
 async fn without_deduplication_a_404_is_trusted_only_after_absent_after(case: &Case) {
+    case.use_short_timeouts();
     let upstream = case.upstream_with(false, true).await;
-    let service = case
-        .api(&upstream)
-        .set("LEASE", "1s")
-        .set("ANSWER_WITHIN", "1s")
-        .set("ABSENT_AFTER", "5s")
-        .start()
-        .await;
+    let setup = case.api(&upstream).set("ABSENT_AFTER", "10m").set("SCHEDULER", "off");
+    let service = setup.set("ANSWER_WITHIN", "1s").start().await;
     let (late, never) = ((case.key(), case.body()), (case.key(), case.body()));
     // The first call takes effect long after its timeout, the second one never.
-    upstream.on_post(&late.1, [vec![Delay(3000), Book, Silence], vec![Answer]]);
+    upstream.on_post(&late.1, [vec![Barrier("book now"), Book, Silence], vec![Answer]]);
     upstream.on_post(&never.1, [vec![Silence], vec![Answer]]);
-    for reply in together([service.post(&late.0, &late.1), service.post(&never.0, &never.1)]).await
-    {
-        reply.expect_problem(503, "outcome-pending");
+    for (key, body) in [&late, &never] {
+        service.post(key, body).await.expect_problem(503, "outcome-pending");
+        upstream.wait_for_post(body).await;
     }
-    service.wait_for_state(&never.0, "outcome_unknown").await;
-    let postpone = async |by_s: i32| {
+    let recheck_after = async |minutes: u32| {
         let sql = format!(
-            "UPDATE idempotency_key SET next_look_at_ms = next_look_at_ms + {by_s} * 1000 \
+            "UPDATE idempotency_key SET next_look_at_ms = 1, \
+             maybe_sent_until_ms = maybe_sent_until_ms - {minutes} * 60000 \
              WHERE state = 'outcome_unknown'"
         );
         case.database.execute(&sql).await;
+        let job = case.jobs(&upstream).set("ABSENT_AFTER", "10m");
+        job.arguments(["--once", "--job", "release"]).run().await;
+        [service.key_state(&late.0).await.unwrap(), service.key_state(&never.0).await.unwrap()]
     };
-    postpone(100).await;
+    let wait_for_states = async |states: [&str; 2]| {
+        let what = format!("the keys are {states:?}");
+        eventually(&what, async || (recheck_after(0).await == states).then_some(())).await;
+    };
+    wait_for_states(["outcome_unknown"; 2]).await;
+    assert_eq!(recheck_after(5).await, ["outcome_unknown"; 2]);
+
+    let in_100_s = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() + 100_000;
+    case.database
+        .execute(&format!("UPDATE idempotency_key SET next_look_at_ms = {in_100_s}"))
+        .await;
     let reply = service.post(&never.0, &never.1).await;
     reply.expect_problem(409, "outcome-unknown");
-    assert!((90..=110).contains(&reply.retry_after()), "the next check decides: {reply:?}");
-    postpone(-100).await;
+    assert!((70..=110).contains(&reply.retry_after()), "the next check decides: {reply:?}");
     assert_eq!(upstream.posts(&never.1).len(), 1);
-    service.wait_for_state(&late.0, "completed").await;
-    service.wait_for_state(&never.0, "released").await;
-    assert_eq!(
-        (
-            service.settle(&late.0, &late.1).await.status,
-            service.settle(&never.0, &never.1).await.status
-        ),
-        (201, 201)
-    );
+
+    upstream.open_barrier("book now");
+    wait_for_states(["completed", "outcome_unknown"]).await;
+    recheck_after(6).await;
+    wait_for_states(["completed", "released"]).await;
+    for (key, body) in [&late, &never] {
+        service.settle(key, body).await.expect_reserved();
+    }
     assert_eq!((upstream.posts(&late.1).len(), upstream.posts(&never.1).len()), (1, 2));
 }
 

@@ -240,7 +240,7 @@ impl Case {
     pub async fn pause(&self, service: &Service) {
         service.pause();
         while self.engine == Engine::Sqlite
-            && self.database.refuses("BEGIN IMMEDIATE; ROLLBACK").await
+            && self.database.refuses("PRAGMA busy_timeout = 0; BEGIN IMMEDIATE; ROLLBACK").await
         {
             service.resume();
             service.pause();

@@ -3,6 +3,7 @@
 
 use super::ledger::Ledger;
 use super::service::Service;
+use super::upstream::Upstream;
 use super::wait::{TIMEOUT, eventually};
 use crate::common::reply::Reply;
 use crate::common::wire::{HttpConnection, UnframedBody};
@@ -105,6 +106,42 @@ impl Service {
     /// Retries as a client should, until a response is final.
     pub async fn settle(&self, key: &str, body: &Value) -> Reply {
         self.post(key, body).until_final().await
+    }
+
+    /// Retries until the call has arrived at the booking system, and returns the last request. With
+    /// a short lease or timeout, an attempt may end before its call. The booking system must delay
+    /// its response, with a `Barrier` for example.
+    pub async fn post_until_sent(
+        &self,
+        upstream: &Upstream,
+        key: &str,
+        body: &Value,
+    ) -> JoinHandle<Reply> {
+        let mut request = self.post(key, body).in_flight();
+        eventually("a POST arrives at the booking system", async || {
+            let has_ended = request.is_finished();
+            if !upstream.posts(body).is_empty() {
+                return Some(());
+            }
+            if has_ended {
+                let reply = (&mut request).await.unwrap();
+                assert!(matches!(reply.status, 409 | 503), "{reply:?}");
+                request = self.post(key, body).in_flight();
+            }
+            None
+        })
+        .await;
+        request
+    }
+
+    /// The text of `/metrics`, once it has the gauges of the database. A scrape does not wait long
+    /// for them.
+    pub async fn metrics(&self) -> String {
+        eventually("a scrape reads the database", async || {
+            Some(self.get("/metrics").await.text())
+                .filter(|it| it.contains("reservation_api_keys{"))
+        })
+        .await
     }
 }
 

@@ -18,6 +18,7 @@ mod programs;
 pub mod real_systems;
 pub mod receiver;
 pub mod rooms;
+mod schedules;
 pub mod service;
 mod template;
 pub mod upstream;

@@ -2,6 +2,7 @@
 
 use super::document::DOCUMENT;
 use super::ledger::Ledger;
+use super::schedules;
 use super::wait::eventually;
 use crate::common::clock::Clock;
 use crate::common::ports::free_port;
@@ -22,8 +23,6 @@ const SETTINGS: &[(&str, &str)] = &[
     ("BOOKING_CONNECT_TIMEOUT", "4s"),
     ("ABSENT_AFTER", "500ms"),
     ("KEY_RETENTION", "1h"),
-    ("RELEASE_SCHEDULE", "* * * * * *"),
-    ("CLEANUP_SCHEDULE", "* * * * * *"),
     ("SHUTDOWN_GRACE", "5s"),
 ];
 
@@ -31,6 +30,10 @@ const SETTINGS: &[(&str, &str)] = &[
 const LONG_TIMEOUT: Duration = Duration::from_secs(20);
 const LONG_CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
 const SHORT_CONNECT_TIMEOUT: Duration = Duration::from_millis(300);
+
+fn shared_settings() -> impl Iterator<Item = (&'static str, &'static str)> {
+    SETTINGS.iter().copied().chain(schedules::settings())
+}
 
 /// A process to start.
 pub struct Setup {
@@ -41,10 +44,8 @@ pub struct Setup {
 
 impl Setup {
     pub(super) fn new(name: &'static str, folder: &Path, ledger: &Arc<Ledger>) -> Self {
-        let settings = SETTINGS
-            .iter()
-            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
-            .collect();
+        let settings =
+            shared_settings().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         Self {
             name,
             program: Program::new(binary(name), settings, folder, name),
@@ -90,7 +91,7 @@ impl Setup {
 
     /// Removes the settings that all tests share.
     pub fn with_default_settings(self) -> Self {
-        SETTINGS.iter().fold(self, |setup, (name, _)| setup.unset(name))
+        shared_settings().fold(self, |setup, (name, _)| setup.unset(name))
     }
 
     pub fn arguments<'a>(mut self, arguments: impl IntoIterator<Item = &'a str>) -> Self {
