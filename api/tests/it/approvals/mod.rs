@@ -99,12 +99,7 @@ impl<'a> Office<'a> {
     }
 
     async fn until_idle(&self) {
-        let leased = "SELECT count(*) AS n FROM idempotency_key \
-             WHERE lease_until_ms IS NOT NULL AND lease_ended_at_ms IS NULL";
-        eventually("no worker has a key", async || {
-            (self.case.database.number(leased).await == 0).then_some(())
-        })
-        .await;
+        self.case.wait_for_workers().await;
     }
 
     async fn ctl(&self, words: &str) -> String {

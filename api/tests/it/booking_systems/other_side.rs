@@ -94,6 +94,7 @@ async fn a_change_that_an_operator_settled_cannot_undo_the_next_one(case: &Case)
             .patch(&first.id(), &case.key(), "*", &json!({"quantity": 2}))
             .await
             .expect_problem(503, "outcome-pending");
+        case.wait_for_workers().await;
         jobs(&["--once", "--job", "release"]).await;
         let sent = upstream.requests("PATCH").pop().unwrap();
         let reference = sent.head.header("idempotency-key").unwrap().trim_matches('"').to_owned();

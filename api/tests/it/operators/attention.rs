@@ -21,13 +21,6 @@ tests!(both [
     two_bookings_under_one_reference_are_listed_immediately: "needs json-server",
 ]);
 
-/// The release job would join a slow cancellation, and make a call of its own.
-async fn start_without_scheduler(case: &Case) -> (Upstream, Service) {
-    let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
-    (upstream, service)
-}
-
 /// Books an order, and returns the id of its reservation.
 async fn book(case: &Case, service: &Service, number: &str) -> String {
     let body = changed(&case.body(), json!({"client_reference": number, "reserved_by": number}));
@@ -62,7 +55,7 @@ async fn clean_up(case: &Case, upstream: &Upstream) {
 }
 
 async fn a_refusal_is_listed_until_it_is_dismissed_or_the_booking_is_cancelled(case: &Case) {
-    let (upstream, service) = start_without_scheduler(case).await;
+    let (upstream, service) = case.start_without_scheduler().await;
     let (desk, id) = (OperatorClient::at(&service).await, book(case, &service, "order-1").await);
     let run = async |words: &str| {
         let arguments = ["attention"].into_iter().chain(words.split(' '));
@@ -186,7 +179,7 @@ async fn a_refusal_is_repeated_only_if_the_shop_asks_again(case: &Case) {
 }
 
 async fn a_refusal_keeps_its_reason_when_an_operator_fails_otherwise(case: &Case) {
-    let (upstream, service) = start_without_scheduler(case).await;
+    let (upstream, service) = case.start_without_scheduler().await;
     let (desk, id) = (OperatorClient::at(&service).await, book(case, &service, "order-1").await);
     upstream.on_change([vec![Refuse(409, "Too late to cancel")], vec![Status(403)]]);
     assert_eq!(cancel(&service, "order-1").await, 422);

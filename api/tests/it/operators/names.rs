@@ -243,7 +243,8 @@ async fn a_reference_in_capitals_continues_a_list(case: &Case) {
 }
 
 async fn an_id_in_capitals_names_a_reservation(case: &Case) {
-    let desk = Desk::start(case).await;
+    let (upstream, service) = case.start_without_scheduler().await;
+    let desk = Desk { case, upstream, service };
     let id = desk.book("17").await;
     let capitals = id.to_uppercase();
     for path in ["keys/ID", "keys/ID/booking", "reservations/ID", "reservations/ID/booking"] {

@@ -39,6 +39,7 @@ pub(crate) async fn key_without_an_answer(
     upstream.on_post(&body, [vec![Book, Status(500)]]);
     upstream.on_lookup(vec![vec![Status(500)]; 200]);
     service.post(&key, &body).await.expect_problem(503, "outcome-pending");
+    case.wait_for_workers().await;
     let run = case.jobs(upstream).arguments(["--once", "--job", "release"]).run().await;
     assert_eq!(service.key_state(&key).await.as_deref(), Some("outcome_unknown"));
     (service, key, body, run)

@@ -69,6 +69,7 @@ async fn a_lookup_of_a_cancellation_counts_the_other_way_round(case: &Case) {
         let id = service.settle(&case.key(), &case.body()).await.id();
         upstream.on_change([if carried_out { vec![Book, Status(500)] } else { vec![Status(500)] }]);
         service.delete(&id).await.expect_problem(503, "outcome-pending");
+        case.wait_for_workers().await;
         case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await;
         let reference = unknown_reference(case, &upstream).await;
         let resolve = ["resolve", &reference, "--booking-id", "BK-1", "--reason", "r"];
@@ -95,6 +96,7 @@ async fn a_change_is_settled_as_its_booking_shows_it(case: &Case) {
         .patch(&first.id(), &case.key(), "*", &json!({"quantity": 7}))
         .await
         .expect_problem(503, "outcome-pending");
+    case.wait_for_workers().await;
     case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await;
     let reference = unknown_reference(case, &upstream).await;
     let refused = once_nothing_arrives(async || {
@@ -327,6 +329,7 @@ async fn the_release_job_looks_at_all_keys_again(case: &Case) {
         upstream.on_post(body, [vec![Book, Status(500)]]);
         service.post(key, body).await.expect_problem(503, "outcome-pending");
     }
+    case.wait_for_workers().await;
     let release =
         async || case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await;
     release().await;

@@ -275,6 +275,7 @@ async fn keys_are_stuck(case: &Case) {
         upstream.on_post(&body, [vec![Status(500)]]);
         upstream.on_lookup([vec![Status(500)]]);
         service.post(&case.key(), &body).await.expect_problem(503, "outcome-pending");
+        case.wait_for_workers().await;
         case.database
             .execute(
                 "UPDATE idempotency_key SET lease_until_ms = lease_until_ms - 600000 \
@@ -309,6 +310,7 @@ async fn outcomes_stay_unknown(case: &Case) {
         upstream.on_post(&body, [vec![Book, Status(500)]]);
         upstream.on_lookup([vec![Status(500)]]);
         service.post(&case.key(), &body).await.expect_problem(503, "outcome-pending");
+        case.wait_for_workers().await;
         case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await;
         case.database
             .execute(

@@ -244,7 +244,8 @@ async fn the_release_job_cancels_while_bookings_of_a_blocked_item_wait(case: &Ca
     let service = case.api(&upstream).set("BOOKING_TIMEOUT", "4s").start().await;
     let body = order(case);
     ensure(&service, &body).await.expect_created();
-    upstream.on_post(&body, [vec![Busy(429, "2")]]);
+    // The job queues only if the next probe is due within 2 s, and a running probe doubles the gap.
+    upstream.on_post(&body, [vec![Busy(429, "1")]]);
     upstream.on_change([vec![Busy(429, "1")], vec![Answer]]);
     let keyed = changed(&body, json!({"client_reference": null}));
     for _ in 0..3 {

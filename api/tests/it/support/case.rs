@@ -194,6 +194,14 @@ impl Case {
         (upstream, service)
     }
 
+    /// The same, for a test of an order's cancellation. The release job would join one that takes
+    /// two seconds, and make a call of its own.
+    pub async fn start_without_scheduler(&self) -> (Upstream, Service) {
+        let upstream = self.upstream().await;
+        let service = self.api(&upstream).set("SCHEDULER", "off").start().await;
+        (upstream, service)
+    }
+
     pub fn key(&self) -> String {
         uuid::Uuid::new_v4().to_string()
     }
@@ -202,6 +210,17 @@ impl Case {
     pub fn body(&self) -> Value {
         let number = self.items.fetch_add(1, Ordering::Relaxed);
         json!({"item_code": format!("ITEM-{number}"), "quantity": 1, "reserved_by": "hanako"})
+    }
+
+    /// Waits until no worker holds a key. A caller gets 503 at its deadline, which may be before
+    /// its worker has ended the lease.
+    pub async fn wait_for_workers(&self) {
+        let leased = "SELECT count(*) AS n FROM idempotency_key \
+             WHERE lease_until_ms IS NOT NULL AND lease_ended_at_ms IS NULL";
+        eventually("no worker has a key", async || {
+            (self.database.number(leased).await == 0).then_some(())
+        })
+        .await;
     }
 
     /// Ends the leases of all workers, as time would.
