@@ -328,9 +328,10 @@ impl HttpReply {
     /// Whether the body is, or claims to be, a document, but is not valid JSON. An empty body and
     /// plain words such as "Created" are intact. PHP may print a warning before the document.
     pub(super) fn is_garbled(&self) -> bool {
-        let has_document = self.body.iter().any(|byte| b"{[<".contains(byte));
+        let body = self.body.trim_ascii();
+        let has_document = matches!(body, [b'[' | b'<', ..]) || body.contains(&b'{');
         (has_document || is_json(&self.headers))
-            && !self.body.trim_ascii().is_empty()
+            && !body.is_empty()
             && serde_json::from_slice::<serde::de::IgnoredAny>(&self.body).is_err()
     }
 

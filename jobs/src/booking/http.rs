@@ -390,6 +390,7 @@ mod tests {
             (201, r#"{"id":1}"#, intact),
             (201, "[]", intact),
             (201, "Created", intact),
+            (201, "Created [1]", intact),
             (201, "<br>", garbled),
             (201, r#"Warning: x in y.php {"booking_id":"1"}"#, garbled),
             (201, "", intact),
