@@ -104,6 +104,7 @@ async fn a_concurrent_copy_with_an_unknown_outcome_is_not_proven(case: &Case) {
         let exit = check(case.jobs(&upstream)).await;
         let says = |text: &str| exit.expect_success().stdout.contains(text);
         assert_eq!(says("no booking is left"), is_proven, "{exit:?}");
+        assert_eq!(says("did what the settings claim"), is_proven, "{exit:?}");
         assert_eq!(says("NOT PROVEN: that two concurrent copies"), !is_proven, "{exit:?}");
         let reference = &upstream.bookings()[1].reference;
         assert_eq!(says(&format!("{reference} may be left")), !is_proven, "{exit:?}");

@@ -269,8 +269,12 @@ fn format_findings(
     } else {
         ""
     };
+    let verdict = match findings.possible_copy {
+        Some(_) => "no step failed, but",
+        None => "the system did what the settings claim, and",
+    };
     format!(
-        "OK: the system did what the settings claim, and {left}.\n\
+        "OK: {verdict} {left}.\n\
          {copies}{names}{approval}{clash}Not verified:\n- {}",
         open.join("\n- ")
     )
