@@ -68,7 +68,9 @@ fn script() -> impl Strategy<Value = Script> {
         "Wed, 02 Dec 2026 05:00:00 GMT",
         "soon",
     ]);
-    let body = bytes(include_str!("corpus/answers.txt"), WORDS);
+    let warning = prop_oneof![3 => Just(""), 1 => Just("Warning: x in {main} ")];
+    let body = (warning, bytes(include_str!("corpus/answers.txt"), WORDS))
+        .prop_map(|(warning, body)| [warning.as_bytes(), &body].concat());
     (status, content_type, retry_after, body, prop::bool::weighted(0.9)).prop_map(
         |(status, content_type, retry_after, body, whole)| Script {
             status,
@@ -133,7 +135,11 @@ impl Script {
         if !self.whole {
             return self.status == 201 && !self.body.is_empty();
         }
-        let json: serde_json::Value = serde_json::from_str(&self.text()).unwrap_or_default();
+        let text = self.text();
+        let mut from_braces = text.match_indices('{').map(|(start, _)| &text[start..]);
+        let object = from_braces.find(|rest| rest[1..].trim_ascii_start().starts_with('"'));
+        let json: serde_json::Value =
+            serde_json::from_str(object.unwrap_or_default()).unwrap_or_default();
         let has_id = ["id", "booking_id"].iter().any(|name| !json[name].is_null());
         self.booking_id(false).is_none() && (self.status == 201 || (self.status == 200 && has_id))
     }

@@ -325,11 +325,20 @@ impl HttpReply {
         self.headers.contains_key(header::RETRY_AFTER)
     }
 
+    /// The body from the start of its first JSON object with a field. PHP may print a warning
+    /// before the document.
+    pub(super) fn body_from_first_object(&self) -> Option<&[u8]> {
+        (0..self.body.len()).map(|start| &self.body[start..]).find(|rest| {
+            matches!(rest, [b'{', fields @ ..] if fields.trim_ascii_start().starts_with(b"\""))
+        })
+    }
+
     /// Whether the body is, or claims to be, a document, but is not valid JSON. An empty body and
-    /// plain words such as "Created" are intact. PHP may print a warning before the document.
+    /// plain words such as "Created" are intact.
     pub(super) fn is_garbled(&self) -> bool {
         let body = self.body.trim_ascii();
-        let has_document = matches!(body, [b'[' | b'<', ..]) || body.contains(&b'{');
+        let has_document =
+            matches!(body, [b'{' | b'[' | b'<', ..]) || self.body_from_first_object().is_some();
         (has_document || is_json(&self.headers))
             && !body.is_empty()
             && serde_json::from_slice::<serde::de::IgnoredAny>(&self.body).is_err()

@@ -216,7 +216,8 @@ impl Adapter for HttpBookingSystem {
 /// `id` never replaces `booking_id`. A system that was not written for our protocol would then look
 /// healthy, and book twice at its first timeout.
 fn classify_unread_creation(reply: &HttpReply, why: Fault) -> Fault {
-    let json: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
+    let object = reply.body_from_first_object().unwrap_or_default();
+    let json: Value = serde_json::from_slice(object).unwrap_or_default();
     let has_id = !json["id"].is_null() || !json["booking_id"].is_null();
     if reply.status == 201 || has_id {
         Fault::ReportedCreated { why: why.into(), is_garbled: reply.is_garbled() }
@@ -391,6 +392,8 @@ mod tests {
             (201, "[]", intact),
             (201, "Created", intact),
             (201, "Created [1]", intact),
+            (201, "Created {3F2504E0-4F89}", intact),
+            (201, "{", garbled),
             (201, "<br>", garbled),
             (201, r#"Warning: x in y.php {"booking_id":"1"}"#, garbled),
             (201, "", intact),
@@ -400,6 +403,9 @@ mod tests {
             (200, r#"{"booking_id":1.5}"#, intact),
             (200, r#"{"id":null,"booking_id":null}"#, None),
             (200, r#"[{"id":1}]"#, None),
+            (200, r#"<b>Warning</b>: x in {main} { "booking_id":"1" }"#, garbled),
+            (200, r#"<script>page = {"id":1}</script>"#, None),
+            (200, r#"{"error":{"id":1}}"#, None),
             (200, "<html>", None),
             (200, "", None),
         ] {
