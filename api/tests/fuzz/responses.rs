@@ -50,7 +50,8 @@ fn script() -> impl Strategy<Value = Script> {
         200_u16, 201, 202, 204, 301, 307, 400, 401, 402, 403, 404, 405, 408, 409, 410, 418, 422,
         425, 429, 500, 502, 503, 504,
     ];
-    let status = prop_oneof![3 => prop::sample::select(known), 1 => 200..600_u16];
+    // 200 is frequent, because its meaning depends on the body.
+    let status = prop_oneof![1 => Just(200), 3 => prop::sample::select(known), 1 => 200..600_u16];
     let content_type = prop::sample::select(vec![
         "application/json",
         "application/problem+json",
@@ -68,9 +69,9 @@ fn script() -> impl Strategy<Value = Script> {
         "Wed, 02 Dec 2026 05:00:00 GMT",
         "soon",
     ]);
-    let warning = prop_oneof![3 => Just(""), 1 => Just("Warning: x in {main} ")];
-    let body = (warning, bytes(include_str!("corpus/answers.txt"), WORDS))
-        .prop_map(|(warning, body)| [warning.as_bytes(), &body].concat());
+    let warning = || prop_oneof![5 => Just(""), 1 => Just("Warning: x in {main} ")];
+    let body = (warning(), bytes(include_str!("corpus/answers.txt"), WORDS), warning())
+        .prop_map(|(before, body, after)| [before.as_bytes(), &body, after.as_bytes()].concat());
     (status, content_type, retry_after, body, prop::bool::weighted(0.9)).prop_map(
         |(status, content_type, retry_after, body, whole)| Script {
             status,
@@ -138,9 +139,10 @@ impl Script {
         let text = self.text();
         let mut from_braces = text.match_indices('{').map(|(start, _)| &text[start..]);
         let object = from_braces.find(|rest| rest[1..].trim_ascii_start().starts_with('"'));
-        let json: serde_json::Value =
-            serde_json::from_str(object.unwrap_or_default()).unwrap_or_default();
-        let has_id = ["id", "booking_id"].iter().any(|name| !json[name].is_null());
+        let mut values = serde_json::Deserializer::from_str(object.unwrap_or_default()).into_iter();
+        let first: serde_json::Value = values.next().and_then(Result::ok).unwrap_or_default();
+        let json: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
+        let has_id = !json["id"].is_null() || !first["booking_id"].is_null();
         self.booking_id(false).is_none() && (self.status == 201 || (self.status == 200 && has_id))
     }
 

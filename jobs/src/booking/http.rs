@@ -216,9 +216,12 @@ impl Adapter for HttpBookingSystem {
 /// `id` never replaces `booking_id`. A system that was not written for our protocol would then look
 /// healthy, and book twice at its first timeout.
 fn classify_unread_creation(reply: &HttpReply, why: Fault) -> Fault {
-    let object = reply.body_from_first_object().unwrap_or_default();
-    let json: Value = serde_json::from_slice(object).unwrap_or_default();
-    let has_id = !json["id"].is_null() || !json["booking_id"].is_null();
+    let json: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
+    // Amid other text, only `booking_id` counts: a gateway's page may embed an `id` of its own.
+    let rest = reply.body_from_first_object().unwrap_or_default();
+    let first_object =
+        Value::deserialize(&mut serde_json::Deserializer::from_slice(rest)).unwrap_or_default();
+    let has_id = !json["id"].is_null() || !first_object["booking_id"].is_null();
     if reply.status == 201 || has_id {
         Fault::ReportedCreated { why: why.into(), is_garbled: reply.is_garbled() }
     } else {
@@ -404,6 +407,8 @@ mod tests {
             (200, r#"{"id":null,"booking_id":null}"#, None),
             (200, r#"[{"id":1}]"#, None),
             (200, r#"<b>Warning</b>: x in {main} { "booking_id":"1" }"#, garbled),
+            (200, r#"{"booking_id":"1"}<br>Warning: x"#, garbled),
+            (200, r#"upstream error: {"id":"1"}"#, None),
             (200, r#"<script>page = {"id":1}</script>"#, None),
             (200, r#"{"error":{"id":1}}"#, None),
             (200, "<html>", None),
