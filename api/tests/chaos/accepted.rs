@@ -2,8 +2,9 @@
 //! and outages of the booking system and of PostgreSQL. Meanwhile the shop cancels every tenth
 //! order, once. `make accepted` runs it.
 //!
-//! The processes have their default settings. With lookups, every open order is booked once, and no
-//! cancelled order has a booking. Without them, that holds for every key whose outcome is known.
+//! The processes have their default settings, except for `RETRY_ACCEPTED_FOR`. With lookups, every
+//! open order is booked once, and no cancelled order has a booking. Without them, that holds for
+//! every key whose outcome is known.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -70,6 +71,9 @@ async fn run(kind: SystemCapabilities, server: &PrivateServer, together: &Barrie
             ("BOOKING_URL", format!("http://127.0.0.1:{booking_port}")),
             ("BOOKING_IDEMPOTENT", (kind == SystemCapabilities::Both).to_string()),
             ("BOOKING_LOOKUP", (kind == SystemCapabilities::Both).to_string()),
+            // The outages span more than the default of five minutes, after which the service may
+            // give up a request that has met all of them.
+            ("RETRY_ACCEPTED_FOR", "10m".to_owned()),
         ];
         let settings = BTreeMap::from(settings.map(|(name, value)| (name.to_owned(), value)));
         Process::start(Program::new(binary("api"), settings, folder.path(), &port.to_string()))
