@@ -240,12 +240,13 @@ async fn a_throttled_cancellation_holds_no_other_item_back_and_leaves_no_key(cas
 
 /// Each probe of the pause would go to a waiting booking, unless the job queues too.
 async fn the_release_job_cancels_while_bookings_of_a_blocked_item_wait(case: &Case) {
-    let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("BOOKING_TIMEOUT", "4s").start().await;
+    let (upstream, patient) = case.start_without_scheduler().await;
     let body = order(case);
-    ensure(&service, &body).await.expect_created();
-    // The job queues only if the next probe is due within 2 s, and a running probe doubles the gap.
-    upstream.on_post(&body, [vec![Busy(429, "1")]]);
+    ensure(&patient, &body).await.expect_created();
+    // The job queues only if the next probe is due within 2 s. Probes are at most two timeouts
+    // apart. If they were more frequent, all three bookings could be in their backoff at once.
+    let service = case.api(&upstream).set("BOOKING_TIMEOUT", "1s").start().await;
+    upstream.on_post(&body, [vec![Busy(429, "2")]]);
     upstream.on_change([vec![Busy(429, "1")], vec![Answer]]);
     let keyed = changed(&body, json!({"client_reference": null}));
     for _ in 0..3 {
