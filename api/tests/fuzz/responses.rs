@@ -11,6 +11,7 @@ use jobs::booking::{
 };
 use proptest::prelude::*;
 use serde::de::IgnoredAny;
+use serde_json::{Deserializer, json};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -33,6 +34,14 @@ const WORDS: &[&str] = &[
     "1",
     "\"quantity\":",
     "<",
+];
+
+const WARNINGS: &[&str] = &[
+    "Warning: x in {main} ",
+    r#"Warning: unexpected token "{" "#,
+    r#"Warning: Undefined array key "booking_id" "#,
+    r#"Notice: {"booking_id":false} "#,
+    r#"<script>form = {"id":1,"booking_id":""}</script>"#,
 ];
 
 #[derive(Clone, Debug)]
@@ -69,7 +78,7 @@ fn script() -> impl Strategy<Value = Script> {
         "Wed, 02 Dec 2026 05:00:00 GMT",
         "soon",
     ]);
-    let warning = || prop_oneof![5 => Just(""), 1 => Just("Warning: x in {main} ")];
+    let warning = || prop_oneof![5 => Just(""), 2 => prop::sample::select(WARNINGS)];
     let body = (warning(), bytes(include_str!("corpus/answers.txt"), WORDS), warning())
         .prop_map(|(before, body, after)| [before.as_bytes(), &body, after.as_bytes()].concat());
     (status, content_type, retry_after, body, prop::bool::weighted(0.9)).prop_map(
@@ -137,12 +146,14 @@ impl Script {
             return self.status == 201 && !self.body.is_empty();
         }
         let text = self.text();
-        let mut from_braces = text.match_indices('{').map(|(start, _)| &text[start..]);
-        let object = from_braces.find(|rest| rest[1..].trim_ascii_start().starts_with('"'));
-        let mut values = serde_json::Deserializer::from_str(object.unwrap_or_default()).into_iter();
-        let first: serde_json::Value = values.next().and_then(Result::ok).unwrap_or_default();
+        let mut embedded = text.split("\"booking_id\"").skip(1).filter_map(|rest| {
+            let (gap, value) = rest.split_once(':')?;
+            let value = serde::Deserialize::deserialize(&mut Deserializer::from_str(value));
+            value.ok().filter(|_| gap.trim_ascii().is_empty())
+        });
         let json: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
-        let has_id = !json["id"].is_null() || !first["booking_id"].is_null();
+        let has_id = ["id", "booking_id"].iter().any(|name| !json[name].is_null())
+            || embedded.any(|id| ![json!(null), json!(false), json!("")].contains(&id));
         self.booking_id(false).is_none() && (self.status == 201 || (self.status == 200 && has_id))
     }
 

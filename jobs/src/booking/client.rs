@@ -325,20 +325,13 @@ impl HttpReply {
         self.headers.contains_key(header::RETRY_AFTER)
     }
 
-    /// The body from the start of its first JSON object with a field. PHP may print a warning
-    /// before the document.
-    pub(super) fn body_from_first_object(&self) -> Option<&[u8]> {
-        (0..self.body.len()).map(|start| &self.body[start..]).find(|rest| {
-            matches!(rest, [b'{', fields @ ..] if fields.trim_ascii_start().starts_with(b"\""))
-        })
-    }
-
     /// Whether the body is, or claims to be, a document, but is not valid JSON. An empty body and
-    /// plain words such as "Created" are intact.
+    /// plain words such as "Created" are intact. PHP may print a warning before the document.
     pub(super) fn is_garbled(&self) -> bool {
         let body = self.body.trim_ascii();
-        let has_document =
-            matches!(body, [b'{' | b'[' | b'<', ..]) || self.body_from_first_object().is_some();
+        let mut after_braces = body.split(|byte| *byte == b'{').skip(1);
+        let has_object = after_braces.any(|rest| matches!(rest.trim_ascii(), [b'"' | b'}', ..]));
+        let has_document = has_object || matches!(body, [b'{' | b'[' | b'<', ..]);
         (has_document || is_json(&self.headers))
             && !body.is_empty()
             && serde_json::from_slice::<serde::de::IgnoredAny>(&self.body).is_err()

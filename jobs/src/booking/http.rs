@@ -217,16 +217,26 @@ impl Adapter for HttpBookingSystem {
 /// healthy, and book twice at its first timeout.
 fn classify_unread_creation(reply: &HttpReply, why: Fault) -> Fault {
     let json: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
-    // Amid other text, only `booking_id` counts: a gateway's page may embed an `id` of its own.
-    let rest = reply.body_from_first_object().unwrap_or_default();
-    let first_object =
-        Value::deserialize(&mut serde_json::Deserializer::from_slice(rest)).unwrap_or_default();
-    let has_id = !json["id"].is_null() || !first_object["booking_id"].is_null();
+    let has_id =
+        !json["id"].is_null() || !json["booking_id"].is_null() || contains_booking_id(&reply.body);
     if reply.status == 201 || has_id {
         Fault::ReportedCreated { why: why.into(), is_garbled: reply.is_garbled() }
     } else {
         why
     }
+}
+
+/// Whether the field `booking_id` has a value anywhere in the body. PHP may print any warning around
+/// the document, so the start of the document is not known. An `id` does not count here, because a
+/// gateway's page may embed one of its own.
+fn contains_booking_id(body: &[u8]) -> bool {
+    let is_placeholder = |value: &Value| value.is_null() || value == false || value == "";
+    String::from_utf8_lossy(body)
+        .split(r#""booking_id""#)
+        .skip(1)
+        .filter_map(|rest| rest.trim_ascii_start().strip_prefix(':'))
+        .filter_map(|rest| Value::deserialize(&mut serde_json::Deserializer::from_str(rest)).ok())
+        .any(|value| !is_placeholder(&value))
 }
 
 /// Classifies the response to a lookup.
@@ -398,6 +408,7 @@ mod tests {
             (201, "Created {3F2504E0-4F89}", intact),
             (201, "{", garbled),
             (201, "<br>", garbled),
+            (201, "Warning: x {}", garbled),
             (201, r#"Warning: x in y.php {"booking_id":"1"}"#, garbled),
             (201, "", intact),
             (201, "\r\n", intact),
@@ -408,6 +419,14 @@ mod tests {
             (200, r#"[{"id":1}]"#, None),
             (200, r#"<b>Warning</b>: x in {main} { "booking_id":"1" }"#, garbled),
             (200, r#"{"booking_id":"1"}<br>Warning: x"#, garbled),
+            (200, r#"Warning: unexpected "{" {"booking_id" : 1}"#, garbled),
+            (200, r#"Warning: {"booking_id":null} {"booking_id":"1"}"#, garbled),
+            (200, r#"{"booking_id":"1","note":Fatal error"#, garbled),
+            (200, r#"[{"booking_id":"1"}]"#, intact),
+            (200, r#"{"data":{"booking_id":"1"}}"#, intact),
+            (200, r#"Warning: Undefined array key "booking_id" in x.php"#, None),
+            (200, r#"Warning: x {"booking_id":false}"#, None),
+            (200, r#"<script>form = {"booking_id":""}</script>"#, None),
             (200, r#"upstream error: {"id":"1"}"#, None),
             (200, r#"<script>page = {"id":1}</script>"#, None),
             (200, r#"{"error":{"id":1}}"#, None),
