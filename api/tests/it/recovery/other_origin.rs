@@ -208,6 +208,9 @@ async fn the_scheduler_of_a_server_that_stayed_behind_touches_no_key(case: &Case
     eventually("two more runs", async || (old.request_count() > calls + 4).then_some(())).await;
     assert_eq!(untouched_keys(case).await, 2);
 
+    // Another name is another move, and the old system passes the check until the next booking.
+    behind.kill_9();
+
     // A server with another name of the new system goes on settling keys.
     let (url, _proxy) = second_name(case).await;
     let _renamed = case.api(&new).set("BOOKING_URL", url).start().await;
