@@ -219,6 +219,7 @@ async fn the_scheduler_of_a_server_that_stayed_behind_touches_no_key(case: &Case
         (count_keys(case, "state <> 'completed'").await == 0).then_some(())
     })
     .await;
+    assert_eq!(old.bookings().len(), 1);
 }
 
 async fn a_server_moves_to_another_system_only_with_parked_keys(case: &Case) {
