@@ -415,6 +415,8 @@ mod tests {
             (201, r#"{"booking_id":"#, garbled),
             (200, r#"{"id":1}"#, intact),
             (200, r#"{"booking_id":1.5}"#, intact),
+            (200, r#"{"booking_id":""}"#, intact),
+            (200, r#"{"booking_id":false}"#, intact),
             (200, r#"{"id":null,"booking_id":null}"#, None),
             (200, r#"[{"id":1}]"#, None),
             (200, r#"<b>Warning</b>: x in {main} { "booking_id":"1" }"#, garbled),
