@@ -12,6 +12,32 @@ use crate::database::StoreError;
 /// 0.14.0 ignores it.
 pub(crate) const REPORTED_CREATED: &str = "created";
 
+/// What a call with an unknown outcome leaves in `doubted_reference`. No key needs both marks,
+/// because only our own protocol has reports, and it has no holds.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Doubt {
+    /// A booking system with holds responded with 5xx when we reused this reference. Either the
+    /// system rejects used references, or the call may still take effect. Losing this mark is
+    /// harmless: the next worker calls under the same reference again.
+    Reference(String),
+    /// An unreadable response said that the booking was created. This counts only while a call is
+    /// in doubt, because an operator's "not booked" in 0.14.0 leaves the mark.
+    ReportedCreated,
+}
+
+impl Doubt {
+    fn from_stored(text: String) -> Self {
+        if text == REPORTED_CREATED { Self::ReportedCreated } else { Self::Reference(text) }
+    }
+
+    pub(crate) fn as_stored(&self) -> &str {
+        match self {
+            Self::Reference(reference) => reference,
+            Self::ReportedCreated => REPORTED_CREATED,
+        }
+    }
+}
+
 /// A problem in the booking system that needs an operator. The key is listed, and recovery goes on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter, DeriveActiveEnum)]
 #[sea_orm(rs_type = "String", db_type = "Text", rename_all = "snake_case")]
@@ -47,11 +73,8 @@ pub enum BeforeChange {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct KeyMarks {
     // Marks left by a call with an unknown outcome.
-    pub doubted_reference: Option<String>,
+    pub doubt: Option<Doubt>,
     pub unchecked_refusal: Option<String>,
-    /// An unreadable response said that the booking was created. This counts only while a call is
-    /// in doubt, because an operator's "not booked" in 0.14.0 leaves the mark.
-    pub is_reported_created: bool,
 
     // Marks of an accepted request (202).
     pub is_accepted: bool,
@@ -76,8 +99,7 @@ impl KeyMarks {
             is_unsent: key.state == KeyState::InProgress && key.unsent_attempt == Some(key.attempt),
             is_accepted: key.accepted_at_ms.is_some(),
             first_failure_ms_ago: key.unsent_failed_at_ms.map(|at| now_ms - at),
-            is_reported_created: key.doubted_reference.as_deref() == Some(REPORTED_CREATED),
-            doubted_reference: key.doubted_reference,
+            doubt: key.doubted_reference.map(Doubt::from_stored),
             is_parked: key.state == KeyState::OutcomeUnknown && key.parked_at_ms.is_some(),
             obstacle: key.obstacle,
             unchecked_refusal: key.unchecked_refusal,

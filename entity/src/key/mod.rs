@@ -9,7 +9,7 @@ mod state;
 
 pub(crate) use marks::REPORTED_CREATED;
 #[doc(hidden)]
-pub use marks::{BeforeChange, KeyMarks, RecoveryObstacle};
+pub use marks::{BeforeChange, Doubt, KeyMarks, RecoveryObstacle};
 pub(crate) use record::{COLUMNS, KeyRow};
 pub use record::{Fingerprint, Record, State, StoredResponse};
 pub use scope::{KeyDigest, Operation};

@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 
 use entity::database::StoreError;
-use entity::key::{KeyMarks, Record};
+use entity::key::{Doubt, KeyMarks, Record};
 use entity::tables::origin_change;
 
 use super::{Cause, Finding, Operator};
@@ -92,7 +92,7 @@ fn cancellation_may_miss() -> Cause {
 
 /// Whether the booking system has reported a booking for a call that is still in doubt.
 pub(super) fn is_reported_created(key: &Record, marks: &KeyMarks) -> bool {
-    marks.is_reported_created && key.last_possible_send_ms().is_some()
+    marks.doubt == Some(Doubt::ReportedCreated) && key.last_possible_send_ms().is_some()
 }
 
 fn warning(key: &Record, marks: &KeyMarks, moved_at_ms: Option<i64>) -> Option<Cause> {

@@ -4,7 +4,7 @@ use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 
 use entity::extras::Extras;
-use entity::key::{Record, StoredResponse};
+use entity::key::{Doubt, Record, StoredResponse};
 use entity::lifecycle::{LeaseOrigin, ReservationEffect};
 use entity::tables::booking_reference;
 use entity::tables::call_log_words::EntryKind;
@@ -40,8 +40,6 @@ struct CreationWorker<'a, 'b> {
     absent: bool,
     /// This attempt has replaced a reference that cannot be used again.
     has_new_reference: bool,
-    /// The booking system answered a repetition of the current reference with 5xx.
-    is_doubted: bool,
     /// This attempt has logged that a lookup denies a reported booking.
     has_logged_denial: bool,
 }
@@ -68,8 +66,6 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
         },
         absent: false,
         has_new_reference: false,
-        is_doubted: may_reject_used_reference(attempt)
-            && attempt.marks.doubted_reference.as_deref() == Some(attempt.booking_reference()),
         has_logged_denial: false,
         attempt,
     };
@@ -153,7 +149,7 @@ impl CreationWorker<'_, '_> {
                 self.attempt.accepted.is_looked_up = true;
                 self.absent = situation.absence_is_certain(self.timing);
                 Continue(situation.after_not_found_or_doubted(
-                    self.is_doubted,
+                    self.is_doubted(),
                     self.trigger_if_wanted,
                     self.timing,
                 ))
@@ -313,7 +309,7 @@ impl CreationWorker<'_, '_> {
     /// Whether the booking system has said that it created this booking. That outweighs a later
     /// "not found" or 4xx, whatever the settings claim about the system.
     fn is_reported_created(&self, situation: &KeySituation) -> bool {
-        self.attempt.marks.is_reported_created && !situation.no_call_in_doubt()
+        self.attempt.marks.doubt == Some(Doubt::ReportedCreated) && !situation.no_call_in_doubt()
     }
 
     /// Handles an unreadable response that reports a booking.
@@ -329,9 +325,7 @@ impl CreationWorker<'_, '_> {
         }
         // Commit the mark before the backoff. After a crash without it, the next worker would
         // believe "not found".
-        self.attempt.marks.is_reported_created = true;
-        let Attempt { settler, lease, .. } = &*self.attempt;
-        self.attempt.retry_statement(|| settler.keys().mark_reported_created(lease)).await;
+        self.attempt.store_doubt(Doubt::ReportedCreated).await;
         self.back_off_or_stop().await
     }
 
@@ -358,15 +352,16 @@ impl CreationWorker<'_, '_> {
     /// In a system with holds and lookups, marks the current reference as doubted, so that no
     /// worker books under it again.
     async fn mark_reference_doubted(&mut self) {
-        let attempt = &*self.attempt;
-        if may_reject_used_reference(attempt) {
-            self.is_doubted = true;
-            let keys = attempt.settler.keys();
-            let reference = attempt.booking_reference();
-            attempt
-                .retry_statement(|| keys.mark_reference_doubted(&attempt.lease, reference))
-                .await;
+        if may_reject_used_reference(self.attempt) {
+            let reference = self.attempt.booking_reference().to_owned();
+            self.attempt.store_doubt(Doubt::Reference(reference)).await;
         }
+    }
+
+    /// Whether the booking system answered a repetition of the current reference with 5xx.
+    fn is_doubted(&self) -> bool {
+        let Some(Doubt::Reference(doubted)) = &self.attempt.marks.doubt else { return false };
+        may_reject_used_reference(self.attempt) && doubted == self.attempt.booking_reference()
     }
 
     async fn verify_refusal(&mut self, refusal: Refusal, write: FinishedWrite) -> StepResult {
@@ -508,7 +503,6 @@ impl CreationWorker<'_, '_> {
             Ok(true) => {
                 self.attempt.replacement_reference = Some(reference);
                 self.absent = true;
-                self.is_doubted = false;
                 Step::Send
             }
             Ok(false) => Step::Stop,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use backon::{ExponentialBuilder, Retryable};
 use entity::database::StoreError;
-use entity::key::{Operation, StoredResponse};
+use entity::key::{Doubt, Operation, StoredResponse};
 use entity::lifecycle::{LeaseOrigin, ReservationEffect, Transition};
 
 use super::attempt::Attempt;
@@ -112,6 +112,13 @@ impl Attempt<'_> {
             self.settler.counts().add(counts::UNKNOWN);
         }
         outcome_if_stored(stored, Outcome::Pending)
+    }
+
+    /// Sets the mark for this attempt, and commits it for the next. It writes even an unchanged
+    /// mark, because an earlier write may have failed.
+    pub(super) async fn store_doubt(&mut self, doubt: Doubt) {
+        self.retry_statement(|| self.settler.keys().store_doubt(&self.lease, &doubt)).await;
+        self.marks.doubt = Some(doubt);
     }
 
     pub(super) async fn end_lease(&mut self) -> Outcome {
