@@ -208,7 +208,8 @@ impl OperatorApi {
             LookupResult::Refused(_) => ("rejected", None),
             LookupResult::Unknown(_) => ("unknown", None),
         };
-        let warning = service.operator.release_warning(&key).await.map_err(problem)?;
+        let warning =
+            service.operator.warning_for(&key, &Finding::NotBooked).await.map_err(problem)?;
         let warning = warning.filter(|_| result == "not_booked").map(Into::into);
         Ok(Json(BookingBody { result: result.into(), booking_id, carried_out, warning }))
     }

@@ -57,21 +57,6 @@ impl Operator {
         Ok(warnings)
     }
 
-    /// Returns the warnings for a release of these keys, by their references.
-    #[doc(hidden)]
-    pub async fn release_warnings(
-        &self,
-        keys: &[&Record],
-    ) -> Result<HashMap<String, Cause>, StoreError> {
-        Ok(self.settle_warnings(keys).await?.if_not_booked)
-    }
-
-    /// Like [`Operator::release_warnings`], for one key.
-    #[doc(hidden)]
-    pub async fn release_warning(&self, key: &Record) -> Result<Option<Cause>, StoreError> {
-        Ok(self.release_warnings(&[key]).await?.remove(&key.reference))
-    }
-
     /// Returns the warning for an operator who settles the key with this `finding`.
     #[doc(hidden)]
     pub async fn warning_for(

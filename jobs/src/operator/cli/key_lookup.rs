@@ -9,7 +9,7 @@ use program::terminal::{print_warning, printable};
 use super::named_key;
 use crate::booking::adapter::Lookup;
 use crate::operator::release_warning::{PARKED_BEFORE_MOVE, REPORTED_CREATED};
-use crate::operator::{Cause, KeyName, KeyTrace, Operator, OperatorError, bookings};
+use crate::operator::{Cause, Finding, KeyName, KeyTrace, Operator, OperatorError, bookings};
 
 const NOT_FOUND_AFTER_MOVE: &str = "not found at this BOOKING_URL\n\
      The key was parked before a move, so only the old booking system knows its outcome. Unless \
@@ -44,7 +44,7 @@ pub(super) async fn run(
     };
     let found = operator.look_up_rejecting_stale(&id).await?;
     if let Some(key) = key
-        && let Some(warning) = operator.release_warning(&key).await?
+        && let Some(warning) = operator.warning_for(&key, &Finding::NotBooked).await?
     {
         match (warning.code, &found) {
             (PARKED_BEFORE_MOVE, Lookup::NotFound) => return Ok(NOT_FOUND_AFTER_MOVE.into()),

@@ -277,7 +277,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                 && key.key_state() == KeyState::OutcomeUnknown
                 && !operator.keys.is_waiting(key).await?
             {
-                let warning = operator.release_warning(key).await?;
+                let warning = operator.warning_for(key, &Finding::NotBooked).await?;
                 if let Some(warning) = warning.filter(|it| it.code == REPORTED_CREATED) {
                     let _ = writeln!(text, "warning           {warning}");
                 }
