@@ -42,7 +42,7 @@ pub(crate) struct CheckFindings {
     /// The id of the booking that stays, because the mapping has no `[cancel]`.
     pub(crate) kept_id: Option<String>,
     /// Asks the user to verify the cancellations that no lookup could.
-    pub(crate) unverified_cancellations: Option<String>,
+    unverified_cancellations: Option<String>,
     /// Asks the user to search for a second booking that no lookup would show.
     pub(crate) possible_copy: Option<String>,
     /// How long the system took to refuse a second booking of the slot.
@@ -53,9 +53,13 @@ pub(crate) struct CheckFindings {
 }
 
 impl CheckFindings {
-    pub(crate) fn describe_kept_booking(&self) -> Option<String> {
-        let id = self.kept_id.as_ref()?;
-        Some(format!("the booking with the id {id} stays: cancel it in the booking system"))
+    /// Describes each booking that may still be active. Only an empty list means that none is left.
+    pub(crate) fn possible_leftovers(&self) -> Vec<String> {
+        let kept = self.kept_id.as_ref().map(|id| {
+            format!("the booking with the id {id} stays: cancel it in the booking system")
+        });
+        let leftovers = [kept, self.possible_copy.clone(), self.unverified_cancellations.clone()];
+        leftovers.into_iter().flatten().collect()
     }
 
     /// The last lines of the output, which say what may be wrong with the mapping.
@@ -150,9 +154,7 @@ pub(crate) async fn run(
         return Ok(findings);
     }
     findings.doubts().iter().for_each(print_step);
-    wrong.extend(findings.describe_kept_booking());
-    wrong.extend(findings.unverified_cancellations);
-    wrong.extend(findings.possible_copy);
+    wrong.extend(findings.possible_leftovers());
     Err(wrong)
 }
 

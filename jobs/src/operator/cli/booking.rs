@@ -259,9 +259,7 @@ fn format_findings(
         None if clash => "NOT PROVEN: that a taken slot is refused. Nobody decided.\n".into(),
         None => String::new(),
     };
-    let kept = findings.describe_kept_booking();
-    let left = [&kept, &findings.possible_copy, &findings.unverified_cancellations];
-    let left = Vec::from_iter(left.into_iter().filter_map(Option::as_deref));
+    let left = findings.possible_leftovers();
     let left = if left.is_empty() { "no booking is left" } else { &left.join("; ") };
     let copies = if deduplicates && findings.kept_id.is_some() {
         "NOT PROVEN: that two concurrent copies of a request book once. Without [cancel], that \
