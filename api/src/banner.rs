@@ -22,7 +22,7 @@ pub(crate) fn assumptions(booking: &BookingArgs) -> Option<String> {
     };
     Some(format!(
         "Assumes     that the booking system {claims}. If that is wrong, one request can book \
-         twice. Test it with `reservation-ctl booking check --book ITEM`"
+         many times. Test it with `reservation-ctl booking check --book ITEM`"
     ))
 }
 

@@ -42,7 +42,7 @@ struct Inner {
     ledger: Arc<Ledger>,
     memory: Mutex<BookingStore>,
     capacity: Mutex<Capacity>,
-    /// The period of faults is over, so it responds normally.
+    /// The period of faults has not begun or is over, so it responds normally.
     calm: AtomicBool,
     /// How it turns calls away, the pause after each one that it takes, and the end of that pause.
     rejects: Mutex<Option<(Behaviour, Duration, Instant)>>,
@@ -61,7 +61,7 @@ impl BookingSystem {
     ) -> Self {
         let (memory, calm, pending_effects, traps) = (
             Mutex::default(),
-            AtomicBool::default(),
+            AtomicBool::new(true),
             AtomicUsize::default(),
             FaultTraps::default(),
         );
@@ -97,6 +97,10 @@ impl BookingSystem {
         })
         .await;
         format!("127.0.0.1:{port}")
+    }
+
+    pub fn begin_faults(&self) {
+        self.0.calm.store(false, Ordering::SeqCst);
     }
 
     /// Responds normally to everything from now on.

@@ -214,7 +214,7 @@ fn next_step(world: &World, intent: &Intent, reply: Option<Reply>) -> CallerStep
     }
 }
 
-/// After all faults have ended, this server must make a new reservation within [`ACCEPTS_WITHIN`].
+/// While there is no fault, this server must make a new reservation within [`ACCEPTS_WITHIN`].
 pub async fn expect_new_reservation(world: &World, process: &str, port: u16) {
     let new_intent = || {
         let key = new_key();
@@ -250,7 +250,7 @@ pub async fn expect_new_reservation(world: &World, process: &str, port: u16) {
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     world.ledger.violation(format!(
-        "{process} accepts no reservation {ACCEPTS_WITHIN:?} after the last fault: {last}"
+        "{process} accepts no reservation in {ACCEPTS_WITHIN:?} without a fault: {last}"
     ));
 }
 

@@ -141,6 +141,10 @@ impl World {
         if let Some(unready) = self.find_unready_server(SETTLE_TIMEOUT).await {
             panic!("the world did not start: {unready}");
         }
+        // Before the first booking, a gateway's 200 would leave its key to an operator.
+        let (name, port) = self.servers().next().expect("a server");
+        caller::expect_new_reservation(self, name, port).await;
+        self.booking.begin_faults();
         self.shared.wait_for_all().await;
         let callers = futures_util::future::join_all((0..CALLERS).map(|n| {
             let world = Arc::clone(self);

@@ -83,7 +83,7 @@ pub async fn of(db: &Database, reservation_id: &str) -> Result<ChangeHistory, St
         now_ms: number(2)?,
         changed_at_ms: number(4)?,
         stored_at_ms: number(3)?.max(number(4)?).max(number(5)?),
-        is_adopted: actions.iter().any(|action| action.said == "adopted"),
+        is_adopted: actions.iter().any(|action| action.said == operator_action::ADOPTED),
     })
 }
 

@@ -39,6 +39,7 @@ use std::sync::Arc;
 use entity::database::StoreError;
 use entity::key::{KeyState, Operation};
 use entity::lifecycle::Keys;
+use entity::tables::operator_action::BOOKED_AS;
 
 pub use cause::Cause;
 pub(crate) use cause::Contradiction;
@@ -75,7 +76,7 @@ impl Finding {
     #[must_use]
     pub fn said(&self, operation: Operation) -> String {
         match (operation, self) {
-            (Operation::Create, Self::Booked(id)) => format!("booked as {id}"),
+            (Operation::Create, Self::Booked(id)) => format!("{BOOKED_AS}{id}"),
             (Operation::Create, Self::NotBooked) => "not booked".into(),
             (Operation::Change, Self::Booked(_)) => "changed".into(),
             (Operation::Change, Self::NotBooked) => "not changed".into(),

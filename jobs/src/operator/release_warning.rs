@@ -75,7 +75,7 @@ fn cancellation_may_miss() -> Cause {
     Cause::new(CANCELLATION_MAY_MISS, text)
 }
 
-/// Whether the booking system has reported a booking for a call that is still in doubt.
+/// Whether the booking system may have reported a booking for a call that is still in doubt.
 pub(super) fn is_reported_created(key: &Record, marks: &KeyMarks) -> bool {
     marks.doubt == Some(Doubt::ReportedCreated) && key.last_possible_send_ms().is_some()
 }
@@ -86,9 +86,9 @@ fn warning(key: &Record, marks: &KeyMarks, moved_at_ms: Option<i64>) -> Option<C
              outcome; run `keys lookup` with the old settings, because a wrong release can book twice";
         Some(Cause::new(PARKED_BEFORE_MOVE, text))
     } else if is_reported_created(key, marks) {
-        let text = "the booking system reported a booking for this key, so \"not found\" proves \
-             nothing; search there by the guest and the item, because each call may have booked, and \
-             a wrong release can book twice";
+        let text = "an unreadable response may have reported a booking for this key, so \"not found\" \
+         proves nothing; search the booking system by the guest and the item, because each call may \
+         have booked, and a wrong release can book twice";
         Some(Cause::new(REPORTED_CREATED, text))
     } else {
         // No move is recorded before the first start at the new origin, or for a new path.

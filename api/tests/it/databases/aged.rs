@@ -131,6 +131,7 @@ impl<'a> AgedService<'a> {
         }
         aged.requests_beside_backlogs(&api, operator).await;
         aged.long_call_logs(&api, operator).await;
+        aged.search_for_proof(&api).await;
         aged.order_whose_key_has_expired().await;
         aged.counts
     }
@@ -267,6 +268,17 @@ impl<'a> AgedService<'a> {
             self.database.execute("VACUUM attempt_journal, idempotency_key").await;
         }
         self.count_command("the next cleanup", "--once --job cleanup").await;
+    }
+
+    /// Operators have adopted every reservation since the statistics were taken, so none is proof.
+    async fn search_for_proof(&mut self, api: &Service) {
+        let adopt = "INSERT INTO operator_action (at_ms, reference, account, attempt, said, reason, \
+             operator) SELECT 1, id, account, 0, 'adopted', 'restored', 'root' FROM reservation";
+        self.database.execute(adopt).await;
+        let body = self.case.body();
+        self.upstream.on_post(&body, [vec![Book, Page(200)]]);
+        let request = api.post(&self.case.key(), &body);
+        self.count_request("an unreadable success", api, request, 201).await;
     }
 
     /// The history of a reservation scans the keys, and the search for an unsent order scans the

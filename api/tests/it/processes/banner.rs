@@ -75,7 +75,7 @@ async fn the_banner_names_what_it_assumes_of_a_system_with_our_protocol(case: &C
         let text = line(&api(claims.0, claims.1).start().await, "Assumes");
         assert_eq!((text.contains("BOOKING_IDEMPOTENT"), text.contains("BOOKING_LOOKUP")), claims);
         assert!(
-            text.contains("book twice") && text.contains("booking check --book ITEM"),
+            text.contains("book many times") && text.contains("booking check --book ITEM"),
             "{text}"
         );
     }

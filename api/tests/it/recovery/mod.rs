@@ -16,3 +16,4 @@ mod server_settings;
 mod sweeps;
 mod unknown_outcome;
 mod unknown_retried;
+mod unproven_system;

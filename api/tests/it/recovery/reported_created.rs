@@ -23,7 +23,7 @@ tests!(both [
     without_lookups_an_ended_booking_is_still_refused,
 ]);
 
-const WARNING: &str = "reported a booking";
+const WARNING: &str = "may have reported a booking";
 const MAY_MISS: &str = "204 while the booking stays";
 
 /// Books, and responds with 201 and this body.
@@ -245,6 +245,7 @@ async fn a_201_whose_body_is_lost_is_a_report(case: &Case) {
 
 async fn a_page_of_a_gateway_is_no_report(case: &Case) {
     let (upstream, service) = case.start_service().await;
+    service.post(&case.key(), &case.body()).await.expect_created();
     let body = case.body();
     upstream.on_post(&body, [vec![Page(200)], vec![Status(200)], vec![Answer]]);
     service.settle(&case.key(), &body).await.expect_reserved();

@@ -37,6 +37,8 @@ pub enum Step {
     Busy(u16, &'static str),
     /// Responds with this status and an HTML page, like a gateway.
     Page(u16),
+    /// Responds with this status, media type, further headers and body.
+    Raw(u16, &'static str, &'static [(&'static str, &'static str)], String),
     /// Redirects to this address.
     Redirect(u16, String),
     /// Never responds.

@@ -87,6 +87,9 @@ pub(super) async fn play(
                 return send(wire, status, "text/html", &[], b"<html><body>gateway</body></html>")
                     .await;
             }
+            Step::Raw(status, media_type, headers, body) => {
+                return send(wire, status, media_type, headers, body.as_bytes()).await;
+            }
             Step::Redirect(status, to) => {
                 return send_json(wire, status, &json!({}), &[("Location", &to)]).await;
             }

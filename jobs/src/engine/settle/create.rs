@@ -17,7 +17,7 @@ use super::calls::{FinishedWrite, KeyRequest};
 use super::outcome::Outcome;
 use super::policy::{KeySituation, Step, Timing, Trigger};
 use super::refusal::{self, InheritedCheck};
-use super::wanted;
+use super::{unproven_system, wanted};
 use crate::booking::adapter::{Fault, Lookup, WriteReply};
 use crate::booking::{Booking, Context, Created, NewBooking, Refusal};
 use crate::engine::representation;
@@ -295,6 +295,9 @@ impl CreationWorker<'_, '_> {
             }
             WriteReply::Unknown(why) => {
                 self.attempt.record_failed_call(&why);
+                if unproven_system::counts_as_report(self.attempt, &why).await {
+                    return self.after_reported_creation(false, &before).await;
+                }
                 let is_5xx = matches!(why, Fault::Status { status: 500.., .. });
                 // The supplier may be rejecting a reference that it knows: it responded to a reuse
                 // with 5xx, or only a cached lookup says that the hold is gone.
@@ -306,8 +309,8 @@ impl CreationWorker<'_, '_> {
         }
     }
 
-    /// Whether the booking system has said that it created this booking. That outweighs a later
-    /// "not found" or 4xx, whatever the settings claim about the system.
+    /// Whether the booking system may have said that it created this booking. That outweighs a
+    /// later "not found" or 4xx, whatever the settings claim about the system.
     fn is_reported_created(&self, situation: &KeySituation) -> bool {
         self.attempt.marks.doubt == Some(Doubt::ReportedCreated) && !situation.no_call_in_doubt()
     }
@@ -332,8 +335,8 @@ impl CreationWorker<'_, '_> {
     async fn leave_report_to_operator(&mut self) -> StepResult {
         tracing::warn!(
             reference = %self.attempt.record.reference,
-            "the booking system reported a booking which a repetition does not return, so an \
-             operator must settle the key. If BOOKING_IDEMPOTENT is wrong, each call may have \
+            "an unreadable response may have reported a booking which a repetition does not return, \
+             so an operator must settle the key. If BOOKING_IDEMPOTENT is wrong, each call may have \
              booked; run `reservation-ctl booking check --book ITEM`"
         );
         Break(self.attempt.store_unknown(None).await)
@@ -343,8 +346,9 @@ impl CreationWorker<'_, '_> {
         if !std::mem::replace(&mut self.has_logged_denial, true) {
             tracing::warn!(
                 reference = %self.attempt.record.reference,
-                "the booking system reported a booking which its lookup denies, so the request is \
-                 neither sent again nor released; run `reservation-ctl booking check --book ITEM`"
+                "an unreadable response of the booking system may have reported a booking which its \
+                 lookup denies, so the request is neither sent again nor released; run \
+                 `reservation-ctl booking check --book ITEM`"
             );
         }
     }

@@ -31,6 +31,7 @@ mod report;
 mod run;
 mod settler;
 mod store;
+mod unproven_system;
 mod unsent;
 mod wanted;
 

@@ -29,9 +29,6 @@ pub(crate) use error::AdoptionError;
 pub(crate) use values::KnownValues;
 pub(super) use values::{parse_guest, parse_item_code, parse_note};
 
-/// The audit log's word for an adoption. `ChangeHistory::is_adopted` reads it.
-pub(super) const AUDIT_ADOPTED: &str = "adopted";
-
 const MAY_BE_COPY: &str = "several bookings have this reference; if this one is a colleague's \
      copy, a cancellation deletes that meeting and leaves the original; adopt only the original, \
      which has the caller's booking id or the oldest creation time";

@@ -4,12 +4,13 @@ use std::error::Error;
 
 use entity::spelling::operator_id;
 use entity::tables::api_token;
+use entity::tables::operator_action::ADOPTED;
 use entity::tables::reservation::Details;
 use program::terminal::{print_warning, printable};
 
 use super::Action;
 use crate::operator::adoption::{
-    AUDIT_ADOPTED, Adopted, Adopter, Adoption, AdoptionError, Correction, KnownValues, Source,
+    Adopted, Adopter, Adoption, AdoptionError, Correction, KnownValues, Source,
 };
 use crate::operator::{Operator, OperatorError, bookings};
 
@@ -44,7 +45,7 @@ pub(super) async fn run(
     };
     let id = known_id.unwrap_or_else(|| uuid::Uuid::now_v7().to_string());
     let adoption = Adoption { id, order_number, values, source };
-    let audit = (!action.dry_run).then(|| action.audit_action(AUDIT_ADOPTED));
+    let audit = (!action.dry_run).then(|| action.audit_action(ADOPTED));
     let adopter = Adopter::prepare(operator, account, &[&adoption]).await?;
     let Adopted { reservation, correction, warnings } =
         adopter.adopt(&adoption, audit.as_ref()).await.map_err(|error| match error {

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use clap::builder::NonEmptyStringValueParser;
 use encoding_rs::Encoding;
-use entity::tables::operator_action::OperatorAction;
+use entity::tables::operator_action::{ADOPTED, OperatorAction};
 use entity::tables::reservation::Reservation;
 use program::terminal::{print_warning, printable, show, show_progress};
 
@@ -14,9 +14,7 @@ use super::adopt::warn_of_unknown_account;
 use super::outage::{MAX_TRIES, OutageDetector};
 use super::{list_file, operator_name};
 use crate::config::account;
-use crate::operator::adoption::{
-    AUDIT_ADOPTED, Adopted, Adopter, Adoption, AdoptionError, Correction,
-};
+use crate::operator::adoption::{Adopted, Adopter, Adoption, AdoptionError, Correction};
 use crate::operator::booking_list::{self, ListContext, ListedReservation, read_reservations};
 use crate::operator::{Operator, OperatorError};
 
@@ -64,7 +62,7 @@ pub(super) async fn run(operator: &Operator, list: &AdoptList) -> Result<String,
     warn_of_repeated_numbers(&adoptions);
     let adopter = Adopter::prepare(operator, &list.account, &adoptions).await?;
     let action = list.reason.clone().filter(|_| list.apply).map(|reason| OperatorAction {
-        said: AUDIT_ADOPTED.into(),
+        said: ADOPTED.into(),
         reason,
         operator: operator_name(),
     });
