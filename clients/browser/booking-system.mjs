@@ -3,8 +3,8 @@ import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 
 /**
- * `fault` is "before" or "after" for a 500 before or after the effect, "hang" for an effect without a response, or the
- * status of a refusal.
+ * `fault` is "before" or "after" for a 500 before or after the effect, "hang" for an effect without a response,
+ * "unreadable" for an effect with a 200 of another protocol, or the status of a refusal.
  */
 export async function startBookingSystem({ hasLookups }) {
     const system = { bookings: [], fault: undefined };
@@ -20,6 +20,7 @@ export async function startBookingSystem({ hasLookups }) {
         if (request.method === "PATCH") Object.assign(booking, sent);
         if (request.method === "DELETE") system.bookings = system.bookings.filter((other) => other !== booking);
         if (system.fault === "hang") return undefined;
+        if (system.fault === "unreadable") return respond(200, { bookingId: lastId });
         if (system.fault === "after") return respond(500, {});
         return request.method === "DELETE" ? respond(204) : respond(200, booking);
     });

@@ -272,6 +272,18 @@ test("both pages say how to settle a change that always fails", async (t) => {
     assert.equal((await send("DELETE", `/reservations/${id}`)).status, 204);
 });
 
+test("the lookup of a reported booking shows only the warning", async (t) => {
+    const { system, send, get, open } = await setUp(t, false, { BOOKING_LOOKUP: "true", BOOKING_TIMEOUT: "4s", ANSWER_WITHIN: "4s" });
+    system.fault = "unreadable";
+    await send("POST", "/reservations", BODY);
+    const { reference } = await eventually(async () => (await get("/operator/keys?state=outcome_unknown"))[0]);
+    const page = await open(DESK);
+    await openKey(page, reference);
+    await page.click("#ask");
+    const message = await page.locator("#message", { hasText: "may have reported a booking" }).textContent();
+    assert.doesNotMatch(message, /says|not booked/);
+});
+
 test("the lookup, the preview and the result warn of a key that was parked before a move", async (t) => {
     const { service, open, a, states } = await twoUnknownKeys(t);
     await service.kill();

@@ -202,6 +202,28 @@ test("each error of a gateway keeps the warning about a reload, until the servic
     assert.equal(await lineFor(201), "201 · a replay of the stored response");
 });
 
+for (const [locale, sameKey, ask, reload] of [
+    ["en-GB", /send it again unchanged/, /make no new key.*later, or ask the operator/, /Do not reload/],
+    ["ja-JP", /内容を変えずに再送/, /新しいキーは作らないで.*運用担当者/, /再読み込みはしないで/],
+]) {
+    test(`a problem that leaves the outcome open says how to retry, in ${locale}`, async (t) => {
+        const page = await openForms(t, browser, service.url, [CREATE, ENSURE], locale);
+        for (const [status, code, retry, advice] of [[503, "outcome-pending", "same_key", sameKey], [409, "outcome-unknown", "ask", ask]]) {
+            for (const form of [CREATE, ENSURE]) {
+                await page.route(/\/reservations(\/ensure)?$/, (route) => route.fulfill({ status, json: { code, retry } }), { times: 1 });
+                await page.click(`${form} .execute`);
+                const line = await page.locator(`${form} .result-line`, { hasText: code }).textContent();
+                assert.match(line, advice);
+                assert.equal(reload.test(line), form === CREATE, line);
+            }
+        }
+        await field(page, CREATE, "body").fill("{");
+        await page.click(`${CREATE} .execute`);
+        await page.waitForSelector(`${CREATE} .validation-errors`);
+        assert.match(await page.textContent(`${CREATE} .result-line`), ask);
+    });
+}
+
 test("the service's own 404 gets no warning", async (t) => {
     const page = await openForms(t, browser, service.url, [DELETE]);
     await field(page, DELETE, "id").fill(randomUUID());

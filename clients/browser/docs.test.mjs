@@ -106,7 +106,7 @@ test("the line beside Execute describes only the latest click", async (t) => {
     [{ status: 504, body: "<h1>Gateway Timeout</h1>" }, "504 from a gateway · No response.*send it again unchanged.*Do not reload.*"],
     [{ status: 502, json: { code: { gateway: 7 } } }, "502 from a gateway · No response.*"],
     [{ status: 500, json: { code: "UPSTREAM" } }, "500 from a gateway · No response.*"],
-    [{ status: 503, json: { code: "booking-system-busy", retry: "same_key" } }, "503 · booking-system-busy · not a replay"],
+    [{ status: 503, json: { code: "booking-system-busy", retry: "same_key" } }, "503 · booking-system-busy · .*send it again unchanged.*"],
   ]) {
     await page.route("**/reservations", (route) => route.fulfill(response), { times: 1 });
     await clickShows(line);

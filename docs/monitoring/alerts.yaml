@@ -90,7 +90,7 @@ groups:
         # Keep this well below RETRY_ACCEPTED_FOR, and above BOOKING_TIMEOUT + ABSENT_AFTER, which one lost call takes.
         expr: max(reservation_api_oldest_promise_at_risk_seconds) > 120
         labels: { severity: page }
-        annotations: { summary: Requests with a 202 have failed for two minutes and will be given up }
+        annotations: { summary: Requests with a 202 have failed for two minutes and will be given up or need an operator }
 
       - alert: ReservationPromiseBroken
         # The database has them, so it does not matter which process gave them up.

@@ -68,8 +68,8 @@ export const CAUSES = {
     "予約システムの応答を読み取れませんでしたが、このキーの予約を作成したという応答だった可能性があります。照会で見つからなくても、予約がないとは限りません。誤って解放すると二重予約になるおそれがあります。予約システムで予約者と商品から探してください。呼び出しのたびに予約されている可能性もあります",
   ],
   cancellation_may_miss: [
-    "if the booking system does not find this booking by our reference, a cancellation reports success while the booking stays; until “booking check --book ITEM” passes, also make any cancellation there",
-    "予約システムがこの予約を参照番号で見つけられない場合、キャンセルが成功と表示されても予約は残ります。booking check --book ITEM が通るまでは、キャンセルは予約システムでも行ってください",
+    "if the booking system does not find this booking by our reference, a cancellation reports success while the booking stays; until “booking check --book ITEM” passes, also make any cancellation there, and cancel this booking there now if its order is cancelled already",
+    "予約システムがこの予約を参照番号で見つけられない場合、キャンセルが成功と表示されても予約は残ります。booking check --book ITEM が通るまでは、キャンセルは予約システムでも行ってください。注文がすでにキャンセルされている場合は、今すぐ予約システムでこの予約をキャンセルしてください",
   ],
 
   // Something needs a person.

@@ -260,7 +260,10 @@ async function lookUp() {
     if (!isOpen(reference)) return;
     if (found.booking_id && operation === CREATION && booking.value === typed) booking.value = found.booking_id;
     const answer = t("says") + describeLookup(operation, found);
-    say(found.warning ? `${answer} · ${explainWarning(found.warning)}` : answer, !found.warning);
+    if (!found.warning) return say(answer, true);
+    const warning = explainWarning(found.warning);
+    // After a restore, "not booked" may well be true. Every other warning says that it proves nothing.
+    say(found.warning.code === "parked" ? `${answer} · ${warning}` : warning, false);
   } catch (error) {
     say(aboutKey(reference, error.message));
   }

@@ -12,6 +12,8 @@ const TEXTS = {
   en: {
     notSent: 'This attempt was not sent. Use only ASCII characters in {header}.',
     noResponse: 'No response. It may have taken effect, so send it again unchanged.',
+    sameKey: 'Wait a moment, and send it again unchanged.',
+    ask: 'It may have taken effect, so make no new key. Send it again later, or ask the operator.',
     doNotReload: ' Do not reload, because that makes a new key.',
     fromGateway: '{status} from a gateway',
     replay: 'a replay of the stored response',
@@ -21,6 +23,8 @@ const TEXTS = {
   ja: {
     notSent: '今回の試行は送信されていません。{header} には ASCII 文字だけを使ってください。',
     noResponse: '応答がありません。反映されている可能性があるため、内容を変えずに再送してください。',
+    sameKey: '少し待ってから、内容を変えずに再送してください。',
+    ask: '反映されている可能性があるため、新しいキーは作らないでください。時間をおいて再送するか、運用担当者に問い合わせてください。',
     doNotReload: 'キーが変わってしまうので、再読み込みはしないでください。',
     fromGateway: 'ゲートウェイからの {status}',
     replay: '保存済みのレスポンス',
@@ -150,10 +154,18 @@ function isAnswered(response) {
   return Boolean(response && problemCode(response.get('text')));
 }
 
+// What to do after a problem of the service that leaves the request open. A new key could then book twice.
+function retryAdvice(response) {
+  const text = response.get('text');
+  return problemCode(text) && { same_key: TEXTS.sameKey, ask: TEXTS.ask }[JSON.parse(text).retry];
+}
+
+const withReloadWarning = (text, hasKey) => text + (hasKey ? TEXTS.doNotReload : '');
+
 function describeFailure(request, hasKey) {
   const header = unsendableHeader(request?.toJS().headers);
   if (header) return TEXTS.notSent.replace('{header}', header);
-  return TEXTS.noResponse + (hasKey ? TEXTS.doNotReload : '');
+  return withReloadWarning(TEXTS.noResponse, hasKey);
 }
 
 function describeResponse(response, request, hasKey) {
@@ -162,7 +174,9 @@ function describeResponse(response, request, hasKey) {
   if (!isAnswered(response)) return `${TEXTS.fromGateway.replace('{status}', status)} · ${describeFailure(request, hasKey)}`;
   const isReplay = String(response.getIn(['headers', 'idempotent-replayed'])) === 'true';
   const replay = isReplay ? TEXTS.replay : hasKey && TEXTS.noReplay;
-  return [status, status >= 400 && problemCode(response.get('text')), replay].filter(Boolean).join(' · ');
+  const advice = retryAdvice(response);
+  const remark = advice ? withReloadWarning(advice, hasKey) : replay;
+  return [status, status >= 400 && problemCode(response.get('text')), remark].filter(Boolean).join(' · ');
 }
 
 // The response appears below the window, so one line beside Execute gives its status.
@@ -180,9 +194,9 @@ const resultLine = () => ({
         markOutdated();
         props.onExecute?.();
       };
-      // Each click validates the form. An invalid one sends nothing, so the warning for no response still holds.
+      // Each click validates the form. An invalid one sends nothing, so the advice to retry still holds.
       const validateParams = (...which) => {
-        if (isAnswered(response)) markOutdated();
+        if (isAnswered(response) && !retryAdvice(response)) markOutdated();
         return props.specActions.validateParams(...which);
       };
       const hasKey = props.operation.get('parameters')?.some((parameter) => parameter.get('name') === 'Idempotency-Key');

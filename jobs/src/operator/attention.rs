@@ -13,6 +13,7 @@ use poem_openapi::Object;
 use serde_json::Value;
 
 use super::cancel::{CancelError, cancellation_failure_cause};
+use super::release_warning::{is_reported_created, reported_created};
 use super::reservation_detail::FailureCause;
 use super::{Cause, Operator};
 
@@ -116,6 +117,7 @@ impl AttentionEntry {
             (None, _) if key.operation == Operation::Change => {
                 unknown_for_long().blocked_by_change(&key.reference)
             }
+            (None, _) if is_reported_created(&key, marks) => reported_created(),
             (None, _) => unknown_for_long(),
         };
         Self {

@@ -68,10 +68,17 @@ impl Operator {
     }
 }
 
+pub(super) fn reported_created() -> Cause {
+    let text = "an unreadable response may have reported a booking for this key, so \"not found\" \
+         proves nothing; search the booking system by the guest and the item, because each call may \
+         have booked, and a wrong release can book twice";
+    Cause::new(REPORTED_CREATED, text)
+}
+
 fn cancellation_may_miss() -> Cause {
     let text = "if the booking system does not find this booking by our reference, a cancellation \
          gets 204 while the booking stays; until `booking check --book ITEM` passes, also make any \
-         cancellation there";
+         cancellation there, and cancel this booking there now if its order is cancelled already";
     Cause::new(CANCELLATION_MAY_MISS, text)
 }
 
@@ -86,10 +93,7 @@ fn warning(key: &Record, marks: &KeyMarks, moved_at_ms: Option<i64>) -> Option<C
              outcome; run `keys lookup` with the old settings, because a wrong release can book twice";
         Some(Cause::new(PARKED_BEFORE_MOVE, text))
     } else if is_reported_created(key, marks) {
-        let text = "an unreadable response may have reported a booking for this key, so \"not found\" \
-         proves nothing; search the booking system by the guest and the item, because each call may \
-         have booked, and a wrong release can book twice";
-        Some(Cause::new(REPORTED_CREATED, text))
+        Some(reported_created())
     } else {
         // No move is recorded before the first start at the new origin, or for a new path.
         marks.is_parked.then(Cause::parked)

@@ -13,6 +13,7 @@ tests!(both [
     a_denied_booking_is_sent_once_with_default_settings: "slow",
     an_operator_is_warned_and_can_enter_the_denied_booking,
     a_list_with_the_denied_booking_warns_about_its_cancellation,
+    the_attention_list_names_the_report_after_ten_minutes,
     a_report_without_a_call_in_doubt_does_not_count,
     an_inherited_refusal_does_not_outweigh_the_report,
     a_201_whose_body_is_lost_is_a_report,
@@ -24,7 +25,7 @@ tests!(both [
 ]);
 
 const WARNING: &str = "may have reported a booking";
-const MAY_MISS: &str = "204 while the booking stays";
+const MAY_MISS: &str = "cancel this booking there now if its order is cancelled already";
 
 /// Books, and responds with 201 and this body.
 fn created(body: &str) -> Vec<Step> {
@@ -195,6 +196,19 @@ async fn a_list_with_the_denied_booking_warns_about_its_cancellation(case: &Case
     for rows in [proposals, post("/operator/settle").json(&body).await.json()] {
         assert_eq!(rows[0]["warning"]["code"], "cancellation_may_miss", "{rows}");
     }
+}
+
+async fn the_attention_list_names_the_report_after_ten_minutes(case: &Case) {
+    let request = Reported::with_lookups(case).await;
+    request.recover().await;
+    let list = async || request.command("attention list").await.stdout;
+    assert!(!list().await.contains("outcome_unknown"));
+    case.database
+        .execute("UPDATE idempotency_key SET created_at_ms = created_at_ms - 600000")
+        .await;
+    assert!(list().await.contains(WARNING));
+    request.command("keys park --reason restored").await.expect_success();
+    assert!(list().await.contains("was parked"));
 }
 
 async fn an_operators_release_clears_only_the_report(case: &Case) {
