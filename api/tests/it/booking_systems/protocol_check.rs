@@ -8,6 +8,8 @@ tests!(sqlite [
     a_404_to_the_first_cancellation_fails,
     a_404_in_the_cleanup_fails,
     a_system_that_deletes_its_rows_or_answers_410_passes,
+    without_lookups_the_ids_to_verify_are_listed,
+    a_first_cancellation_that_finds_nothing_is_logged_without_lookups,
     a_404_passes_if_lookups_show_the_cancellation,
     every_booking_of_one_reference_is_named,
     a_repetition_with_an_unknown_outcome_may_leave_a_booking,
@@ -67,8 +69,42 @@ async fn a_system_that_deletes_its_rows_or_answers_410_passes(case: &Case) {
         let upstream = case.upstream_with(true, false).await;
         on_delete(&upstream, [script]);
         let exit = check(case.jobs(&upstream)).await;
-        assert!(exit.expect_success().stdout.contains("no booking is left"), "{exit:?}");
+        exit.expect_success();
         assert!(upstream.bookings().iter().all(|booking| booking.cancelled));
+    }
+}
+
+async fn without_lookups_the_ids_to_verify_are_listed(case: &Case) {
+    for miss in [Raw(204, "text/plain", &[], String::new()), Status(410)] {
+        let upstream = case.upstream_with(true, false).await;
+        on_delete(&upstream, [vec![miss]]);
+        let exit = check(case.jobs(&upstream)).await;
+        let ids = Vec::from_iter(upstream.bookings().into_iter().map(|it| it.booking_id));
+        let listed = format!("these ids are cancelled: {}, {}.", ids[0], ids[1]);
+        assert!(exit.expect_success().stdout.contains(&listed), "{exit:?}");
+        assert!(!exit.stdout.contains("no booking is left"), "{exit:?}");
+    }
+}
+
+async fn a_first_cancellation_that_finds_nothing_is_logged_without_lookups(case: &Case) {
+    for (has_lookups, responses, is_logged) in [
+        (false, vec![Status(404)], true),
+        (false, vec![Status(410)], true),
+        (false, vec![Answer], false),
+        (false, vec![Status(500), Status(404)], false),
+        (true, vec![Status(404)], false),
+    ] {
+        let upstream = case.upstream_with(true, has_lookups).await;
+        let service = case.api(&upstream).start().await;
+        let id = service.post(&case.key(), &case.body()).await.id();
+        upstream.on_change(responses.into_iter().map(|response| vec![response]));
+        assert_eq!(service.delete(&id).await.status, 204);
+        service.terminate();
+        service.wait_for_exit().await;
+        let is_warning = |line: &str| {
+            ["may have missed", "booking check", &id].iter().all(|text| line.contains(text))
+        };
+        assert_eq!(service.log().lines().any(is_warning), is_logged, "{}", service.log());
     }
 }
 

@@ -148,7 +148,27 @@ impl Attempt<'_> {
             Context { lease_lasts: &|| self.lease_outlasts_connect(), ..self.context(request) };
         let reply =
             slot.run_cancellation_call(self.settler.raw_adapter().cancel(&context, key)).await;
+        self.warn_if_cancellation_missed(&reply, &began.1);
         self.record_and_classify_write(EntryKind::Cancel, began, reply)
+    }
+
+    /// Without lookups, nothing has shown that the system finds a booking by our reference. So
+    /// "no such booking" is suspect, unless an earlier call may have removed the booking.
+    fn warn_if_cancellation_missed(&self, reply: &WriteReply, before: &KeySituation) {
+        if let WriteReply::Done { status: status @ (404 | 410), .. } = reply
+            && self.settler.raw_adapter().properties().has_own_protocol
+            && !before.capabilities.lookup
+            && before.no_call_in_doubt()
+        {
+            tracing::warn!(
+                reference = %self.record.reference,
+                reservation = %self.record.reservation_id,
+                status,
+                "the cancellation counts as done, but may have missed its booking; verify it in the \
+                 booking system, and run `reservation-ctl booking check --book ITEM` to test that \
+                 DELETE accepts our reference"
+            );
+        }
     }
 
     /// Lists the key for an operator if `fault` needs a person, as two bookings under one reference

@@ -45,7 +45,7 @@ impl BookingCheck<'_> {
             }
             is_kept = found != Lookup::NotFound;
         }
-        trial.ids.clear();
+        trial.cancelled_ids.append(&mut trial.ids);
         match (self.mapping.map(|mapping| mapping.keeps_cancelled), is_kept) {
             (Some(true), false) => {
                 return Err(

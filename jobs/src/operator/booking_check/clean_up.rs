@@ -8,13 +8,15 @@ use crate::booking::Context;
 use crate::booking::adapter::Lookup;
 
 impl BookingCheck<'_> {
-    /// Names the bookings whose end only a status has shown. Some systems send errors with 200.
+    /// Names the bookings whose end only a status has shown. Some systems send errors with 200,
+    /// and some answer 204 although nothing has matched.
     pub(super) fn describe_unverified_cancellations(
         &self,
         trials: &[TrialBooking],
     ) -> Option<String> {
-        let ids = Vec::from_iter(trials.iter().flat_map(|trial| &trial.ids).map(String::as_str));
-        (self.mapping_lacks_lookup() && self.can_cancel() && !ids.is_empty()).then(|| {
+        let ids = trials.iter().flat_map(|trial| trial.cancelled_ids.union(&trial.ids));
+        let ids = Vec::from_iter(ids.map(String::as_str));
+        (!self.settings.capabilities.lookup && self.can_cancel() && !ids.is_empty()).then(|| {
             format!(
                 "no lookup can confirm a cancellation, so verify in the booking system that these \
                  ids are cancelled: {}",

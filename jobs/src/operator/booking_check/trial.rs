@@ -15,6 +15,8 @@ pub(super) struct TrialBooking {
     pub(super) extras: Extras,
     /// The ids of its bookings. There should be one.
     pub(super) ids: BTreeSet<String>,
+    /// The ids that have left `ids`, because a cancellation was reported as done.
+    pub(super) cancelled_ids: BTreeSet<String>,
     /// A request that may have booked was sent, and the cleanup has to deal with it.
     pub(super) may_exist: bool,
     /// The repetition has an unknown outcome, so it may have made a booking that `ids` lacks.
@@ -40,6 +42,7 @@ impl TrialBooking {
             details: details.clone(),
             extras: extras.clone(),
             ids: BTreeSet::new(),
+            cancelled_ids: BTreeSet::new(),
             may_exist: false,
             may_have_unnamed_copy: false,
             was_declined: false,
