@@ -59,7 +59,7 @@ pub fn parse_as<T: FromArgMatches>(mut command: Command) -> Result<T, ExitCode> 
         .map_err(|error| print_help_or_error(&error, &mut command))?;
     let environment = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok()).collect();
     for (name, meant) in misspelt_settings(&command, &environment) {
-        if is_safety_critical(&meant) {
+        if is_safety_critical(&meant) && is_within_edits(&name, &meant, 1) {
             print_error(format_args!("{name} is not a setting; did you mean {meant}?"));
             return Err(ExitCode::from(2));
         }
@@ -229,8 +229,8 @@ fn is_safety_critical(setting: &str) -> bool {
         || matches!(setting, "DATABASE_URL" | "ABSENT_AFTER" | "KEY_RETENTION")
 }
 
-/// Finds the variables that differ in one letter from a setting that is not set. That setting would
-/// silently keep its default.
+/// Finds the variables that resemble a setting that is not set. That setting would silently keep
+/// its default.
 fn misspelt_settings(command: &Command, environment: &BTreeSet<String>) -> Vec<(String, String)> {
     let settings: BTreeSet<&str> =
         command.get_arguments().filter_map(|argument| argument.get_env()?.to_str()).collect();
@@ -241,11 +241,18 @@ fn misspelt_settings(command: &Command, environment: &BTreeSet<String>) -> Vec<(
         .filter(|name| !set.contains(&name.as_str()))
         .filter_map(|name| {
             let meant = unset.iter().find(|setting| {
-                name.len().abs_diff(setting.len()) <= 1 && strsim::osa_distance(name, setting) == 1
+                // People write `BOOKING_IDEMPOTENCY`, and the default can book many times.
+                let most_edits = if **setting == "BOOKING_IDEMPOTENT" { 3 } else { 1 };
+                is_within_edits(name, setting, most_edits)
             })?;
             Some((name.clone(), (*meant).to_owned()))
         })
         .collect()
+}
+
+fn is_within_edits(name: &str, setting: &str, most_edits: usize) -> bool {
+    name.len().abs_diff(setting.len()) <= most_edits
+        && strsim::osa_distance(name, setting) <= most_edits
 }
 
 /// Writes manual pages and shell completions for packages, in which every program has the prefix

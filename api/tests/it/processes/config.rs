@@ -8,6 +8,7 @@ tests!(sqlite [
     a_bad_setting_stops_the_start_and_is_named: "slow",
     an_empty_setting_is_named_or_harmless: "slow",
     a_misspelt_setting_stops_the_start,
+    another_word_for_idempotent_gets_a_warning,
     a_failed_start_prints_no_secret: "slow",
     a_settings_file_with_crlf_is_named,
     a_public_address_without_a_token_names_api_tokens,
@@ -164,11 +165,27 @@ async fn a_port_in_use_stops_the_start(case: &Case) {
     service.post(&case.key(), &case.body()).await.expect_created();
 }
 
+async fn another_word_for_idempotent_gets_a_warning(case: &Case) {
+    const HINT: &str = "is ignored; did you mean BOOKING_IDEMPOTENT?";
+    let upstream = case.upstream().await;
+    let with = |name| case.api(&upstream).set(name, false);
+    for (name, warns) in [
+        ("BOOKING_IDEMPOTENCY", true),
+        ("BOOKING_IS_IDEMPOTENT", true),
+        ("BOOKING_IDEMPOTENT_KEY", false),
+    ] {
+        let service = with(name).unset("BOOKING_IDEMPOTENT").start().await;
+        assert_eq!(service.log().contains(HINT), warns, "{name}");
+    }
+    assert!(!with("BOOKING_IDEMPOTENCY").start().await.log().contains(HINT));
+}
+
 /// With `BOOKING_ULR` alone, the service would book in its sandbox.
 async fn a_misspelt_setting_stops_the_start(case: &Case) {
     let upstream = case.upstream().await;
     for (setting, misspelt) in [
         ("BOOKING_URL", "BOOKING_ULR"),
+        ("BOOKING_IDEMPOTENT", "BOOKING_IDEMPOTANT"),
         ("ABSENT_AFTER", "ABSENT_AFTR"),
         ("DATABASE_URL", "DATABASE_URI"),
     ] {
