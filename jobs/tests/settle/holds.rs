@@ -261,6 +261,20 @@ async fn repeating_a_spent_reference_does_not_postpone_its_replacement() {
     assert!(is_completed(&run(&world, leased, Trigger::Request, script).await.0, 201));
 }
 
+/// Only our own protocol has reports. Here, one would overwrite the mark of a doubted reference.
+#[tokio::test]
+async fn an_unreadable_response_is_no_report_even_before_the_first_booking() {
+    let world = World::new().await;
+    let leased = world.claim().await;
+    let script = [
+        ScriptedCall::Create(SendResult::Unknown(Unknown::Unreadable)),
+        ScriptedCall::LookUp(LookupResult::NotFound),
+        held(),
+        confirmed(),
+    ];
+    assert!(is_completed(&run(&world, leased, Trigger::Request, script).await.0, 201));
+}
+
 /// The request may still take effect, or the supplier answers every used reference that way.
 #[tokio::test]
 async fn a_repeated_reference_that_gets_5xx_is_replaced_only_once_that_request_cannot_arrive() {

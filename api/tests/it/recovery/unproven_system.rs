@@ -51,8 +51,7 @@ async fn is_repeated(case: &Case, upstream: &Upstream, service: &Service, respon
     let body = case.body();
     upstream.on_post(&body, [vec![Book, response], vec![Answer]]);
     upstream.on_lookup([vec![Status(404)], vec![Answer]]);
-    let reply = service.settle(&case.key(), &body).await;
-    reply.expect_reserved();
+    let reply = service.settle(&case.key(), &body).await.expect_reserved();
     assert_eq!(service.delete(&reply.id()).until_final().await.status, 204);
     upstream.posts(&body).len() > 1
 }
@@ -62,9 +61,7 @@ async fn has_proof(case: &Case, upstream: &Upstream, service: &Service) -> bool 
 }
 
 async fn book(case: &Case, service: &Service) -> Reply {
-    let reply = service.post(&case.key(), &case.body()).await;
-    reply.expect_created();
-    reply
+    service.post(&case.key(), &case.body()).await.expect_created()
 }
 
 async fn run_command(case: &Case, upstream: &Upstream, words: &str) -> String {
