@@ -3,8 +3,8 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
-# The commit of the last version, 0.14.0.
-RELEASED := 18ba8803
+# The commit of the last version, 0.15.0.
+RELEASED := 9bb6a237
 
 CARGO_DENY_VERSION := 0.19.0
 
