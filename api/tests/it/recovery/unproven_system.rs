@@ -61,7 +61,7 @@ async fn has_proof(case: &Case, upstream: &Upstream, service: &Service) -> bool 
 }
 
 async fn book(case: &Case, service: &Service) -> Reply {
-    service.post(&case.key(), &case.body()).await.expect_created()
+    service.post(&case.key(), &case.body()).await.expect_reserved()
 }
 
 async fn run_command(case: &Case, upstream: &Upstream, words: &str) -> String {
