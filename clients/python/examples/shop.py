@@ -43,6 +43,7 @@ ORDERS = """
 def sql(statement: str, *values: str | int) -> list[sqlite3.Row]:
     """Each statement is committed at once, so no transaction is open while we reserve."""
     with closing(sqlite3.connect(DATABASE, timeout=30, isolation_level=None)) as connection:
+        connection.execute("PRAGMA synchronous = EXTRA")  # otherwise a power cut can lose an order that is booked
         connection.row_factory = sqlite3.Row
         return connection.execute(statement, values).fetchall()
 

@@ -14,6 +14,7 @@ class TableStore:
     """``new_connection`` is never the connection of your order, and commits at the end of ``with``.
 
     Otherwise a crash could lose the key together with the order, and the next run would book again.
+    The commit must also survive a power cut. With SQLite, run ``PRAGMA synchronous = EXTRA`` on each new connection.
     """
 
     def __init__(self, new_connection: Callable[[], AbstractContextManager[Any]]) -> None:

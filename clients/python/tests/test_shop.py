@@ -35,3 +35,10 @@ def test_a_webhook_ends_the_pause_of_its_order(tmp_path: Path, monkeypatch: pyte
         waiting = shop.app.state.desk._tasks[NUMBER]
         assert customer.post("/webhooks", content=body + " ", headers=headers).status_code == 400 and not waiting.cancelling()
         assert customer.post("/webhooks", content=body, headers=headers).status_code == 204 and waiting.cancelling()
+
+
+def test_the_shop_syncs_each_commit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.syspath_prepend(Path(__file__).parents[1] / "examples")
+    shop = import_module("shop")
+    monkeypatch.setattr(shop, "DATABASE", tmp_path / "shop.db")
+    assert shop.sql("PRAGMA synchronous")[0][0] == 3  # EXTRA

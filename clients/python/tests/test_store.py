@@ -314,3 +314,27 @@ def test_the_table_of_release_0_3_0_is_read(tmp_path: Path) -> None:
         assert client.create("order-final", ROOM | {"item_code": "ROOM-101", "note": "by the window"}).reservation["status"] == "confirmed"
         outcomes = {intent: type(outcome) for intent, outcome in client.resume(lambda _: True)}
     assert outcomes == {"order-open": OutcomeUnknown, "order-refused": OutcomeUnknown}
+
+
+@pytest.mark.parametrize("journal_mode", ["delete", "wal"])
+def test_sqlite_syncs_each_commit_and_keeps_the_journal_mode(tmp_path: Path, journal_mode: str) -> None:
+    with closing(sqlite3.connect(tmp_path / "shop.db")) as connection:
+        connection.execute(f"PRAGMA journal_mode = {journal_mode}")
+    with SqliteStore(tmp_path / "shop.db")._transaction() as connection:
+        assert connection.execute("PRAGMA journal_mode").fetchone() == (journal_mode,)
+        assert connection.execute("PRAGMA synchronous").fetchone() == (3,)  # EXTRA
+
+
+def test_no_write_uses_returning_which_sqlite_3_34_lacks(tmp_path: Path) -> None:
+    statements: list[str] = []
+
+    class TracedStore(SqliteStore):
+        @contextmanager
+        def _transaction(self) -> Iterator[sqlite3.Connection]:
+            with super()._transaction() as connection:
+                connection.set_trace_callback(statements.append)
+                yield connection
+
+    store = TracedStore(tmp_path / "shop.db")
+    store.save("order-1", final(store.begin("order-1", record("order-1", "1"))))
+    assert ["RETURNING" in statement for statement in statements if "INSERT" in statement] == [False, False]

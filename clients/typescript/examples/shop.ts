@@ -28,6 +28,7 @@ interface Order {
 
 const { RESERVATION_URL = "http://127.0.0.1:8000", RESERVATION_TOKEN: token, SHOP_DATABASE = "shop.db" } = env;
 const database = new Database(SHOP_DATABASE, { timeout: 30_000 });
+database.pragma("synchronous = EXTRA"); // otherwise a power cut can lose an order that is booked
 database.exec(`
   CREATE TABLE IF NOT EXISTS orders (
     number    TEXT PRIMARY KEY,

@@ -21,8 +21,8 @@ export class SqliteStore implements Store {
   constructor(path: string) {
     if (path === "" || path === ":memory:") throw new TypeError("path must name a file; MemoryStore keeps intents in memory");
     this.#database = new Database(resolve(path)); // the program may change its working directory
-    // Without this, a power failure could undo the last commits of a file in WAL mode.
-    this.#database.pragma("synchronous = FULL");
+    // SQLite commits by deleting its rollback journal. FULL does not sync that, so a power cut could lose the key.
+    this.#database.pragma("synchronous = EXTRA");
     this.#database.exec(CREATE);
     this.#database.pragma("busy_timeout = 0"); // `#run` waits instead, because SQLite would block the whole program
   }

@@ -1,7 +1,7 @@
 /** Uses the packed package in a CommonJS project outside the checkout. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdir, readdir, symlink, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, readdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { execPath } from "node:process";
 import { test } from "node:test";
@@ -40,3 +40,16 @@ test("a CommonJS project can import the package", async () => {
     assert.equal(execFileSync(execPath, ["shop.js"], { cwd: project, encoding: "utf8" }), "true\n");
   }
 });
+
+for (const version of ["12.0.0", "13.0.0"]) {
+  test(`npm accepts the package beside better-sqlite3 ${version}`, async () => {
+    const project = await newFolder();
+    const dependencies = { "better-sqlite3": version, "reservation-client": "*" };
+    await writeFile(join(project, "package.json"), JSON.stringify({ dependencies }));
+    for (const name of Object.keys(dependencies)) await mkdir(join(project, "node_modules", name), { recursive: true });
+    await writeFile(join(project, "node_modules/better-sqlite3/package.json"), JSON.stringify({ name: "better-sqlite3", version }));
+    await copyFile(join(PACKAGE, "package.json"), join(project, "node_modules/reservation-client/package.json"));
+    // This command fails if the version is outside the peer range.
+    execFileSync("npm", ["ls", "better-sqlite3"], { cwd: project });
+  });
+}

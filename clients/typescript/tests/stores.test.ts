@@ -140,6 +140,18 @@ test("the table of release 0.3.0 is read", async () => {
   assert.deepEqual(states, ["final", "final", "correctable", "open"]);
 });
 
+test("SqliteStore syncs each commit and keeps the journal mode", async (t) => {
+  const exec = t.mock.method(Database.prototype, "exec"); // reveals the store's private connection
+  for (const mode of ["delete", "wal"]) {
+    const path = join(await newFolder(), "shop.db");
+    new Database(path).pragma(`journal_mode = ${mode}`);
+    await new SqliteStore(path).begin("order", OPEN);
+    const connection = exec.mock.calls.at(-1)?.this as Database.Database;
+    assert.equal(connection.pragma("journal_mode", { simple: true }), mode);
+    assert.equal(connection.pragma("synchronous", { simple: true }), 3); // EXTRA
+  }
+});
+
 test("SqliteStore waits for the program's own transaction", async () => {
   const path = join(await newFolder(), "shop.db");
   const store = new SqliteStore(path);

@@ -25,10 +25,10 @@ _INDEX = """
     CREATE INDEX IF NOT EXISTS reservation_intents_unfinished ON reservation_intents (intent) WHERE state <> 'final'
 """
 _INSERT = "INSERT INTO reservation_intents (intent, state, record) VALUES (?, ?, ?) ON CONFLICT (intent)"
-_BEGIN = f"{_INSERT} DO NOTHING RETURNING 1"
+_BEGIN = f"{_INSERT} DO NOTHING"
 _SAVE = f"""
     {_INSERT} DO UPDATE SET state = excluded.state, record = excluded.record
-    WHERE reservation_intents.state <> 'final' RETURNING 1
+    WHERE reservation_intents.state <> 'final'
 """
 
 
@@ -40,16 +40,17 @@ class _TableStore(ABC):
         """Opens a connection whose transaction is committed at the end of the ``with`` block."""
 
     @abstractmethod
-    def _run(self, connection: Any, statement: str, *values: str) -> list[Any]: ...
+    def _run(self, connection: Any, statement: str, *values: str) -> Any:
+        """Returns the cursor. A write reads its ``rowcount``, because SQLite has no ``RETURNING`` before 3.35."""
 
     def begin(self, intent: str, record: Record) -> Record:
         with self._transaction() as connection:
-            added = self._run(connection, _BEGIN, intent, record["state"], encode(record).decode())
+            added = self._run(connection, _BEGIN, intent, record["state"], encode(record).decode()).rowcount
             return record if added else self._read(connection, intent)
 
     def save(self, intent: str, record: Record) -> Record:
         with self._transaction() as connection:
-            saved = self._run(connection, _SAVE, intent, record["state"], encode(record).decode())
+            saved = self._run(connection, _SAVE, intent, record["state"], encode(record).decode()).rowcount
             return record if saved else self._read(connection, intent)
 
     def find(self, intent: str) -> Record | None:
@@ -64,7 +65,7 @@ class _TableStore(ABC):
             return [row[0] for row in self._run(connection, "SELECT intent FROM reservation_intents WHERE state <> 'final'")]
 
     def _read(self, connection: Any, intent: str) -> Record:
-        found = self._run(connection, "SELECT record FROM reservation_intents WHERE intent = ?", intent)
+        found = self._run(connection, "SELECT record FROM reservation_intents WHERE intent = ?", intent).fetchall()
         if not found:
             raise LookupError(f"the record of intent {intent!r} was deleted")
         try:
@@ -93,7 +94,8 @@ class SqliteStore(_TableStore):
     def _transaction(self) -> Iterator[sqlite3.Connection]:
         # A new connection takes a fraction of the time of a commit, and is safe in any thread and after a fork.
         with closing(sqlite3.connect(self._path, timeout=_LONGEST_WAIT, isolation_level=None)) as connection:
-            connection.execute("PRAGMA synchronous = FULL")
+            # SQLite commits by deleting its rollback journal. FULL does not sync that, so a power cut could lose the key.
+            connection.execute("PRAGMA synchronous = EXTRA")
             try:
                 connection.execute("BEGIN IMMEDIATE")
             except sqlite3.OperationalError as error:
@@ -102,8 +104,8 @@ class SqliteStore(_TableStore):
             yield connection
             connection.execute("COMMIT")
 
-    def _run(self, connection: sqlite3.Connection, statement: str, *values: str) -> list[Any]:
-        return connection.execute(statement, values).fetchall()
+    def _run(self, connection: sqlite3.Connection, statement: str, *values: str) -> sqlite3.Cursor:
+        return connection.execute(statement, values)
 
 
 class PostgresStore(_TableStore):
@@ -118,7 +120,7 @@ class PostgresStore(_TableStore):
         self._pools: dict[int, Any] = {}
         with self._transaction() as connection:
             # Not even `IF NOT EXISTS` is allowed to a role that may not create tables.
-            if self._run(connection, "SELECT to_regclass('reservation_intents')")[0][0] is None:
+            if self._run(connection, "SELECT to_regclass('reservation_intents')").fetchone()[0] is None:
                 connection.execute("SELECT pg_advisory_xact_lock(hashtext('reservation_intents'))")
                 connection.execute(_TABLE)
                 connection.execute(_INDEX)
@@ -152,9 +154,8 @@ class PostgresStore(_TableStore):
             yield connection
             connection.commit()
 
-    def _run(self, connection: Any, statement: str, *values: str) -> list[Any]:
-        found: list[Any] = connection.execute(statement.replace("?", "%s"), values).fetchall()
-        return found
+    def _run(self, connection: Any, statement: str, *values: str) -> Any:
+        return connection.execute(statement.replace("?", "%s"), values)
 
 
 @contextmanager
