@@ -5,20 +5,22 @@
 """A booking system that implements protocol.md. It checks no token, so keep it on 127.0.0.1.
 
 Usage: pipx run example_system.py HOST:PORT DATABASE_FILE
+It needs Python 3.10 or newer.
 """
 
 import sqlite3
 import sys
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, closing, contextmanager
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Literal
 
 import uvicorn
 from fastapi import FastAPI, Header, Request
 from fastapi.responses import JSONResponse, PlainTextResponse
 from pydantic import BaseModel, PositiveInt
 
+# The stock ignores times, so a booking on 1 July also takes a place on 2 July.
 STOCK = {"ROOM-101": 200}
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS booking (
@@ -30,7 +32,18 @@ CREATE TABLE IF NOT EXISTS booking (
 );
 CREATE TABLE IF NOT EXISTS applied_change (idempotency_key TEXT PRIMARY KEY);
 """
+
+
+@asynccontextmanager
+async def require_database(app: FastAPI) -> AsyncIterator[None]:
+    """Refuses `uvicorn example_system:app`. A default path could open an empty database, in which a repeat books again."""
+    if not hasattr(app.state, "database"):
+        raise RuntimeError(f"no database file was named\n\n{__doc__}")
+    yield
+
+
 app = FastAPI()
+app.router.lifespan_context = require_database  # FastAPI ignores the argument `lifespan` before 0.93
 
 
 class BookingRequest(BaseModel):
@@ -61,7 +74,7 @@ def book(request: BookingRequest) -> Booking:
             """INSERT INTO booking (reference, item_code, quantity, reserved_by, starts_at, ends_at, note)
                VALUES (:reference, :item_code, :quantity, :reserved_by, :starts_at, :ends_at, :note)
                ON CONFLICT (reference) DO NOTHING""",
-            request.model_dump(),
+            dict(request),
         ).rowcount
         # A repeat gets its booking, even if the item has sold out since.
         if is_new:
@@ -76,7 +89,7 @@ def look_up(reference: str) -> Booking:
 
 
 @app.patch("/bookings/{reference}")
-def change(reference: str, request: BookingRequest, idempotency_key: Annotated[str, Header()]) -> Booking:
+def change(reference: str, request: BookingRequest, idempotency_key: str = Header()) -> Booking:
     with transaction() as db:
         # A slow copy of an earlier change must not undo a later one.
         is_new = db.execute("INSERT INTO applied_change VALUES (?) ON CONFLICT DO NOTHING", [idempotency_key]).rowcount
@@ -115,6 +128,7 @@ def unknown_path(_request: Request, _error: Exception) -> PlainTextResponse:
 def transaction() -> Iterator[sqlite3.Connection]:
     """Commits before the response is sent, which a FastAPI dependency may not. An exception rolls back."""
     with closing(sqlite3.connect(app.state.database)) as db, db:
+        db.execute("PRAGMA synchronous = EXTRA")  # otherwise a power cut can lose a confirmed booking
         db.row_factory = sqlite3.Row
         yield db
 
