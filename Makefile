@@ -48,7 +48,7 @@ test-all: test ## run `make test` and `make test-slow`
 
 test-slow: tools ## run what `make test` leaves out: PostgreSQL, model checker, simulations, chaos, browser (installs what is missing on Debian)
 	cargo build --workspace --bins --tests
-	.ci/with-postgres .ci/together --follow \
+	.ci/with-postgres .ci/together \
 		'.ci/test --tests --no-fail-fast -- --ignored $(addprefix --skip ,$(COMPUTING)) && $(SHORT_CHAOS) && timeout --foreground 20m .ci/browser' \
 		'nice -n 19 .ci/test -q --tests -- --ignored $(COMPUTING)'
 
