@@ -14,6 +14,14 @@ tests!(sqlite [
     a_request_that_cannot_be_built_equals_no_other,
     the_compared_requests_have_all_variables_and_the_token,
     a_move_or_a_cleared_end_sends_no_start_as_the_end,
+    a_process_warns_once_if_a_null_end_would_build_another_request,
+    a_refused_change_and_a_mapping_that_falls_back_get_no_warning,
+    advice_1_keeps_an_end_that_is_read_as_a_whole_time,
+    advice_2_moves_the_last_day_with_the_first,
+    advice_3_leaves_the_end_to_the_system,
+    advice_1_and_3_need_an_end_in_a_move,
+    advice_2_and_3_cannot_clear_an_end,
+    the_fallback_shortens_the_bookings_that_advice_2_excludes,
 ]);
 
 fn mapping() -> String {
@@ -161,5 +169,123 @@ async fn a_move_or_a_cleared_end_sends_no_start_as_the_end(case: &Case) {
     ] {
         let ticket = Ticket::book(case, &sending_end(DAY_OR_NULL), end).await;
         assert_eq!(ticket.change(fields).await, (200, Value::Null));
+    }
+}
+
+/// Changes the quantity twice, and counts the warnings.
+async fn warnings_with(case: &Case, mapping: &str, status: u16) -> usize {
+    let ticket = Ticket::book(case, mapping, None).await;
+    for quantity in [3, 4] {
+        assert_eq!(ticket.change(json!({"quantity": quantity})).await, (status, json!(DAY)));
+    }
+    ticket.service.terminate();
+    ticket.service.wait_for_exit().await;
+    ticket.service.log().matches("mapping-changes.md#day-tickets").count()
+}
+
+async fn a_process_warns_once_if_a_null_end_would_build_another_request(case: &Case) {
+    for end in [DAY_OR_NULL, r#"json.kind = "= 'stay' if ends_at else 'day'""#] {
+        assert_eq!(warnings_with(case, &sending_end(end), 200).await, 1, "{end}");
+    }
+}
+
+async fn a_refused_change_and_a_mapping_that_falls_back_get_no_warning(case: &Case) {
+    for (end, status) in [("ends_at", 422), (FALLBACK, 200), (OMISSION, 200)] {
+        assert_eq!(warnings_with(case, &with_days(end), status).await, 0, "{end}");
+    }
+}
+
+const PAGE: &str = include_str!("../../../../docs/reference/mapping-changes.md");
+const FALLBACK: &str = "(ends_at or starts_at) | time('%F', 'UTC')";
+const OMISSION: &str = "ends_at | time('%F', 'UTC') if ends_at and ends_at > starts_at else omit";
+const END_OR_NULL: &str = "ends_at | time('%F', 'UTC')";
+
+const END: &str = "2099-01-05T18:00:00Z";
+const NEW_DAY: &str = "2099-01-09";
+const NEW_START: &str = "2099-01-09T10:00:00Z";
+const NEW_END: &str = "2099-01-09T18:00:00Z";
+
+fn with_days(end: &str) -> String {
+    sending_end(&format!("json.until = \"= {end}\""))
+}
+
+fn with_whole_times(end: &str) -> String {
+    with_days(end).replace("'%F'", "'%FT%TZ'")
+}
+
+fn sending_whole_times_and_reading_days(end: &str) -> String {
+    let as_day = "time('%F', 'UTC') | read_time('%F'";
+    with_whole_times(end).replace("read_time('%FT%TZ'", as_day)
+}
+
+/// Books without an end, and lets the system choose `end`. Changes the quantity, and then moves the
+/// start to [`NEW_START`] and the end to `new_end`. Returns the booking's end after each change.
+async fn resize_and_move(
+    case: &Case,
+    mapping: &str,
+    end: Option<&str>,
+    new_end: Option<&str>,
+) -> Value {
+    let ticket = Ticket::book(case, mapping, None).await;
+    ticket.rooms.set(0, json!({"until": end}));
+    let resized = ticket.change(json!({"quantity": 3})).await;
+    let moved = ticket.change(json!({"starts_at": NEW_START, "ends_at": new_end})).await;
+    assert_eq!((resized.0, moved.0), (200, 200), "{mapping}");
+    let row = ticket.rooms.state().rows[0].clone();
+    assert!(row["people"] == 3 && row["from"].as_str().unwrap().starts_with(NEW_DAY), "{row}");
+    ticket.service.delete(&ticket.id).await.expect_no_content();
+    json!([resized.1, moved.1])
+}
+
+async fn advice_1_keeps_an_end_that_is_read_as_a_whole_time(case: &Case) {
+    for end in [END_OR_NULL, FALLBACK] {
+        let ends = resize_and_move(case, &with_whole_times(end), Some(END), Some(NEW_END)).await;
+        assert_eq!(ends, json!([END, NEW_END]), "{end}");
+    }
+}
+
+async fn advice_2_moves_the_last_day_with_the_first(case: &Case) {
+    assert!(PAGE.contains(FALLBACK));
+    let ends = resize_and_move(case, &with_days(FALLBACK), Some(DAY), None).await;
+    assert_eq!(ends, json!([DAY, NEW_DAY]));
+}
+
+async fn advice_3_leaves_the_end_to_the_system(case: &Case) {
+    assert!(PAGE.contains(OMISSION));
+    for (mapping, end, moved_end) in [
+        (with_days(OMISSION), Some(DAY), NEW_DAY),
+        (with_days(OMISSION), Some("2099-01-07"), NEW_DAY),
+        (with_days(OMISSION), None, NEW_DAY),
+        (sending_whole_times_and_reading_days(OMISSION), Some(END), NEW_END),
+    ] {
+        let ends = resize_and_move(case, &mapping, end, Some(NEW_END)).await;
+        assert_eq!(ends, json!([end, moved_end]));
+    }
+}
+
+async fn advice_1_and_3_need_an_end_in_a_move(case: &Case) {
+    for (mapping, end, wrong_end) in [
+        (with_whole_times(END_OR_NULL), END, None),
+        (with_whole_times(FALLBACK), END, Some(NEW_START)),
+        (with_days(OMISSION), DAY, Some(DAY)),
+    ] {
+        assert_eq!(resize_and_move(case, &mapping, Some(end), None).await, json!([end, wrong_end]));
+    }
+}
+
+async fn advice_2_and_3_cannot_clear_an_end(case: &Case) {
+    for (end, shown) in [(FALLBACK, DAY), (OMISSION, NEW_DAY)] {
+        let ticket = Ticket::book(case, &with_days(end), Some(NEW_END)).await;
+        assert_eq!(ticket.change(json!({"ends_at": null})).await, (503, json!(shown)), "{end}");
+    }
+}
+
+async fn the_fallback_shortens_the_bookings_that_advice_2_excludes(case: &Case) {
+    for (mapping, end, ends) in [
+        (sending_whole_times_and_reading_days(FALLBACK), Some(END), [START, NEW_START]),
+        (with_days(FALLBACK), None, [DAY, NEW_DAY]),
+        (with_days(FALLBACK), Some("2099-01-07"), ["2099-01-07", NEW_DAY]),
+    ] {
+        assert_eq!(resize_and_move(case, &mapping, end, None).await, json!(ends));
     }
 }

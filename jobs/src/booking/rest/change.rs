@@ -3,6 +3,8 @@
 //! Both look the booking up first. Most systems name a booking by their own id, and some give the
 //! id of a deleted booking to the next one. A repeated request would then hit another guest.
 
+use std::sync::Once;
+
 use entity::tables::reservation::Details;
 use serde_json::{Value, json};
 
@@ -77,7 +79,13 @@ impl RestBookingSystem {
             RequestContent::of(request.ok()?)
         };
         let with_start = request_with(values.starts_at);
-        Ok(with_start.is_some() && [values.ends_at, None].map(request_with).contains(&with_start))
+        let [with_shown, with_null] = [values.ends_at, None].map(request_with);
+        let can_send =
+            with_start.is_some() && (with_start == with_shown || with_start == with_null);
+        if can_send && with_start != with_null {
+            warn_once_of_start_as_end();
+        }
+        Ok(can_send)
     }
 
     /// Reads the booking from the response to a change. If the body is no booking, it looks the
@@ -197,6 +205,18 @@ impl RestBookingSystem {
             _ => Err(CallFailure::Unknown(Fault::Unreadable(None))),
         }
     }
+}
+
+/// Asks only for a check, because a correct mapping can also treat a null end differently.
+fn warn_once_of_start_as_end() {
+    static WARNED: Once = Once::new();
+    WARNED.call_once(|| {
+        tracing::warn!(
+            "in a change that keeps a day ticket's times, `ends_at` is the ticket's start. A null \
+             `ends_at` would not build the same request, so check that `[change]` suits both \
+             (docs/reference/mapping-changes.md#day-tickets)"
+        );
+    });
 }
 
 /// Adds the names that only a change and a cancellation have.
