@@ -45,6 +45,12 @@ pub enum Reads {
     LiveRows,
 }
 
+#[derive(Clone, Copy)]
+pub enum EventState {
+    Due,
+    Delivered,
+}
+
 impl Database {
     /// Adds bookings with their keys, call logs and delivered events, and a webhook. PostgreSQL gets
     /// statistics from this quiet time, and keeps them.
@@ -57,7 +63,7 @@ impl Database {
         .await;
         self.add_keys(0..bookings, KeyKind::Completed).await;
         self.add_calls(0..bookings, 1, FUTURE_MS).await;
-        self.add_events(0..bookings, "delivered_at_ms").await;
+        self.add_events(0..bookings, "delivered_at_ms", FUTURE_MS).await;
         let reservation = "reservation (id, account, status, item_code, quantity, reserved_by, \
              booking_id, created_at_ms, updated_at_ms, client_reference, starts_at_us, note)";
         let values = format!(
@@ -122,7 +128,17 @@ impl Database {
     }
 
     pub async fn add_due_events(&self, numbers: Range<usize>) {
-        self.add_events(numbers, "next_attempt_at_ms").await;
+        self.add_events(numbers, "next_attempt_at_ms", FUTURE_MS).await;
+    }
+
+    /// Adds events that are so many `days` old, and either due or delivered.
+    pub async fn add_old_events(&self, numbers: Range<usize>, days: i64, state: EventState) {
+        let now_ms = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
+        let time_column = match state {
+            EventState::Due => "next_attempt_at_ms",
+            EventState::Delivered => "delivered_at_ms",
+        };
+        self.add_events(numbers, time_column, now_ms - days * 86_400_000).await;
     }
 
     pub async fn waiting_events(&self) -> i64 {
@@ -160,14 +176,14 @@ impl Database {
             .await;
     }
 
-    async fn add_events(&self, numbers: Range<usize>, time_column: &str) {
+    async fn add_events(&self, numbers: Range<usize>, time_column: &str, created_at_ms: i64) {
         let event = format!(
             "webhook_event (webhook_id, event_type, operation, reservation_id, key_id, \
              client_reference, created_at_ms, {time_column})"
         );
         let values = format!(
             "(SELECT min(id) FROM webhook), 'reservation.confirmed', 'createReservation', {ID}, \
-             {ID}, 'order-' || n, {FUTURE_MS}, n"
+             {ID}, 'order-' || n, {created_at_ms}, n"
         );
         self.insert_numbered(numbers, &event, &values).await;
     }

@@ -3,7 +3,9 @@
 use entity::lifecycle::{NewKey, Precondition, ReservationEffect, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Details;
-use entity::tables::webhook::{self, DeliveryOutcome, Event, EventFilter, ResendSelection};
+use entity::tables::webhook::{
+    self, DeliveryOutcome, Event, EventFilter, EventSweep, ResendSelection,
+};
 use entity::tables::withdrawal;
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
@@ -23,6 +25,8 @@ crate::on_both_databases![
     a_webhook_that_is_off_or_paused_gets_nothing,
     nothing_holds_back_an_event_that_is_sent_again,
     an_answer_that_comes_late_changes_nothing_that_was_decided_since,
+    spared_events_fill_no_batch,
+    an_event_that_is_resent_during_a_sweep_stays,
 ];
 
 async fn hook(fresh: &TestDatabase, account: &str) -> i64 {
@@ -641,4 +645,46 @@ async fn events_are_locked_in_the_order_of_their_ids() {
             .await
             .unwrap()
     );
+}
+
+/// Adds one event per age in days, to a new webhook. All of them wait.
+async fn add_aged_events(fresh: &TestDatabase, ages: &[i64]) {
+    hook(fresh, "local").await;
+    for (number, days) in ages.iter().enumerate() {
+        let key = lease(&fresh.keys, &new_key(&number.to_string())).await;
+        fresh.keys.finalize(&key.lease, &response("x"), &booked(&key), LONG_MS).await.unwrap();
+        let age = format!(
+            "UPDATE webhook_event SET created_at_ms = created_at_ms - {} \
+             WHERE id = (SELECT max(id) FROM webhook_event)",
+            days * 86_400_000
+        );
+        fresh.raw.execute_unprepared(&age).await.unwrap();
+    }
+}
+
+async fn spared_events_fill_no_batch(fresh: TestDatabase) {
+    add_aged_events(&fresh, &[9, 9, 29, 9, 29, 29, 1]).await;
+    let sweep = EventSweep::default();
+    for deleted in [2, 1, 0] {
+        assert_eq!(sweep.delete_next(&fresh.db, 2).await.unwrap(), deleted);
+    }
+    assert_eq!((sweep.deleted_waiting(), events(&fresh).await.len()), (3, 4));
+}
+
+async fn an_event_that_is_resent_during_a_sweep_stays(fresh: TestDatabase) {
+    add_aged_events(&fresh, &[9]).await;
+    let give_up = "UPDATE webhook_event SET next_attempt_at_ms = NULL";
+    fresh.raw.execute_unprepared(give_up).await.unwrap();
+    let resend = fresh.raw.begin().await.unwrap();
+    resend.execute_unprepared("UPDATE webhook_event SET next_attempt_at_ms = 1").await.unwrap();
+    if fresh.raw.get_database_backend() == sea_orm::DatabaseBackend::Postgres {
+        // This lets the read pass and holds the delete back, as SQLite's write lock does.
+        resend.execute_unprepared("LOCK webhook_event IN EXCLUSIVE MODE").await.unwrap();
+    }
+    let sweep = EventSweep::default();
+    let (deleted, ()) = tokio::join!(sweep.delete_next(&fresh.db, 10), async {
+        until_one_waits(&fresh).await;
+        resend.commit().await.unwrap();
+    });
+    assert_eq!((deleted.unwrap(), events(&fresh).await.len()), (0, 1));
 }

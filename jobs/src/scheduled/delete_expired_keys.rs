@@ -9,7 +9,7 @@ use entity::tables::booking_reference;
 use entity::tables::broken_promise;
 use entity::tables::call_log_cleanup::{self, OrphanSweep};
 use entity::tables::standing_booking;
-use entity::tables::webhook;
+use entity::tables::webhook::EventSweep;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -18,10 +18,6 @@ use crate::process::boot_clock::{BootInstant, millis};
 /// The time limit of a run. It is below the minute between two runs, so that monitoring soon
 /// notices a stuck job.
 pub const TIME_LIMIT: Duration = Duration::from_secs(50);
-
-/// How long webhook events are kept, so that an operator can resend them. The automatic attempts
-/// end days earlier.
-const EVENT_RETENTION_MS: i64 = 7 * 86_400_000;
 
 #[derive(Debug, Clone)]
 pub struct DeleteExpiredKeys {
@@ -113,8 +109,8 @@ impl DeleteExpiredKeys {
             .in_batches(rows, || booking_reference::delete_orphaned(db, retention_ms, rows))
             .await
             .inspect_err(log_failure("delete old booking references"));
-        let events = pace
-            .in_batches(rows, || webhook::delete_old(db, EVENT_RETENTION_MS, rows))
+        let events = self
+            .delete_old_events(rows, &mut pace)
             .await
             .inspect_err(log_failure("delete old webhook events"));
         let notes = pace
@@ -137,6 +133,20 @@ impl DeleteExpiredKeys {
         let (orphaned, references, events, notes) = (orphaned?, references?, events?, notes?);
         reviewed?;
         Ok(CleanupReport { keys, log_entries: orphaned + surplus?, references, events, notes })
+    }
+
+    /// Warns of the waiting events that it has deleted, also if a later batch fails.
+    async fn delete_old_events(&self, rows: u64, pace: &mut Pace<'_>) -> Result<u64, StoreError> {
+        let sweep = EventSweep::default();
+        let deleted = pace.in_batches(rows, || sweep.delete_next(self.keys.db(), rows)).await;
+        if sweep.deleted_waiting() > 0 {
+            tracing::warn!(
+                events = sweep.deleted_waiting(),
+                "deleted webhook events that were four weeks old and still waited for delivery; \
+                 check that the webhook job runs, and let the receivers read their reservations again"
+            );
+        }
+        deleted
     }
 
     async fn shorten_call_logs(&self, rows: u64, pace: &Pace<'_>) -> Result<u64, StoreError> {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use entity::lifecycle::ReservationEffect;
-use entity::tables::{attempt_journal, standing_booking};
+use entity::tables::{attempt_journal, standing_booking, webhook};
 use jobs::engine::representation;
 use jobs::process::boot_clock::skip_for_test;
 use jobs::scheduled::delete_expired_keys::DeleteExpiredKeys;
@@ -15,7 +15,12 @@ use super::world::{World, new_key};
 #[tokio::test]
 async fn a_run_with_nothing_to_delete_needs_no_write_lock() {
     let world = World::new().await;
+    webhook::create(world.keys.db(), "local", "https://shop.example/", "whsec_", false)
+        .await
+        .unwrap();
     world.confirmed_reservation().await;
+    // The event is old, but still waits.
+    world.execute("UPDATE webhook_event SET created_at_ms = created_at_ms - 9 * 86400000").await;
     world.claim_key(new_key("in progress")).await;
     let job = DeleteExpiredKeys::new(world.keys.clone(), Duration::from_secs(60));
     let stop = CancellationToken::new();

@@ -9,7 +9,7 @@
 use std::ops::Range;
 use std::time::Instant;
 
-use crate::common::aged::{FUTURE_MS, KeyKind, Reads, id};
+use crate::common::aged::{EventState, FUTURE_MS, KeyKind, Reads, id};
 use crate::common::database::Database;
 use crate::common::lists::ListShape;
 use crate::common::postgres::{Programs, Server};
@@ -133,6 +133,7 @@ impl<'a> AgedService<'a> {
         aged.long_call_logs(&api, operator).await;
         aged.search_for_proof(&api).await;
         aged.order_whose_key_has_expired().await;
+        aged.events_after_a_long_stop().await;
         aged.counts
     }
 
@@ -289,6 +290,22 @@ impl<'a> AgedService<'a> {
             self.database.execute(&format!("{empty} {table}")).await;
         }
         self.count_command("show an order", "reservations show order-7").await;
+    }
+
+    /// The cleanup passes the spared events once for all its batches, and stops at young ones.
+    async fn events_after_a_long_stop(&mut self) {
+        let empty = if self.case.engine == Engine::Postgres { "TRUNCATE" } else { "DELETE FROM" };
+        let events = 0..self.backlog * 50;
+        self.database.execute(&format!("{empty} webhook_event")).await;
+        self.database.add_old_events(events.clone(), 1, EventState::Due).await;
+        self.count_command("a cleanup beside young waiting events", "--once --job cleanup").await;
+
+        self.database.execute(&format!("{empty} webhook_event")).await;
+        self.database.add_old_events(events.clone(), 9, EventState::Due).await;
+        self.database.add_old_events(events.clone(), 8, EventState::Delivered).await;
+        self.count_job("old events behind spared ones", "cleanup").await;
+        let left = self.database.number("SELECT count(*) AS n FROM webhook_event").await;
+        assert_eq!(left, events.len() as i64);
     }
 
     /// No call times out and no lease is renewed, because those reads would follow the time.

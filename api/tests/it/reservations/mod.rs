@@ -5,6 +5,7 @@ mod cancel_order;
 mod changes;
 mod ensure;
 mod extras;
+mod old_events;
 mod reads;
 mod refresh;
 mod refused_changes;

@@ -8,7 +8,7 @@ use sea_orm::sea_query::{
 use sea_orm::{FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _, Select};
 
 use super::Webhook;
-use crate::database::sql::{Sql, statement};
+pub use crate::compat::delete_old;
 use crate::database::{Database, StoreError};
 use crate::tables::reservation::Reservation;
 
@@ -98,12 +98,12 @@ pub(super) fn is_pending() -> Expr {
 }
 
 /// The databases take a signed `LIMIT`.
-fn clamp_limit(limit: u64) -> u64 {
+pub(crate) fn clamp_limit(limit: u64) -> u64 {
     Ord::min(limit, i64::MAX.unsigned_abs())
 }
 
 /// Chooses the events for a statement that changes those for which [`is_chosen`] holds.
-fn chosen_ids_cte(events: Select<Entity>) -> WithClause {
+pub(crate) fn chosen_ids_cte(events: Select<Entity>) -> WithClause {
     let mut chosen = CommonTableExpression::new();
     // PostgreSQL may run a plain subquery once per row, and so exceed its `LIMIT`.
     chosen
@@ -113,7 +113,7 @@ fn chosen_ids_cte(events: Select<Entity>) -> WithClause {
     WithClause::new().cte(chosen).to_owned()
 }
 
-pub(super) fn is_chosen() -> Expr {
+pub(crate) fn is_chosen() -> Expr {
     Column::Id.in_subquery(Query::select().column(Column::Id).from("chosen").take())
 }
 
@@ -210,23 +210,4 @@ pub async fn oldest_waiting_ms(db: &Database) -> Result<Option<i64>, StoreError>
         .first()
         .map(|row| row.try_get_by_index(0))
         .transpose()?)
-}
-
-statement!(
-    ANY_OLD = "find an old event",
-    "SELECT 1 FROM (SELECT created_at_ms FROM webhook_event ORDER BY id LIMIT $2) AS oldest \
-     WHERE created_at_ms < {{now}} - $1 LIMIT 1"
-);
-
-/// Deletes at most `limit` events that are older than `keep_ms`, and returns their number.
-pub async fn delete_old(db: &Database, keep_ms: i64, limit: u64) -> Result<u64, StoreError> {
-    if db.can_skip_write(&ANY_OLD, vec![keep_ms.into(), clamp_limit(limit).into()]).await? {
-        return Ok(0);
-    }
-    // The oldest rows come first, so this never reads more than it may delete.
-    let oldest = chosen_ids_cte(Entity::find().order_by_asc(Column::Id).limit(clamp_limit(limit)));
-    let delete = Entity::delete_many()
-        .filter(is_chosen())
-        .filter(Expr::col(Column::CreatedAtMs).lt(db.ago(keep_ms)));
-    db.execute_uncounted("delete old events", &delete.into_query().with(oldest)).await
 }

@@ -1,6 +1,7 @@
 //! The table `webhook`: who is told about the keys of an account. [`event`] has what it is told,
 //! and `delivery` says which event is sent when.
 
+mod cleanup;
 mod delivery;
 pub mod event;
 
@@ -11,6 +12,8 @@ use sea_orm::{
     UpdateMany,
 };
 
+#[doc(hidden)]
+pub use cleanup::EventSweep;
 #[doc(hidden)]
 pub use delivery::postpone_blocked_events;
 pub use delivery::{DeliveryOutcome, ResendSelection, answered, due, send_again, take};
