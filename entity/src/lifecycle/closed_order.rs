@@ -11,6 +11,7 @@ use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{COLUMNS, KeyDigest, Record};
 use crate::tables::closed_order::{Entity, Model};
+use crate::tables::standing_booking::has_failing_cancellation_sql;
 
 /// An order number within its account.
 #[doc(hidden)]
@@ -97,6 +98,18 @@ statement!(
      THEN closings ELSE reviewed_closings END WHERE digest = $1 AND closings = $2"
 );
 
+/// The longest pause between two checks. A booking that completes during it is on no list.
+const MAX_PAUSE_MS: i64 = 60_000;
+/// The longest pause while a cancellation fails. An operator sees such an order already, and more
+/// calls for it would take the release job's permits from withdrawals.
+const MAX_FAILING_PAUSE_MS: i64 = 300_000;
+
+/// A tenth of the order's age, up to `max_ms`.
+fn pause_sql(max_ms: i64) -> String {
+    let tenth = "({now} - closed_at_ms) / 10";
+    format!("CASE WHEN {tenth} < {max_ms} THEN {tenth} ELSE {max_ms} END")
+}
+
 // Takes the closed orders that are due, and postpones their next check. It skips an order whose key
 // may still book, so a long wait causes no writes.
 //
@@ -108,10 +121,11 @@ statement!(
      AND (SELECT 1 FROM idempotency_key WHERE idempotency_key.digest = closed_order.digest \
      AND expires_at_ms IS NULL AND ({UNSENT}) IS NOT TRUE) IS NULL ORDER BY next_check_at_ms \
      LIMIT $2 {{skip_locked}}) UPDATE closed_order SET next_check_at_ms = {{now}} + $1 \
-     + CASE WHEN closed_at_ms < {{now}} - 3000000 THEN 300000 \
-     ELSE ({{now}} - closed_at_ms) / 10 END \
-     WHERE digest IN (SELECT digest FROM due) \
-     RETURNING account, client_reference, closings"
+     + CASE WHEN {} THEN {} ELSE {} END WHERE digest IN (SELECT digest FROM due) \
+     RETURNING account, client_reference, closings",
+    has_failing_cancellation_sql(),
+    pause_sql(MAX_FAILING_PAUSE_MS),
+    pause_sql(MAX_PAUSE_MS)
 );
 
 #[doc(hidden)]
@@ -156,7 +170,8 @@ impl Keys {
     }
 
     /// Returns at most `limit` closed orders whose check is due. Each is postponed by `hold_ms`, so
-    /// that no other process checks it meanwhile, and by a tenth of its age, up to five minutes.
+    /// that no other process checks it meanwhile, and by a tenth of its age, up to a minute. While
+    /// one of its cancellations fails, that limit is five minutes.
     pub async fn take_closed_orders(
         &self,
         hold_ms: i64,

@@ -101,6 +101,15 @@ fn confirmed_of_order_sql(account: &str, number: &str) -> String {
     )
 }
 
+/// The condition that the row of `closed_order` has a cancellation that failed and is repeated.
+pub(crate) fn has_failing_cancellation_sql() -> String {
+    format!(
+        "(SELECT 1 {} AND (SELECT is_refused FROM standing_booking \
+         WHERE reservation_id = reservation.id) = 0 LIMIT 1) IS NOT NULL",
+        confirmed_of_order_sql("closed_order.account", "closed_order.client_reference")
+    )
+}
+
 const UNREVIEWED: &str = "SELECT digest FROM closed_order WHERE next_check_at_ms IS NULL \
      AND reviewed_closings < closings ORDER BY closed_at_ms";
 

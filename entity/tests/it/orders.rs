@@ -6,11 +6,11 @@ use std::time::Duration;
 use crate::on_both_databases;
 use crate::support::{LONG_MS, TestDatabase, claim, details, lease, new_key, response};
 use entity::key::{Fingerprint, KeyDigest};
-use entity::lifecycle::{ClaimMode, ClaimResult, NewKey, ReservationEffect};
+use entity::lifecycle::{ClaimMode, ClaimResult, NewKey, OrderId, ReservationEffect};
 use entity::tables::reservation::{Details, Reservation};
 use sea_orm::{ConnectionTrait as _, DatabaseBackend, Statement, TransactionTrait as _};
 
-on_both_databases!(orders_and_keys_share_a_batch);
+on_both_databases!(orders_and_keys_share_a_batch, only_a_failing_cancellation_allows_a_long_pause);
 
 pub fn order(reference: &str) -> NewKey {
     let request = format!(r#"{{"client_reference":"{reference}"}}"#).into_bytes();
@@ -54,6 +54,38 @@ async fn orders_and_keys_share_a_batch(fresh: TestDatabase) {
         "{claimed:?}"
     );
     assert_eq!(keys.find(&old.digest).await.unwrap(), None);
+}
+
+async fn only_a_failing_cancellation_allows_a_long_pause(fresh: TestDatabase) {
+    for number in ["failing", "refused", "cancelled", "untried"] {
+        book(&fresh, number).await;
+    }
+    let history = "INSERT INTO standing_booking (reservation_id, closings, is_refused) \
+         SELECT id, 1, CASE client_reference WHEN 'refused' THEN 1 ELSE 0 END FROM reservation \
+         WHERE client_reference <> 'untried'; UPDATE reservation SET status = 'cancelled' \
+         WHERE client_reference = 'cancelled'";
+    fresh.raw.execute_unprepared(history).await.unwrap();
+    for (account, number, age_ms, pause_ms) in [
+        ("local", "failing", 3_600_000, 300_000),
+        ("local", "failing", 1_200_000, 120_000),
+        ("other", "failing", 3_600_000, 60_000),
+        ("local", "refused", 3_600_000, 60_000),
+        ("local", "cancelled", 3_600_000, 60_000),
+        ("local", "untried", 3_600_000, 60_000),
+        ("local", "untried", 100_000, 10_000),
+    ] {
+        let order = OrderId { account: account.into(), number: number.into() };
+        let began = std::time::Instant::now();
+        fresh.keys.close_order(&order, 0).await.unwrap();
+        let age = format!("UPDATE closed_order SET closed_at_ms = closed_at_ms - {age_ms}");
+        fresh.raw.execute_unprepared(&age).await.unwrap();
+        assert_eq!(fresh.keys.take_closed_orders(0, 9).await.unwrap().len(), 1);
+        let row = fresh.keys.closed_order(&order).await.unwrap().unwrap();
+        let actual_ms = row.next_check_at_ms.unwrap() - row.closed_at_ms - age_ms;
+        let slack_ms = 1000 + 2 * i64::try_from(began.elapsed().as_millis()).unwrap();
+        assert!((actual_ms - pause_ms).abs() < slack_ms, "{order:?}: {actual_ms}");
+        fresh.raw.execute_unprepared("DELETE FROM closed_order").await.unwrap();
+    }
 }
 
 /// Commits `sql` while the claim runs: as soon as the claim waits for its rows, or else after the

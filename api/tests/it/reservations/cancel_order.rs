@@ -16,6 +16,8 @@ tests!(both [
     a_keyed_request_holds_the_204_back_until_it_is_settled,
     a_replayed_refusal_is_a_refusal,
     every_delete_of_a_request_that_waits_succeeds,
+    a_booking_between_two_checks_of_an_old_order_is_cancelled_after_a_minute,
+    a_failing_order_leaves_the_permit_to_a_withdrawal,
 ] sqlite [
     the_body_names_one_order,
     a_corrected_order_follows_one_that_was_deleted_while_it_waited,
@@ -312,6 +314,60 @@ async fn a_keyed_request_holds_the_204_back_until_it_is_settled(case: &Case) {
         case.database.execute(&format!("UPDATE idempotency_key SET {key}")).await;
         assert_eq!(cancel(&service, &body).await.status, status, "{key}");
     }
+}
+
+/// A minute, and the 10 s for which a check holds its order.
+const SHORT_PAUSE_MS: i64 = 70_000;
+const HOUR_MS: i64 = 3_600_000;
+
+/// Lets this time pass for the closed orders, and runs a release job that has one permit for
+/// cancellations.
+async fn release_after(case: &Case, upstream: &Upstream, ms: i64) {
+    let pass = format!(
+        "UPDATE closed_order SET closed_at_ms = closed_at_ms - {ms}, \
+         next_check_at_ms = next_check_at_ms - {ms}"
+    );
+    case.database.execute(&pass).await;
+    let job = case.program("jobs").set("BOOKING_URL", upstream.url()).set("RECOVERY_CALLS", 2);
+    job.arguments(["--once", "--job", "release"]).run().await.expect_success();
+}
+
+async fn a_booking_between_two_checks_of_an_old_order_is_cancelled_after_a_minute(case: &Case) {
+    let (upstream, body) = (case.upstream().await, order(case));
+    let setup = case.api(&upstream).set("SCHEDULER", "off").set("BOOKING_TIMEOUT", "60s");
+    let service = setup.set("ANSWER_WITHIN", "60s").set("LEASE", "10m").start().await;
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
+    let booking = service.post(&case.key(), &body).in_flight();
+    upstream.wait_for_post(&body).await;
+    cancel(&service, &body).await.expect_problem(503, "outcome-pending");
+    release_after(case, &upstream, HOUR_MS).await;
+    upstream.open_barrier("go on");
+    booking.await.unwrap().expect_created();
+    assert_eq!(standing(&upstream, &body), 1);
+    release_after(case, &upstream, SHORT_PAUSE_MS).await;
+    assert_eq!(standing(&upstream, &body), 0);
+}
+
+/// Closed orders get the permits first.
+async fn a_failing_order_leaves_the_permit_to_a_withdrawal(case: &Case) {
+    let (upstream, service) = case.start_without_scheduler().await;
+    let (failing, withdrawn) = (order(case), order(case));
+    ensure(&service, &failing).await.expect_created();
+    let id = ensure(&service, &withdrawn).await.id();
+    upstream.on_change([vec![Status(401)], vec![Status(401)], vec![Answer]]);
+    cancel(&service, &failing).await.expect_problem(502, "booking-system-misconfigured");
+    release_after(case, &upstream, HOUR_MS).await;
+    assert_eq!(upstream.requests("DELETE").len(), 2);
+
+    let withdraw = format!(
+        "INSERT INTO withdrawal (reservation_id, account, wished_at_ms, next_check_at_ms) \
+         VALUES ('{id}', 'local', 1, 1)"
+    );
+    case.database.execute(&withdraw).await;
+    release_after(case, &upstream, SHORT_PAUSE_MS).await;
+    assert_eq!([&failing, &withdrawn].map(|order| standing(&upstream, order)), [1, 0]);
+    release_after(case, &upstream, 240_000).await;
+    assert_eq!(standing(&upstream, &failing), 0);
 }
 
 /// A refusal expires immediately, but the database's clock may step back.
