@@ -181,6 +181,12 @@ impl ScheduledJob {
             tracing::debug!(job = self.name, "skipped a run: the last one is still under way");
             return;
         };
+        // The library can tick once more after its shutdown, when the database may be closed.
+        // `Scheduler::stop` cancels before it takes the lock, so it waits for any run that passes.
+        if self.stop.is_cancelled() {
+            tracing::debug!(job = self.name, "skipped a run: the process is stopping");
+            return;
+        }
         if last_began.is_some_and(|at| at.elapsed_ms() < MIN_TICK_INTERVAL_MS) {
             tracing::debug!(job = self.name, "skipped a run: too soon after the last one");
             return;

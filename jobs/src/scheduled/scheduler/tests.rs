@@ -181,3 +181,31 @@ async fn runs_go_on_while_the_library_starts_none() {
     job.stop.cancel();
     going.await.unwrap();
 }
+
+/// The process closes the database after the stop, so such a run would log an error.
+#[tokio::test]
+async fn a_tick_after_the_stop_starts_no_run() {
+    let folder = TempDir::new().unwrap();
+    let (job, runs) = job(&folder, |_| Box::pin(async { Ok(NOTHING_DUE) })).await;
+    let scheduler = Scheduler::start(vec![("0 0 0 1 1 *".into(), job.clone())]).await.unwrap();
+    scheduler.stop().await;
+    tick(&job).await;
+    assert_eq!(runs.load(Ordering::SeqCst), 0);
+}
+
+#[tokio::test]
+async fn a_stop_waits_for_the_run_in_progress() {
+    let folder = TempDir::new().unwrap();
+    let (mut job, _) = job(&folder, |_| unreachable!()).await;
+    job.run = Arc::new(|stop| {
+        Box::pin(async move {
+            stop.cancelled().await;
+            Ok(NOTHING_DUE)
+        })
+    });
+    let scheduler = Scheduler::start(vec![("0 0 0 1 1 *".into(), job.clone())]).await.unwrap();
+    tokio::join!(biased; tick(&job), async {
+        scheduler.stop().await;
+        assert!(has_succeeded(&job).await);
+    });
+}
