@@ -103,6 +103,8 @@ services:
   jobs:
     <<: *always
     image: reservation-api
+    # `api` builds the image. Without this line, the first start asks Docker Hub for one of that name.
+    pull_policy: never
     command: [jobs]
     environment: *settings
     volumes: *mappings
@@ -113,6 +115,7 @@ services:
   sandbox:
     <<: *always
     image: reservation-api
+    pull_policy: never
     command: [api, sandbox]
     environment: { SANDBOX_LISTEN: "0.0.0.0:8001" }
   database:
