@@ -31,7 +31,7 @@ DJANGO := django==5.2.20 djangorestframework==3.18.3
 DJANGO_FILTER := django-filter==26.2
 
 .PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix test-indico lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories compat tools sql test-docs
-.PHONY: lint-rustdoc check-macos release-checks test-all test-slow
+.PHONY: lint-rustdoc check-macos release-checks test-all test-slow test-containers
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  make \1\t\2/' | expand -t 22
@@ -154,6 +154,9 @@ package: ## build the Debian package (needs cargo-deb; it is installed)
 
 test-package: package ## install the package on a server in a container, and follow the manual there (needs root on Debian)
 	.ci/package
+
+test-containers: ## build the image, and count bookings through stops, kills and restores (needs Docker with Compose, and Python)
+	.ci/containers
 
 # Debian 12 has Patroni 3.0.2, whose frozen primary can take the leader lock back.
 # Patroni runs as the user postgres, who may be unable to read a Python in a home folder.

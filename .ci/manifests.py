@@ -1,5 +1,5 @@
 """Plays the containers of docs/deployment. Run it through `.ci/manifests`."""
-import os, pathlib, re, shlex, signal, subprocess, time
+import os, pathlib, re, runpy, shlex, signal, subprocess, time
 
 import yaml
 
@@ -116,8 +116,14 @@ def docker_run():
 
 def compose_starts_in_order():
     text = (DEPLOYMENT / "compose.yaml").read_text()
-    assert text.splitlines()[0].endswith(" up --build"), "Compose would try to pull our image"
-    check = yaml.safe_load(text)["services"]["database"]["healthcheck"]["test"]
+    services = yaml.safe_load(text)["services"]
+    assert text.splitlines()[0].endswith(" up --build"), "Compose would pull the image of api, or start an old one"
+    for name, service in services.items():
+        if service["image"] == "reservation-api" and "build" not in service:
+            assert service.get("pull_policy") == "never", f"Compose would ask Docker Hub for the image of {name}"
+    restore = block("backups.md", "live stop")
+    assert "live up --wait database &&" in restore.split("live exec")[0], "after a lost disk, no database runs"
+    check = services["database"]["healthcheck"]["test"]
     assert "-h 127.0.0.1" in " ".join(check), "the temporary server of the first start would count as healthy"
 
 
@@ -244,7 +250,38 @@ def on_a_platform() -> None:
     end("platform", 10)
 
 
+def containers_spares_a_live_project() -> None:
+    """Tests the guard of `make test-containers`, which needs no Docker."""
+    script = runpy.run_path(str(ROOT / ".ci/containers"))
+    name = script["NAME"]
+
+    def refuses(guard: str, *arguments: object) -> bool:
+        try:
+            script[guard](*arguments)
+        except SystemExit:
+            return True
+        return False
+
+    restore = block("backups.md", "live stop")
+    assert not refuses("isolate", restore, processes.folder)
+    for lines in restore.replace("/backup/", "/var/backups/"), restore.replace("live stop", "docker compose stop"):
+        assert refuses("isolate", lines, processes.folder), lines
+    own = {"name": name, "networks": {}, "volumes": {}, "services": {"api": {"image": name, "ports": [{"published": "9000"}]}}}
+    assert not refuses("require_own_project", own, 9000)
+    for live in (
+        {"name": "live"},
+        {"networks": {"default": {"name": "live_default"}}},
+        {"volumes": {"database": {"name": "live_database"}}},
+        {"services": {"api": {"image": "reservation-api"}}},
+        {"services": {"api": {"ports": [{"published": "8000"}]}}},
+        {"services": {"api": {"environment": {"BOOKING_URL": "https://booking.example"}}}},
+        {"services": {"database": {"volumes": [{"type": "bind", "source": "/srv/database"}]}}},
+    ):
+        assert refuses("require_own_project", own | live, 9000), live
+
+
 def main():
+    containers_spares_a_live_project()
     image()
     docker_run()
     compose_starts_in_order()

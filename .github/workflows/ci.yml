@@ -40,29 +40,15 @@ jobs:
           persist-credentials: false
       - run: make test
 
-  # This job has not run yet. .ci/manifests starts the same programs without Docker.
+  # This job has not run on GitHub yet. docs/operate/containers.md says what was tested.
   compose:
     runs-on: ubuntu-latest
     timeout-minutes: 60
-    env:
-      COMPOSE_FILE: docs/deployment/compose.yaml
-      POSTGRES_PASSWORD: only-for-this-job
-      TOKEN: a-token-only-for-this-job
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: docker compose up --build --wait
-      - name: Book once, and retry
-        run: |
-          for response in first retry; do
-            curl -sS --fail-with-body -o "$response" http://127.0.0.1:8000/reservations -H "Authorization: Bearer $TOKEN" \
-              -H 'Idempotency-Key: "first"' --json '{"item_code":"ROOM-101","quantity":1,"reserved_by":"taro"}'
-          done
-          cmp first retry
-          docker compose run --rm -T jobs reservation-ctl bookings refresh --dry-run | grep '^1 same'
-      - if: failure()
-        run: docker compose logs
+      - run: make test-containers
 
   compat:
     runs-on: ubuntu-latest
