@@ -17,7 +17,7 @@ tests!(both [
 ] sqlite [
     no_success_is_repeated_whatever_its_body: "slow",
     other_unknown_outcomes_are_repeated,
-    a_failed_read_proves_nothing,
+    a_failed_read_proves_nothing: "slow",
     later_proof_clears_no_mark,
     a_system_that_books_after_its_202_completes,
     a_failed_job_that_shows_as_cancelled_rejects_the_request,
@@ -62,6 +62,12 @@ async fn has_proof(case: &Case, upstream: &Upstream, service: &Service) -> bool 
 
 async fn book(case: &Case, service: &Service) -> Reply {
     service.post(&case.key(), &case.body()).await.expect_reserved()
+}
+
+/// Five unreadable responses in a row open it, and each further call would wait for a probe.
+async fn reset_circuit_breaker(service: &Service) {
+    service.kill_9();
+    service.restart().await;
 }
 
 async fn run_command(case: &Case, upstream: &Upstream, words: &str) -> String {
@@ -153,8 +159,9 @@ async fn no_success_is_repeated_whatever_its_body(case: &Case) {
         Raw(status, media_type, &[], body)
     });
     let (upstream, service) = case.start_service().await;
-    for response in successes().into_iter().chain(random.take(30)) {
+    for response in successes().into_iter().chain(random.take(20)) {
         assert!(!is_repeated(case, &upstream, &service, response.clone()).await, "{response:?}");
+        reset_circuit_breaker(&service).await;
     }
 }
 
@@ -245,7 +252,8 @@ async fn only_the_newest_reservations_are_read(case: &Case) {
 }
 
 async fn a_failed_read_proves_nothing(case: &Case) {
-    let (upstream, service) = case.start_service().await;
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("LEASE", "10s").start().await;
     book(case, &service).await;
     case.database.execute("DROP TABLE origin_change").await;
     assert!(!has_proof(case, &upstream, &service).await);

@@ -5,17 +5,34 @@
 //! which that system confirms every booking.
 
 use entity::tables::booking_proof;
+use tokio::time::Instant;
 
 use super::attempt::Attempt;
 use crate::booking::adapter::Fault;
 
-/// Whether this fault of a creation counts as a report. The proof is read each time, because a
-/// move or a restore can void it. A failed read proves nothing.
+/// Whether this fault of a creation counts as a report.
 pub(super) async fn counts_as_report(attempt: &Attempt<'_>, why: &Fault) -> bool {
-    let read_proof = || booking_proof::exists(attempt.settler.keys().db());
     attempt.settler.raw_adapter().properties().has_own_protocol
         && may_be_success(why, attempt.settings().capabilities.lookup)
-        && attempt.retry_statement(read_proof).await != Some(true)
+        && read_proof(attempt).await != Some(true)
+}
+
+/// Reads the proof each time, because a move or a restore can void it. Returns `None` if the read
+/// fails for the rest of the present lease.
+async fn read_proof(attempt: &Attempt<'_>) -> Option<bool> {
+    // If only this read fails, as for a missing grant, the heartbeat keeps renewing the lease. The
+    // worker would then retry forever, and a restart would lose the report.
+    let deadline = Instant::now() + attempt.live_lease.remaining();
+    let read = || async {
+        match booking_proof::exists(attempt.settler.keys().db()).await {
+            Err(error) if Instant::now() >= deadline => {
+                tracing::error!(%error, "cannot read whether the system has confirmed a reservation");
+                Ok(None)
+            }
+            result => result.map(Some),
+        }
+    };
+    attempt.retry_statement(read).await.flatten()
 }
 
 const fn may_be_success(why: &Fault, has_lookups: bool) -> bool {
