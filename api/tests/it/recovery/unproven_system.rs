@@ -100,11 +100,11 @@ async fn each_success_is_sent_once_with_default_settings(case: &Case) {
         }
     }
     together(requests.iter().map(async |(key, body, preference)| {
-        eventually("a retry gets past the circuit breaker", async || {
+        // Behind an open circuit breaker, the last request waits for many probes.
+        while upstream.posts(body).is_empty() {
             assert!(!service.post(key, body).prefer(preference).await.is_final());
-            upstream.posts(body).pop()
-        })
-        .await;
+            sleep_ms(500).await;
+        }
         assert!(!service.post(key, body).await.is_final());
         service.wait_for_state(key, "outcome_unknown").await;
     }))
