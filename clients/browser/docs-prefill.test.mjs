@@ -217,7 +217,8 @@ for (const [locale, sameKey, ask, reload] of [
                 assert.equal(reload.test(line), form === CREATE, line);
             }
         }
-        await field(page, CREATE, "body").fill("{");
+        await field(page, CREATE, "Idempotency-Key").fill("");
+        await page.waitForTimeout(1000); // Swagger UI reads a field only after a pause in the typing
         await page.click(`${CREATE} .execute`);
         await page.waitForSelector(`${CREATE} .validation-errors`);
         assert.match(await page.textContent(`${CREATE} .result-line`), ask);
