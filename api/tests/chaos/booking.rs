@@ -151,6 +151,14 @@ impl BookingSystem {
         }
     }
 
+    /// Whether a POST with this reference or item got a gateway's 200.
+    pub fn gave_false_success(&self, name: &str) -> bool {
+        self.memory()
+            .false_successes
+            .iter()
+            .any(|(reference, item)| reference == name || item == name)
+    }
+
     /// Whether a request may still take effect.
     pub fn has_pending_effects(&self) -> bool {
         self.0.pending_effects.load(Ordering::SeqCst) > 0
@@ -255,6 +263,11 @@ impl BookingSystem {
             "POST" => {
                 if request.is_to_be_forgotten() {
                     memory.to_be_forgotten.insert(request.text("reference"));
+                }
+                if behaviour.response == ResponseKind::Page(200) {
+                    memory
+                        .false_successes
+                        .push((request.text("reference"), request.text("item_code")));
                 }
                 let outcome_unknown = !refused && !behaviour.reports_no_effect();
                 if let Some(violation) = memory.sends.record_send(

@@ -163,6 +163,13 @@ impl Database {
         self.try_rows(sql).await.unwrap_or_default().iter().map(read).collect()
     }
 
+    /// The references of the keys that are marked as reported. An earlier version has no such column.
+    pub async fn reported_keys(&self) -> Vec<String> {
+        let sql = "SELECT reference FROM idempotency_key WHERE doubted_reference = 'created'";
+        let reference = |row: &QueryResult| row.try_get("", "reference").expect("a text");
+        self.try_rows(sql).await.unwrap_or_default().iter().map(reference).collect()
+    }
+
     /// Their numbers. An earlier version has no such table.
     pub async fn closed_orders(&self) -> Vec<String> {
         let rows = self.try_rows("SELECT client_reference FROM closed_order").await;

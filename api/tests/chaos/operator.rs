@@ -9,18 +9,38 @@ use super::common::seeded_rng::SeededRng;
 use super::database::UnknownKey;
 use super::world::World;
 
-/// Settles one key per second until the period of faults is over. Never returns.
+/// Settles one key per second, and after the period of faults only [`false_reports`]. Never returns.
 pub async fn run(world: &World) {
     let mut rng = SeededRng::of(world.seed, "operator");
     loop {
         tokio::time::sleep(Duration::from_secs(1)).await;
-        let keys = if world.is_calm() { Vec::new() } else { world.database.unknown_keys().await };
+        let keys = if world.is_calm() {
+            false_reports(world).await
+        } else {
+            world.database.unknown_keys().await
+        };
         if !keys.is_empty() {
             // Cancellations are rare, and the release job soon settles them.
             let cancellation = keys.iter().find(|key| key.operation == "cancelReservation");
             settle(world, cancellation.unwrap_or_else(|| rng.one_of(&keys))).await;
         }
     }
+}
+
+/// The keys for which a gateway's 200 counted as a report, so that no job settles them. The faults
+/// can take the proof away: its read may fail, and each server has a URL of its own, so a restart
+/// changes the origin.
+async fn false_reports(world: &World) -> Vec<UnknownKey> {
+    // Any key may stay unknown in this world.
+    if world.needs_operator() {
+        return Vec::new();
+    }
+    let mut keys = world.database.unknown_keys().await;
+    let reported = world.database.reported_keys().await;
+    keys.retain(|key| {
+        reported.contains(&key.reference) && world.booking.gave_false_success(&key.reference)
+    });
+    keys
 }
 
 async fn settle(world: &World, key: &UnknownKey) {

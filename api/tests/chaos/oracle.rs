@@ -44,12 +44,14 @@ pub async fn check(world: &World) {
     }
 }
 
-/// Waits until the jobs have settled all keys. No caller sends requests any more.
+/// Waits until the jobs and the operator have settled all keys. No caller sends requests any more.
 async fn wait_until_settled(world: &World) {
     while world.has_time() {
-        if left_to_cancel(world).await.is_empty()
-            && !world.booking.has_pending_effects()
+        if !world.booking.has_pending_effects()
             && world.database.unsettled().await == 0
+            && (world.needs_operator() || world.database.open_keys().await.is_empty())
+            // This comes last, because the operator may just have settled a closed order.
+            && left_to_cancel(world).await.is_empty()
         {
             return;
         }
