@@ -22,6 +22,7 @@ tests!(sqlite [
     advice_1_and_3_need_an_end_in_a_move,
     advice_2_and_3_cannot_clear_an_end,
     the_fallback_shortens_the_bookings_that_advice_2_excludes,
+    the_omission_shortens_the_booking_that_advice_3_excludes,
 ]);
 
 fn mapping() -> String {
@@ -287,5 +288,15 @@ async fn the_fallback_shortens_the_bookings_that_advice_2_excludes(case: &Case) 
         (with_days(FALLBACK), Some("2099-01-07"), ["2099-01-07", NEW_DAY]),
     ] {
         assert_eq!(resize_and_move(case, &mapping, end, None).await, json!(ends));
+    }
+}
+
+async fn the_omission_shortens_the_booking_that_advice_3_excludes(case: &Case) {
+    let mapping = sending_whole_times_and_reading_days(OMISSION);
+    let end = "2099-01-07T18:00:00Z";
+    for (own_end, kept_end) in [(None, "2099-01-07T00:00:00Z"), (Some(end), end)] {
+        let ticket = Ticket::book(case, &mapping, own_end).await;
+        ticket.rooms.set(0, json!({"until": end}));
+        assert_eq!(ticket.change(json!({"quantity": 3})).await, (200, json!(kept_end)));
     }
 }
