@@ -1339,7 +1339,7 @@ SELECT 1 FROM standing_booking
 DELETE FROM webhook_event
   WHERE id = ANY (ARRAY(SELECT id FROM webhook_event
   WHERE id = ANY (ARRAY(SELECT json_array_elements_text($1::text::json)::bigint)) FOR UPDATE SKIP LOCKED))
-  AND (created_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 604800000
+  AND (created_at_ms < (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 604800000)
   AND NOT (next_attempt_at_ms IS NOT NULL
   AND webhook_id IN (SELECT id FROM webhook
   WHERE disabled_at_ms IS NULL))) IS TRUE;
@@ -1348,7 +1348,7 @@ DELETE FROM webhook_event
 DELETE FROM webhook_event
   WHERE id = ANY (ARRAY(SELECT id FROM webhook_event
   WHERE id = ANY (ARRAY(SELECT json_array_elements_text($1::text::json)::bigint)) FOR UPDATE SKIP LOCKED))
-  AND (created_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 2419200000
+  AND (created_at_ms < (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 2419200000)
   AND (next_attempt_at_ms IS NOT NULL
   AND webhook_id IN (SELECT id FROM webhook
   WHERE disabled_at_ms IS NULL))) IS TRUE;
@@ -1361,9 +1361,9 @@ SELECT id, is_waiting FROM (SELECT id, created_at_ms, (next_attempt_at_ms IS NOT
   AND NOT ((next_attempt_at_ms IS NOT NULL
   AND webhook_id IN (SELECT id FROM webhook
   WHERE disabled_at_ms IS NULL))
-  AND created_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 604800000
-  AND NOT created_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 2419200000) ORDER BY id LIMIT $2) AS oldest
-  WHERE created_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 604800000;
+  AND created_at_ms < (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 604800000)
+  AND NOT created_at_ms < (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 2419200000)) ORDER BY id LIMIT $2) AS oldest
+  WHERE created_at_ms < (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 604800000);
 
 -- entity::tables::webhook::delivery::ANSWERED
 WITH batch(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::text[], $5::bigint[], $6::bigint[]) AS item) UPDATE webhook_event

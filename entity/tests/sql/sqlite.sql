@@ -1260,7 +1260,7 @@ SELECT 1 FROM standing_booking
 -- entity::tables::webhook::cleanup::DELETE
 DELETE FROM webhook_event
   WHERE id IN (SELECT value FROM json_each($1))
-  AND (created_at_ms < CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 604800000
+  AND (created_at_ms < (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 604800000)
   AND NOT (next_attempt_at_ms IS NOT NULL
   AND webhook_id IN (SELECT id FROM webhook
   WHERE disabled_at_ms IS NULL))) IS TRUE;
@@ -1268,7 +1268,7 @@ DELETE FROM webhook_event
 -- entity::tables::webhook::cleanup::DELETE_WAITING
 DELETE FROM webhook_event
   WHERE id IN (SELECT value FROM json_each($1))
-  AND (created_at_ms < CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 2419200000
+  AND (created_at_ms < (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 2419200000)
   AND (next_attempt_at_ms IS NOT NULL
   AND webhook_id IN (SELECT id FROM webhook
   WHERE disabled_at_ms IS NULL))) IS TRUE;
@@ -1281,9 +1281,9 @@ SELECT id, is_waiting FROM (SELECT id, created_at_ms, (next_attempt_at_ms IS NOT
   AND NOT ((next_attempt_at_ms IS NOT NULL
   AND webhook_id IN (SELECT id FROM webhook
   WHERE disabled_at_ms IS NULL))
-  AND created_at_ms < CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 604800000
-  AND NOT created_at_ms < CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 2419200000) ORDER BY id LIMIT $2) AS oldest
-  WHERE created_at_ms < CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 604800000;
+  AND created_at_ms < (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 604800000)
+  AND NOT created_at_ms < (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 2419200000)) ORDER BY id LIMIT $2) AS oldest
+  WHERE created_at_ms < (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 604800000);
 
 -- entity::tables::webhook::delivery::ANSWERED
 WITH given(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS (VALUES {rows}), batch AS (SELECT * FROM given

@@ -15,8 +15,9 @@ const WAITING_RETENTION_MS: i64 = 28 * 86_400_000;
 const IS_WAITING: &str = "(next_attempt_at_ms IS NOT NULL \
      AND webhook_id IN (SELECT id FROM webhook WHERE disabled_at_ms IS NULL))";
 
+/// Without the subquery, PostgreSQL would compute the time again for each spared row.
 fn is_older_sql(age_ms: i64) -> String {
-    format!("created_at_ms < {{now}} - {age_ms}")
+    format!("created_at_ms < (SELECT {{now}} - {age_ms})")
 }
 
 // Spared events do not count for the LIMIT, so they cannot fill a batch. Young events count even if
