@@ -8,7 +8,7 @@ use sea_orm::{DbErr, EntityTrait as _, QueryResult, QueryTrait as _};
 use super::Keys;
 use super::fragments::UNSENT;
 use crate::database::StoreError;
-use crate::database::sql::{Sql, statement};
+use crate::database::sql::{Sql, guard, statement};
 use crate::key::{COLUMNS, KeyDigest, Record};
 use crate::tables::closed_order::{Entity, Model};
 use crate::tables::standing_booking::has_failing_cancellation_sql;
@@ -128,6 +128,12 @@ statement!(
     pause_sql(MAX_PAUSE_MS)
 );
 
+statement!(
+    SHORTEN_PAUSE = "shorten order pause",
+    "UPDATE closed_order SET next_check_at_ms = {{now}} + {MAX_PAUSE_MS} WHERE digest = $1 AND {}",
+    guard(&format!("next_check_at_ms > {{now}} + {MAX_PAUSE_MS}"))
+);
+
 #[doc(hidden)]
 impl Keys {
     /// Closes the order. The release job checks it in `check_in_ms`, and again until
@@ -181,6 +187,12 @@ impl Keys {
         let rows =
             self.db.in_index_order().write(&TAKE, vec![hold_ms.into(), limit.into()]).await?;
         rows.iter().map(OrderCheck::read).collect()
+    }
+
+    /// Makes the next check due within a minute. Call it once no cancellation of the order fails,
+    /// because the pause was chosen before this check. After a crash in between, the long one stays.
+    pub async fn shorten_order_pause(&self, check: &OrderCheck) -> Result<(), StoreError> {
+        self.db.execute(&SHORTEN_PAUSE, vec![check.order.digest().into()]).await.map(drop)
     }
 
     /// Stops the release job's checks of an order. Call it once the order cannot book any more, and

@@ -123,6 +123,12 @@ UPDATE closed_order
   WHERE digest = $1
   AND closings = $2;
 
+-- entity::lifecycle::closed_order::SHORTEN_PAUSE
+UPDATE closed_order
+  SET next_check_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + 60000
+  WHERE digest = $1
+  AND (next_check_at_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + 60000) IS TRUE;
+
 -- entity::lifecycle::closed_order::TAKE
 WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   WHERE next_check_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)

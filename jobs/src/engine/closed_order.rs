@@ -135,7 +135,13 @@ impl Settler {
         match CancellationProgress::of_order(bookings, left.may_book) {
             CancellationProgress::Cancelled => self.keys().store_order_cancelled(check).await,
             CancellationProgress::Refused => self.keys().end_order_checks(check).await,
-            CancellationProgress::InProgress => Ok(()),
+            CancellationProgress::InProgress => {
+                let is_failing = bookings.contains(&CancellationProgress::InProgress);
+                if bookings.is_empty() || is_failing {
+                    return Ok(());
+                }
+                self.keys().shorten_order_pause(check).await
+            }
         }
     }
 

@@ -17,6 +17,7 @@ tests!(both [
     a_replayed_refusal_is_a_refusal,
     every_delete_of_a_request_that_waits_succeeds,
     a_booking_between_two_checks_of_an_old_order_is_cancelled_after_a_minute,
+    the_long_pause_ends_once_the_failing_cancellation_succeeds,
     a_failing_order_leaves_the_permit_to_a_withdrawal,
 ] sqlite [
     the_body_names_one_order,
@@ -332,10 +333,15 @@ async fn release_after(case: &Case, upstream: &Upstream, ms: i64) {
     job.arguments(["--once", "--job", "release"]).run().await.expect_success();
 }
 
+/// Starts a server whose call can wait at a barrier through several runs of the job.
+async fn start_patient_service(case: &Case, upstream: &Upstream) -> Service {
+    let setup = case.api(upstream).set("SCHEDULER", "off").set("BOOKING_TIMEOUT", "60s");
+    setup.set("ANSWER_WITHIN", "60s").set("LEASE", "10m").start().await
+}
+
 async fn a_booking_between_two_checks_of_an_old_order_is_cancelled_after_a_minute(case: &Case) {
     let (upstream, body) = (case.upstream().await, order(case));
-    let setup = case.api(&upstream).set("SCHEDULER", "off").set("BOOKING_TIMEOUT", "60s");
-    let service = setup.set("ANSWER_WITHIN", "60s").set("LEASE", "10m").start().await;
+    let service = start_patient_service(case, &upstream).await;
     upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
     let booking = service.post(&case.key(), &body).in_flight();
     upstream.wait_for_post(&body).await;
@@ -346,6 +352,26 @@ async fn a_booking_between_two_checks_of_an_old_order_is_cancelled_after_a_minut
     assert_eq!(standing(&upstream, &body), 1);
     release_after(case, &upstream, SHORT_PAUSE_MS).await;
     assert_eq!(standing(&upstream, &body), 0);
+}
+
+async fn the_long_pause_ends_once_the_failing_cancellation_succeeds(case: &Case) {
+    let (upstream, first) = (case.upstream().await, order(case));
+    let late = changed(&case.body(), json!({"client_reference": first["client_reference"]}));
+    let service = start_patient_service(case, &upstream).await;
+    ensure(&service, &first).await.expect_created();
+    upstream.on_post(&late, [vec![Barrier("go on"), Answer]]);
+    let booking = service.post(&case.key(), &late).in_flight();
+    upstream.wait_for_post(&late).await;
+    upstream.on_change([vec![Status(401)], vec![Answer]]);
+    cancel(&service, &first).await.expect_problem(502, "booking-system-misconfigured");
+    release_after(case, &upstream, HOUR_MS).await;
+    assert_eq!(standing(&upstream, &first), 0);
+
+    upstream.open_barrier("go on");
+    booking.await.unwrap().expect_created();
+    assert_eq!(standing(&upstream, &late), 1);
+    release_after(case, &upstream, SHORT_PAUSE_MS).await;
+    assert_eq!(standing(&upstream, &late), 0);
 }
 
 /// Closed orders get the permits first.
