@@ -151,10 +151,11 @@ impl BookingSystem {
         }
     }
 
-    /// Whether a POST with this reference or item got a gateway's 200.
-    pub fn gave_false_success(&self, name: &str) -> bool {
+    /// Whether a POST with this reference or item got a response that, without proof, needs an
+    /// operator.
+    pub fn gave_unreadable_success(&self, name: &str) -> bool {
         self.memory()
-            .false_successes
+            .unreadable_successes
             .iter()
             .any(|(reference, item)| reference == name || item == name)
     }
@@ -264,9 +265,14 @@ impl BookingSystem {
                 if request.is_to_be_forgotten() {
                     memory.to_be_forgotten.insert(request.text("reference"));
                 }
-                if behaviour.response == ResponseKind::Page(200) {
+                let may_need_operator = match behaviour.response {
+                    ResponseKind::Page(200) => true,
+                    ResponseKind::Garbage => !self.0.mode.looks_up,
+                    _ => false,
+                };
+                if may_need_operator {
                     memory
-                        .false_successes
+                        .unreadable_successes
                         .push((request.text("reference"), request.text("item_code")));
                 }
                 let outcome_unknown = !refused && !behaviour.reports_no_effect();

@@ -30,8 +30,9 @@ pub struct BookingStore {
     pub forgotten: BTreeSet<String>,
     /// References whose lookups get the page of a gateway.
     pub behind_gateway: BTreeSet<String>,
-    /// The reference and the item of each POST that got a gateway's 200.
-    pub false_successes: Vec<(String, String)>,
+    /// The reference and the item of each POST that got a gateway's 200, or a garbled response of a
+    /// system without lookups.
+    pub unreadable_successes: Vec<(String, String)>,
     /// Keys of changes that have taken effect.
     changed: BTreeSet<String>,
     /// The number of requests per method and item.

@@ -206,8 +206,8 @@ fn next_step(world: &World, intent: &Intent, reply: Option<Reply>) -> CallerStep
         }
         // Only an operator could settle this key, and the test has none.
         (Some("ask"), None) if world.needs_operator() => CallerStep::End(RequestOutcome::Unknown),
-        // The operator settles a false report, even after the period of faults.
-        (Some("ask"), None) if world.booking.gave_false_success(&item_of(intent)) => {
+        // The operator settles a report without proof, even after the period of faults.
+        (Some("ask"), None) if world.booking.gave_unreadable_success(&item_of(intent)) => {
             CallerStep::Retry(Duration::from_secs(1))
         }
         (Some("ask"), Some(after)) => CallerStep::Retry(after),

@@ -9,13 +9,14 @@ use super::common::seeded_rng::SeededRng;
 use super::database::UnknownKey;
 use super::world::World;
 
-/// Settles one key per second, and after the period of faults only [`false_reports`]. Never returns.
+/// Settles one key per second, and after the period of faults only [`reports_without_proof`]. Never
+/// returns.
 pub async fn run(world: &World) {
     let mut rng = SeededRng::of(world.seed, "operator");
     loop {
         tokio::time::sleep(Duration::from_secs(1)).await;
         let keys = if world.is_calm() {
-            false_reports(world).await
+            reports_without_proof(world).await
         } else {
             world.database.unknown_keys().await
         };
@@ -27,10 +28,10 @@ pub async fn run(world: &World) {
     }
 }
 
-/// The keys for which a gateway's 200 counted as a report, so that no job settles them. The faults
+/// The keys whose unreadable response came without proof, so that no job settles them. The faults
 /// can take the proof away: its read may fail, and each server has a URL of its own, so a restart
 /// changes the origin.
-async fn false_reports(world: &World) -> Vec<UnknownKey> {
+async fn reports_without_proof(world: &World) -> Vec<UnknownKey> {
     // Any key may stay unknown in this world.
     if world.needs_operator() {
         return Vec::new();
@@ -38,7 +39,7 @@ async fn false_reports(world: &World) -> Vec<UnknownKey> {
     let mut keys = world.database.unknown_keys().await;
     let reported = world.database.reported_keys().await;
     keys.retain(|key| {
-        reported.contains(&key.reference) && world.booking.gave_false_success(&key.reference)
+        reported.contains(&key.reference) && world.booking.gave_unreadable_success(&key.reference)
     });
     keys
 }

@@ -19,7 +19,7 @@ tests!(both [
     a_201_whose_body_is_lost_is_a_report,
     a_page_of_a_gateway_is_no_report,
     without_lookups_a_second_report_ends_the_repetitions,
-    without_lookups_a_garbled_report_is_repeated,
+    without_lookups_a_garbled_report_of_a_proven_system_is_repeated,
     without_lookups_a_4xx_after_the_report_is_not_stored,
     without_lookups_an_ended_booking_is_still_refused,
 ]);
@@ -279,11 +279,14 @@ async fn without_lookups_a_second_report_ends_the_repetitions(case: &Case) {
     request.retry().await.expect_reserved();
 }
 
-async fn without_lookups_a_garbled_report_is_repeated(case: &Case) {
-    let request = Reported::without_lookups(case).await;
-    request.upstream.on_post(&request.body, [created("garbage"), vec![Answer]]);
-    request.recover().await;
-    request.retry().await.expect_reserved();
+async fn without_lookups_a_garbled_report_of_a_proven_system_is_repeated(case: &Case) {
+    let upstream = case.upstream_with(true, false).await;
+    let service = case.api(&upstream).start().await;
+    service.post(&case.key(), &case.body()).await.expect_created();
+    let body = case.body();
+    upstream.on_post(&body, [created("garbage"), created("garbage"), vec![Answer]]);
+    service.settle(&case.key(), &body).await.expect_reserved();
+    assert_eq!(upstream.posts(&body).len(), 3);
 }
 
 /// The caller would believe that nothing is booked, and book again.

@@ -18,6 +18,8 @@ tests!(both [
     no_success_is_repeated_whatever_its_body: "slow",
     other_unknown_outcomes_are_repeated,
     a_failed_read_proves_nothing: "slow",
+    a_clean_stop_outlasts_a_failing_read: "slow",
+    without_lookups_each_success_is_sent_twice_whatever_its_body: "slow",
     later_proof_clears_no_mark,
     a_system_that_books_after_its_202_completes,
     a_failed_job_that_shows_as_cancelled_rejects_the_request,
@@ -74,11 +76,20 @@ async fn run_command(case: &Case, upstream: &Upstream, words: &str) -> String {
     case.jobs(upstream).arguments(words.split(' ')).run().await.expect_success().stdout.clone()
 }
 
+async fn expect_two_calls(case: &Case, upstream: &Upstream, service: &Service) -> Booking {
+    expect_two_calls_with(case, upstream, service, Page(200)).await
+}
+
 /// Expects that a request to a system without lookups is sent twice, and then needs an operator.
 /// Returns its booking.
-async fn expect_two_calls(case: &Case, upstream: &Upstream, service: &Service) -> Booking {
+async fn expect_two_calls_with(
+    case: &Case,
+    upstream: &Upstream,
+    service: &Service,
+    response: Step,
+) -> Booking {
     let (key, body) = (case.key(), case.body());
-    let unreadable = || vec![Book, Page(200)];
+    let unreadable = || vec![Book, response.clone()];
     upstream.on_post(&body, [unreadable(), unreadable(), vec![Answer]]);
     assert!(!service.post(&key, &body).await.is_final());
     service.wait_for_state(&key, "outcome_unknown").await;
@@ -148,16 +159,21 @@ async fn requests_outlast_a_gateways_page_after_one_booking(case: &Case) {
     assert_eq!(upstream.bookings_of(&body).len(), 20);
 }
 
-async fn no_success_is_repeated_whatever_its_body(case: &Case) {
+/// Responses with one of these statuses and a random body.
+fn random_responses(statuses: &'static [u16]) -> impl Iterator<Item = Step> {
     const PARTS: [&str; 10] =
         ["{", "}", "[", "\"id\":", "\"error\":", "null", "1", "<p>", "予約", "\n"];
     let mut rng = SeededRng::of(1, "successes");
-    let random = std::iter::repeat_with(|| {
-        let status = *rng.one_of(&[200, 200, 201, 202, 203, 207, 299, 303]);
+    std::iter::repeat_with(move || {
+        let status = *rng.one_of(statuses);
         let media_type = *rng.one_of(&["application/json", "text/html", "text/plain"]);
         let body = (0..rng.between(0, 6)).map(|_| *rng.one_of(&PARTS)).collect();
         Raw(status, media_type, &[], body)
-    });
+    })
+}
+
+async fn no_success_is_repeated_whatever_its_body(case: &Case) {
+    let random = random_responses(&[200, 200, 201, 202, 203, 207, 299, 303]);
     let (upstream, service) = case.start_service().await;
     for response in successes().into_iter().chain(random.take(20)) {
         assert!(!is_repeated(case, &upstream, &service, response.clone()).await, "{response:?}");
@@ -257,6 +273,31 @@ async fn a_failed_read_proves_nothing(case: &Case) {
     book(case, &service).await;
     case.database.execute("DROP TABLE origin_change").await;
     assert!(!has_proof(case, &upstream, &service).await);
+}
+
+async fn a_clean_stop_outlasts_a_failing_read(case: &Case) {
+    let (upstream, body) = (case.upstream_with(false, false).await, case.body());
+    let setup = case.api(&upstream).with_default_settings();
+    let service = setup.unset("BOOKING_IDEMPOTENT").unset("BOOKING_LOOKUP").start().await;
+    case.database.execute("DROP TABLE origin_change").await;
+    upstream.on_post(&body, [vec![Book, foreign_success()]]);
+    let _connection = service.post(&case.key(), &body).send().await.unwrap();
+    upstream.wait_for_post(&body).await;
+    service.terminate();
+    service.wait_for_exit().await;
+    let marked = "SELECT count(*) AS n FROM idempotency_key WHERE doubted_reference = 'created'";
+    assert_eq!(case.database.number(marked).await, 1);
+}
+
+async fn without_lookups_each_success_is_sent_twice_whatever_its_body(case: &Case) {
+    let with_warning = r#"<b>Warning</b>: x in y.php {"booking_id":"1"}"#;
+    let upstream = case.upstream_with(true, false).await;
+    let service = case.api(&upstream).start().await;
+    let garbled = [Page(201), Raw(200, "text/html", &[], with_warning.into())];
+    for response in garbled.into_iter().chain(random_responses(&[200, 201, 201, 303]).take(10)) {
+        expect_two_calls_with(case, &upstream, &service, response).await;
+        reset_circuit_breaker(&service).await;
+    }
 }
 
 async fn later_proof_clears_no_mark(case: &Case) {

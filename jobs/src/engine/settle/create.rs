@@ -289,9 +289,14 @@ impl CreationWorker<'_, '_> {
             WriteReply::Refused(_) | WriteReply::Declined | WriteReply::NoEffect(_) => {
                 self.back_off_or_stop().await
             }
-            WriteReply::Unknown(why @ Fault::ReportedCreated { is_garbled, .. }) => {
-                self.attempt.record_failed_call(&why);
-                self.after_reported_creation(is_garbled, &before).await
+            WriteReply::Unknown(ref fault @ Fault::ReportedCreated { ref why, is_garbled }) => {
+                self.attempt.record_failed_call(fault);
+                // A system without proof may garble every response. That matters only for a
+                // repetition, so the first report is stored without waiting for the read.
+                let may_always_be_garbled = is_garbled
+                    && self.is_reported_created(&before)
+                    && unproven_system::counts_as_report(self.attempt, why).await;
+                self.after_reported_creation(is_garbled && !may_always_be_garbled, &before).await
             }
             WriteReply::Unknown(why) => {
                 self.attempt.record_failed_call(&why);
