@@ -136,6 +136,7 @@ impl Settler {
             CancellationProgress::Cancelled => self.keys().store_order_cancelled(check).await,
             CancellationProgress::Refused => self.keys().end_order_checks(check).await,
             CancellationProgress::InProgress => {
+                // An order without a booking has the short pause already.
                 let is_failing = bookings.contains(&CancellationProgress::InProgress);
                 if bookings.is_empty() || is_failing {
                     return Ok(());
