@@ -264,9 +264,9 @@ def containers_spares_a_live_project() -> None:
 
     restore = block("backups.md", "live stop")
     assert not refuses("isolate", restore, processes.folder)
-    for lines in restore.replace("/backup/", "/var/backups/"), restore.replace("live stop", "docker compose stop"):
-        assert refuses("isolate", lines, processes.folder), lines
-    own = {"name": name, "networks": {}, "volumes": {}, "services": {"api": {"image": name, "ports": [{"published": "9000"}]}}}
+    for old, new in ("/backup/", "/var/backups/"), ("live stop", "docker compose stop"), ("live stop", "live -p live stop"):
+        assert refuses("isolate", restore.replace(old, new), processes.folder), new
+    own = {"name": name, "networks": {}, "services": {"api": {"image": name, "ports": [{"published": "9000"}]}}}
     assert not refuses("require_own_project", own, 9000)
     for live in (
         {"name": "live"},
