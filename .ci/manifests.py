@@ -1,5 +1,5 @@
 """Plays the containers of docs/deployment. Run it through `.ci/manifests`."""
-import os, pathlib, re, runpy, shlex, signal, subprocess, time
+import os, pathlib, re, runpy, shlex, signal, subprocess, sys, time
 
 import yaml
 
@@ -278,6 +278,11 @@ def containers_spares_a_live_project() -> None:
         {"services": {"database": {"volumes": [{"type": "bind", "source": "/srv/database"}]}}},
     ):
         assert refuses("require_own_project", own | live, 9000), live
+    # This PATH has no Docker, so the script reaches no daemon even without its guard.
+    for variable in "DOCKER_HOST", "DOCKER_CONTEXT", "DOCKER_CONFIG":
+        environment = {"PATH": "/nonexistent", "HOME": "/nonexistent", variable: "other"}
+        result = subprocess.run([sys.executable, ROOT / ".ci/containers"], env=environment, capture_output=True, text=True)
+        assert f"`live` hides {variable}" in result.stderr, result.stderr
 
 
 def main():
