@@ -6,6 +6,7 @@ mod causes;
 mod databases;
 mod failing_change;
 mod given_up;
+mod long_stop;
 mod operators;
 mod orphans;
 

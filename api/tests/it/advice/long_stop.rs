@@ -1,0 +1,111 @@
+//! An operator and the callers follow "After a long stop" in `docs/operate/jobs.md`. Each wanted
+//! request must take effect once, and no unwanted one.
+
+use super::{between, offers_without_warning, run};
+use crate::support::client::Request;
+use crate::support::prelude::*;
+
+tests!(both [
+    only_the_wanted_bookings_stand,
+    only_the_wanted_change_is_made,
+]);
+
+const DAY_MS: i64 = 86_400_000;
+
+fn steps() -> &'static str {
+    between(include_str!("../../../../docs/operate/jobs.md"), "## After a long stop", "\n## ")
+}
+
+/// Returns the id of the reservation that the 202 names.
+async fn accept(request: Request) -> String {
+    let reply = request.prefer("respond-async").unchecked().await;
+    assert_eq!(reply.status, 202, "{reply:?}");
+    reply.id()
+}
+
+async fn age_keys(case: &Case, ms: i64) {
+    let tables = case.database.columns().await;
+    let (_, columns) = tables.iter().find(|(table, _)| table == "idempotency_key").unwrap();
+    let times = columns.iter().filter(|column| column.ends_with("_ms"));
+    let earlier: Vec<_> = times.map(|time| format!("{time} = {time} - {ms}")).collect();
+    case.database.execute(&format!("UPDATE idempotency_key SET {}", earlier.join(", "))).await;
+}
+
+async fn run_jobs(case: &Case, upstream: &Upstream) {
+    run(case.jobs(upstream), "--once").await.expect_success();
+}
+
+/// Stops the service for 30 days, and follows steps 1 to 3. None of the interrupted calls has had
+/// an effect. Returns the list of step 4.
+async fn stop_for_a_month(case: &Case, upstream: &Upstream, service: &Service) -> String {
+    service.kill_9();
+    age_keys(case, 30 * DAY_MS).await;
+    run(case.jobs(upstream), "keys park --reason stop").await.expect_success();
+    case.end_in_flight_window("state = 'outcome_unknown'").await;
+    let parked = "SELECT reference AS name FROM idempotency_key WHERE state = 'outcome_unknown'";
+    for key in case.database.texts(parked).await {
+        let release = format!("keys release {key} --reason asked");
+        run(case.jobs(upstream), &release).await.expect_success();
+    }
+    service.restart().await;
+    run_jobs(case, upstream).await;
+    run(case.jobs(upstream), "attention list").await.expect_success().stdout.clone()
+}
+
+async fn only_the_wanted_bookings_stand(case: &Case) {
+    let (upstream, service) = case.start_without_scheduler().await;
+    let [room, tour, dinner, seat] = ["trip", "trip", "evening", "concert"]
+        .map(|order| changed(&case.body(), json!({"client_reference": order})));
+    let ensure = |body| service.request("POST", "/reservations/ensure").json(body);
+    service.post("room", &room).await.expect_created();
+    let mut ids = Vec::new();
+    for (body, request) in
+        [(&tour, service.post("tour", &tour)), (&dinner, ensure(&dinner)), (&seat, ensure(&seat))]
+    {
+        upstream.on_post(body, [vec![Silence], vec![Answer]]);
+        ids.push(accept(request).await);
+        upstream.wait_for_post(body).await;
+    }
+    let list = stop_for_a_month(case, &upstream, &service).await;
+    assert!(ids.iter().all(|id| list.contains(id)), "{list}");
+
+    // The guests still want the room and the seat, but neither the tour nor the dinner.
+    assert_eq!(ensure(&seat).until_final().await.status, 201);
+    // A cancellation succeeds only after the final check of the released key.
+    age_keys(case, DAY_MS / 24).await;
+    run_jobs(case, &upstream).await;
+    if offers_without_warning(steps(), &["cancel the order"], "its other bookings") {
+        let order = json!({"client_reference": "trip"});
+        service.request("POST", "/reservations/cancel").json(&order).await.expect_no_content();
+    }
+    for id in &ids[..2] {
+        service.delete(id).await.expect_no_content();
+    }
+
+    run_jobs(case, &upstream).await;
+    let active = |body| upstream.bookings_of(body).iter().filter(|one| !one.cancelled).count();
+    assert_eq!([&room, &tour, &dinner, &seat].map(active), [1, 0, 0, 1]);
+    let list = run(case.jobs(&upstream), "attention list").await.stdout;
+    assert_eq!(list, "nothing needs a person\n");
+}
+
+async fn only_the_wanted_change_is_made(case: &Case) {
+    let (upstream, service) = case.start_without_scheduler().await;
+    let wanted = service.post(&case.key(), &case.body()).await.id();
+    let unwanted = service.post(&case.key(), &case.body()).await.id();
+    let change = json!({"quantity": 2});
+    upstream.on_change([vec![Silence], vec![Silence], vec![Answer]]);
+    for id in [&wanted, &unwanted] {
+        accept(service.patch(id, id, "*", &change)).await;
+    }
+    eventually("both calls arrive", async || (upstream.requests("PATCH").len() == 2).then_some(()))
+        .await;
+    assert_eq!(stop_for_a_month(case, &upstream, &service).await, "nothing needs a person\n");
+
+    service.patch(&unwanted, &unwanted, "*", &change).await.expect_problem(422, "booking-rejected");
+    let etag = service.reservation(&wanted).await.etag();
+    assert_eq!(service.patch(&wanted, &case.key(), &etag, &change).until_final().await.status, 200);
+    let quantities: Vec<_> =
+        upstream.bookings().iter().map(|booking| booking.details["quantity"].clone()).collect();
+    assert_eq!(quantities, [2, 1]);
+}
