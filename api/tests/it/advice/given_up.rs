@@ -1,6 +1,6 @@
 //! The advice for an accepted request that was given up must neither lose nor repeat a booking.
 
-use crate::support::client::Request;
+use super::accept;
 use crate::support::prelude::*;
 
 tests!(both [
@@ -15,10 +15,6 @@ async fn start(case: &Case) -> (Upstream, Service) {
     let upstream = case.upstream().await;
     let setup = case.api(&upstream).set("RETRY_ACCEPTED_FOR", "0s").set("BOOKING_TIMEOUT", "20s");
     (upstream, setup.set("SCHEDULER", "off").start().await)
-}
-
-async fn accept(request: Request) {
-    assert_eq!(request.prefer("respond-async").unchecked().await.status, 202);
 }
 
 /// Waits for the entry with this index, and returns its cause.

@@ -1,8 +1,7 @@
 //! An operator and the callers follow "After a long stop" in `docs/operate/jobs.md`. Each wanted
 //! request must take effect once, and no unwanted one.
 
-use super::{between, offers_without_warning, run};
-use crate::support::client::Request;
+use super::{accept, between, offers_without_warning, run};
 use crate::support::prelude::*;
 
 tests!(both [
@@ -14,13 +13,6 @@ const DAY_MS: i64 = 86_400_000;
 
 fn steps() -> &'static str {
     between(include_str!("../../../../docs/operate/jobs.md"), "## After a long stop", "\n## ")
-}
-
-/// Returns the id of the reservation that the 202 names.
-async fn accept(request: Request) -> String {
-    let reply = request.prefer("respond-async").unchecked().await;
-    assert_eq!(reply.status, 202, "{reply:?}");
-    reply.id()
 }
 
 async fn age_keys(case: &Case, ms: i64) {
@@ -35,12 +27,13 @@ async fn run_jobs(case: &Case, upstream: &Upstream) {
     run(case.jobs(upstream), "--once").await.expect_success();
 }
 
-/// Stops the service for 30 days, and follows steps 1 to 3. None of the interrupted calls has had
-/// an effect. Returns the list of step 4.
+/// Stops the service for 30 days, parks and releases its keys, and starts it. None of the
+/// interrupted calls has had an effect. Returns the list of step 4.
 async fn stop_for_a_month(case: &Case, upstream: &Upstream, service: &Service) -> String {
     service.kill_9();
     age_keys(case, 30 * DAY_MS).await;
-    run(case.jobs(upstream), "keys park --reason stop").await.expect_success();
+    let park = ["keys", "park", "--reason", "long stop"];
+    case.jobs(upstream).arguments(park).run().await.expect_success();
     case.end_in_flight_window("state = 'outcome_unknown'").await;
     let parked = "SELECT reference AS name FROM idempotency_key WHERE state = 'outcome_unknown'";
     for key in case.database.texts(parked).await {

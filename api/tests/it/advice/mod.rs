@@ -10,6 +10,7 @@ mod long_stop;
 mod operators;
 mod orphans;
 
+use crate::support::client::Request;
 use crate::support::prelude::*;
 use crate::support::service::{Exit, Setup};
 
@@ -31,6 +32,13 @@ fn detail(reply: &Reply) -> String {
 
 fn active_bookings(upstream: &Upstream) -> usize {
     upstream.bookings().iter().filter(|booking| !booking.cancelled).count()
+}
+
+/// Returns the id of the reservation that the 202 names.
+async fn accept(request: Request) -> String {
+    let reply = request.prefer("respond-async").unchecked().await;
+    assert_eq!(reply.status, 202, "{reply:?}");
+    reply.id()
 }
 
 async fn run(program: Setup, words: &str) -> Exit {
