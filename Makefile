@@ -79,6 +79,8 @@ test-docs: build tools ## run the commands, cron lines and proxy files of the pa
 	.ci/readme README.md
 	.ci/readme --zsh README.md
 	.ci/readme --zsh README.ja.md
+	.ci/readme docs/api/keys.md
+	.ci/readme docs/connect/protocol.md
 	.ci/readme docs/operate/jobs.md
 	BOOKING_PROTOCOL=octo .ci/readme docs/connect/octo.md
 	.ci/needs 'command -v sqlite3' sqlite3
