@@ -28,3 +28,4 @@ mod operator_restore;
 mod output;
 mod park;
 mod revoke_tokens;
+mod words;
