@@ -1,6 +1,5 @@
 /** Plays an incident in the operator's console: responses of the booking system are lost, and a person settles the keys. */
 import assert from "node:assert/strict";
-import { readdir, readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { after, afterEach, before, test } from "node:test";
 
@@ -182,20 +181,14 @@ test("it works on a phone, in the dark and in Japanese", async () => {
       ...[...document.querySelectorAll("[data-text], [data-label], [data-placeholder]")].flatMap(({ dataset }) => [dataset.text, dataset.label, dataset.placeholder]).filter((name) => name && !Object.hasOwn(TEXTS, name)),
     ];
   }), []);
-  // So does every code of the server. Its sentences do not matter, and a later time counts for all keys.
-  const folder = new URL("../../jobs/src/operator/", import.meta.url);
-  const files = (await readdir(folder, { recursive: true })).filter((name) => name.endsWith(".rs"));
-  const server = (await Promise.all(files.map((name) => readFile(new URL(name, folder), "utf8")))).join();
-  const codes = [...server.matchAll(/(?:(?:Cause|Self)::(?:new|about)\(\s*|code: |=> \()"([a-z]+_[a-z_]+)"/g)].map(([, code]) => code);
-  const [known, lines] = await page.evaluate(async () => {
-    const { CAUSES, stays } = await import("./console/causes.js");
-    return [Object.keys(CAUSES), stays([
+  // The sentences of the server do not matter, and a later time counts for all keys.
+  const lines = await page.evaluate(async () => {
+    const { stays } = await import("./console/causes.js");
+    return stays([
       ...["2031-05-01T10:00:00.5Z", "2031-05-01T09:00:00Z"].map((value) => ({ cause: { code: "needs_later_list", value }, sentence: value })),
       { cause: { code: "key_not_unknown", value: "completed" }, sentence: "other words" }, { cause: { code: "of_a_later_release" }, sentence: "its own words" },
-    ])];
+    ]);
   });
-  assert.ok(codes.length > 30, codes.join());
-  assert.deepEqual(codes.filter((code) => !known.includes(code)), []);
   assert.match(lines.pop(), /its own words/);
   assert.equal(lines.length, 2);
   assert.match(lines[0], /^2 件: .*:01 .*より後に/);

@@ -18,6 +18,7 @@ use std::sync::Arc;
 use entity::key::{KeyState, Record};
 use entity::lifecycle::{KeyFilter, KeyOrder};
 use entity::spelling::operator_id;
+use entity::tables::audit_word::AuditWord;
 use entity::tables::operator_action::OperatorAction;
 use jobs::booking::{LookupResult, is_booking_id};
 use jobs::operator::booking_list::{self, ExportFormat, ListFormat};
@@ -255,7 +256,7 @@ impl OperatorApi {
         let (service, caller) = lenient_operator_context(request)?;
         let key = find_unchanged_key(&service.operator, reference.0, &body.0).await?;
         let said = || OperatorAction {
-            said: "look again".into(),
+            said: AuditWord::LookAgain.into(),
             reason: body.0.reason.clone(),
             operator: caller.name,
         };

@@ -9,7 +9,7 @@ use jobs::booking::Unknown;
 use jobs::operator::booking_list::{Export, RowPosition};
 use jobs::operator::question::{ChangedField, changed_fields};
 use jobs::operator::refusal::StoredRefusal;
-use jobs::operator::{Cause, DeclinedAction, Finding, History, KeyTrace};
+use jobs::operator::{Cause, CauseCode, DeclinedAction, Finding, History, KeyTrace};
 use poem_openapi::Object;
 use poem_openapi::types::Any;
 use serde_json::Value;
@@ -337,16 +337,16 @@ impl KeyDetailBody {
 /// The call log stores only the words, which may go on with details.
 fn parse_unknown_cause(words: &str) -> Option<CauseBody> {
     let known = [
-        (Unknown::TimedOut, "timed_out"),
-        (Unknown::Disconnected, "disconnected"),
-        (Unknown::Unreadable, "unreadable"),
-        (Unknown::Undecided, "undecided"),
-        (Unknown::NotShown, "not_shown"),
+        (Unknown::TimedOut, CauseCode::TimedOut),
+        (Unknown::Disconnected, CauseCode::Disconnected),
+        (Unknown::Unreadable, CauseCode::Unreadable),
+        (Unknown::Undecided, CauseCode::Undecided),
+        (Unknown::NotShown, CauseCode::NotShown),
     ];
     known.into_iter().find_map(|(why, code)| {
         let details = words.strip_prefix(&why.to_string())?.trim_start_matches([':', ' ']);
         let value = (!details.is_empty()).then(|| details.into());
-        Some(CauseBody { code: code.into(), subcode: None, value })
+        Some(CauseBody { code: code.as_str().into(), subcode: None, value })
     })
 }
 

@@ -3,9 +3,9 @@
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::{ExprTrait as _, Order, Query};
 
-use super::operator_action::{self, ADOPTED, BOOKED_AS};
-use super::origin_change;
+use super::audit_word::AuditWord;
 use super::reservation::{Status, row as reservation};
+use super::{operator_action, origin_change};
 use crate::database::{Database, StoreError};
 
 /// Bounds the read, because an old database may have no proof after a move.
@@ -25,13 +25,12 @@ pub async fn exists(db: &Database) -> Result<bool, StoreError> {
         .order_by_expr(db.bytewise(Id), Order::Desc)
         .limit(NEWEST_RESERVATIONS)
         .to_owned();
-    let said = operator_action::Column::Said;
     // This counts, because PostgreSQL may read the whole audit log for a `NOT EXISTS`.
     let entries_by_operators = Query::select()
-        .expr(said.count())
+        .expr(operator_action::Column::Said.count())
         .from(operator_action::Entity)
         .and_where(Expr::col(operator_action::Column::Reference).equals(("newest", Id)))
-        .and_where(said.eq(ADOPTED).or(said.starts_with(BOOKED_AS)))
+        .and_where(AuditWord::Adopted.condition().or(AuditWord::BookedAs.condition()))
         .to_owned();
     let proof = Query::select()
         .column(Id)

@@ -3,6 +3,7 @@
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::lifecycle::Lease;
+use crate::tables::audit_word::AuditWord;
 use crate::tables::operator_action;
 
 /// The fields that a `PATCH` can change. Each has the bit of its position in the column
@@ -83,7 +84,7 @@ pub async fn of(db: &Database, reservation_id: &str) -> Result<ChangeHistory, St
         now_ms: number(2)?,
         changed_at_ms: number(4)?,
         stored_at_ms: number(3)?.max(number(4)?).max(number(5)?),
-        is_adopted: actions.iter().any(|action| action.said == operator_action::ADOPTED),
+        is_adopted: actions.iter().any(|action| AuditWord::Adopted.matches(&action.said)),
     })
 }
 

@@ -4,6 +4,8 @@ pub mod api_token;
 pub mod api_token_use;
 pub mod attempt_journal;
 #[doc(hidden)]
+pub mod audit_word;
+#[doc(hidden)]
 pub mod booking_proof;
 pub mod booking_reference;
 pub mod booking_system;

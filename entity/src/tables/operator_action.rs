@@ -8,13 +8,6 @@ use crate::database::sql::{ROW_ID, Sql, statement, tie_breaker};
 use crate::database::{Database, StoreError, Transaction};
 use crate::key::Record;
 
-/// The value of `said` for an adoption.
-#[doc(hidden)]
-pub const ADOPTED: &str = "adopted";
-/// The start of `said` for a creation that an operator has settled. The booking id follows.
-#[doc(hidden)]
-pub const BOOKED_AS: &str = "booked as ";
-
 #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
 #[sea_orm(table_name = "operator_action")]
 pub struct Model {

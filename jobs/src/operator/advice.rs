@@ -6,9 +6,10 @@
 use entity::database::StoreError;
 use entity::key::{KeyState, Operation, Record};
 use entity::lifecycle::OrderId;
+use entity::tables::audit_word::AuditWord;
 use entity::tables::{broken_promise, operator_action, reservation};
 
-use super::{Cause, Operator, PARKED};
+use super::{Cause, CauseCode, Operator};
 use crate::engine::representation;
 
 /// The most reservations of one order that are searched for the item.
@@ -22,12 +23,12 @@ impl Operator {
         // The keys are read before the reservations, so a request that ends meanwhile is seen.
         let advice = if self.has_similar_unsettled_key(broken).await? {
             Cause::new(
-                "request_under_way",
+                CauseCode::RequestUnderWay,
                 "this request or a similar one is under way now, so wait for its outcome",
             )
         } else if self.has_changed_since(broken).await? {
             Cause::new(
-                "changed_since",
+                CauseCode::ChangedSince,
                 "the reservation has changed since, so first compare it with what the caller wants",
             )
         } else if let Some(id) = self.reservation_of_item(broken).await? {
@@ -35,16 +36,16 @@ impl Operator {
                 "its order has the reservation {id} of the same item, so first compare its times \
                  and quantity with what the caller wants"
             );
-            Cause::with_value("order_has_reservation", &id, text)
+            Cause::with_value(CauseCode::OrderHasReservation, &id, text)
         } else if self.was_parked(broken).await? {
             Cause::new(
-                "ask_after_restore",
+                CauseCode::AskAfterRestore,
                 "it may have been booked and cancelled after the restored backup was made, so \
                  first ask whether the caller still wants it",
             )
         } else {
             Cause::new(
-                "send_again",
+                CauseCode::SendAgain,
                 "its caller must send it again, unless it has done so under another key",
             )
         };
@@ -103,6 +104,6 @@ impl Operator {
 
     async fn was_parked(&self, broken: &broken_promise::Model) -> Result<bool, StoreError> {
         let actions = operator_action::of_reference(self.keys.db(), &broken.reference).await?;
-        Ok(actions.iter().any(|action| action.said == PARKED))
+        Ok(actions.iter().any(|action| AuditWord::Parked.matches(&action.said)))
     }
 }

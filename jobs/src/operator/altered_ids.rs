@@ -10,7 +10,7 @@ use entity::tables::reservation;
 
 use super::bookings::ListedBooking;
 use super::comparison::BATCH_SIZE;
-use super::{Cause, DeclinedAction, Operator, OperatorError};
+use super::{Cause, CauseCode, DeclinedAction, Operator, OperatorError};
 
 const THOUSANDS_SEPARATORS: [char; 7] = [',', '.', ' ', '\u{a0}', '\u{202f}', '\'', '’'];
 /// Excel replaces all further digits of a number by zeros.
@@ -49,7 +49,7 @@ fn refusal(
     );
     DeclinedAction::with_cause(
         OperatorError::Incomplete { reservation: reference.clone(), booking: stored.into() },
-        Cause::with_value("list_id_altered", &format!("{stored} → {listed}"), text),
+        Cause::with_value(CauseCode::ListIdAltered, &format!("{stored} → {listed}"), text),
     )
 }
 

@@ -5,6 +5,7 @@ use chrono::{DateTime, Utc};
 use entity::database::StoreError;
 use entity::key::{KeyMarks, Operation, Record, RecoveryObstacle, State};
 use entity::spelling::operator_id;
+use entity::tables::audit_word::AuditWord;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::standing_booking::{self, UncancelledBooking};
 use entity::tables::{broken_promise, reservation};
@@ -15,7 +16,7 @@ use serde_json::Value;
 use super::cancel::{CancelError, cancellation_failure_cause};
 use super::release_warning::{is_reported_created, reported_created};
 use super::reservation_detail::FailureCause;
-use super::{Cause, Operator};
+use super::{Cause, CauseCode, Operator};
 
 /// The list has at most this many bookings, as many given-up requests, and as many keys.
 const MAX_ENTRIES: u32 = 50;
@@ -90,29 +91,29 @@ impl AttentionEntry {
         let cause = match (marks.obstacle, &key.state) {
             _ if marks.is_parked => Cause::parked(),
             (Some(RecoveryObstacle::SeveralBookings), _) => Cause::new(
-                "booked_twice",
+                CauseCode::BookedTwice,
                 "the booking system has a second booking with this reference; cancel that one there",
             ),
             (Some(RecoveryObstacle::Vanished), _) => Cause::new(
-                "waiting_booking_vanished",
+                CauseCode::WaitingBookingVanished,
                 "the booking waited for approval, and the search no longer shows it; staff may have \
                  moved or deleted it",
             ),
             (Some(RecoveryObstacle::OtherValues), _) => Cause::new(
-                "approved_otherwise",
+                CauseCode::ApprovedOtherwise,
                 "the booking was approved with other times or another quantity than were asked for",
             ),
             (Some(RecoveryObstacle::NotWithdrawn), _) => Cause::new(
-                "not_withdrawn",
+                CauseCode::NotWithdrawn,
                 "the booking waits for approval, and its cancellation does not get through; the \
                  service keeps trying",
             ),
             (None, _) if marks.is_waiting => Cause::new(
-                "waits_for_approval",
+                CauseCode::WaitsForApproval,
                 "the booking waits for approval, and its start is near or it has waited for a day",
             ),
             (None, State::OutcomeUnknown { next_check_at_ms: None }) => {
-                Cause::new("cannot_find_out", "the service cannot find out what happened")
+                Cause::new(CauseCode::CannotFindOut, "the service cannot find out what happened")
             }
             (None, _) if key.operation == Operation::Change => {
                 unknown_for_long().blocked_by_change(&key.reference)
@@ -120,9 +121,9 @@ impl AttentionEntry {
             (None, _) if is_reported_created(&key, marks) => reported_created(),
             (None, _) => unknown_for_long(),
         };
+        let is_waiting = cause.has_code(CauseCode::WaitsForApproval);
         Self {
-            kind: if cause.code == "waits_for_approval" { "waiting" } else { "outcome_unknown" }
-                .into(),
+            kind: if is_waiting { "waiting" } else { "outcome_unknown" }.into(),
             since: Timestamp::from_millis(key.created_at_ms).into(),
             account: key.account,
             reservation_id: key.reservation_id,
@@ -137,7 +138,7 @@ impl AttentionEntry {
 
 fn unknown_for_long() -> Cause {
     Cause::new(
-        "unknown_for_long",
+        CauseCode::UnknownForLong,
         "the outcome has been unknown for more than ten minutes; the service keeps asking",
     )
 }
@@ -184,13 +185,13 @@ impl Operator {
         let cause = match &listed.last_failure {
             Some(failure) => cancellation_failure_cause(failure),
             None if listed.is_refused => Cause::new(
-                "reason_not_stored",
+                CauseCode::ReasonNotStored,
                 "no reason is stored: the cancellation was refused, or the booking came later",
             ),
-            None => Cause::new("no_result_yet", "the cancellation has no result yet"),
+            None => Cause::new(CauseCode::NoResultYet, "the cancellation has no result yet"),
         };
-        match cause.code {
-            "reservation_busy" | "no_result_yet" => {
+        match cause.code.parse() {
+            Ok(CauseCode::ReservationBusy | CauseCode::NoResultYet) => {
                 self.name_blocking_change(cause, &listed.reservation_id).await
             }
             _ => Ok(cause),
@@ -232,8 +233,11 @@ impl Operator {
             Err(CancelError::Store(error)) => return Err(error.into()),
             booked => booked,
         };
-        let action =
-            (!dry_run).then(|| OperatorAction { said: "dismissed".into(), reason, operator });
+        let action = (!dry_run).then(|| OperatorAction {
+            said: AuditWord::Dismissed.into(),
+            reason,
+            operator,
+        });
         let is_refused = kind.map(|kind| kind == DismissibleKind::NotCancelled);
         if kind != Some(DismissibleKind::BrokenPromise)
             && let Ok(seen) = &booked
@@ -249,11 +253,11 @@ impl Operator {
         }
         if kind.is_some() {
             let text = "the list has no entry of this kind for this reservation; read it again";
-            return Err(Cause::new("no_entry_of_kind", text).into());
+            return Err(Cause::new(CauseCode::NoEntryOfKind, text).into());
         }
         booked?;
         let text = "the list has no cancellation and no broken promise of this reservation";
-        Err(Cause::new("not_dismissible", text).into())
+        Err(Cause::new(CauseCode::NotDismissible, text).into())
     }
 }
 

@@ -11,7 +11,7 @@ use entity::key::{Operation, Record};
 use entity::tables::reservation;
 
 use super::bookings::with_lowercase_uuid;
-use super::{Cause, DeclinedAction, Finding, Operator, OperatorError};
+use super::{Cause, CauseCode, DeclinedAction, Finding, Operator, OperatorError};
 
 /// An operator or a list says that this reservation has this booking.
 pub(super) struct Assignment<'a> {
@@ -49,11 +49,11 @@ impl BookingOwners {
         let is_other = |id: &&String| *id != reservation_id;
         let cause = if let Some(other) = owners.confirmed.iter().find(is_other) {
             let text = format!("the confirmed reservation {other} has this booking id already");
-            Cause::with_value("booking_id_taken", other, text)
+            Cause::with_value(CauseCode::BookingIdTaken, other, text)
         } else {
             let other = owners.assigned.iter().find(is_other)?;
             let text = format!("the list has this booking id for the reservation {other} too");
-            Cause::with_value("booking_id_repeated", other, text)
+            Cause::with_value(CauseCode::BookingIdRepeated, other, text)
         };
         Some(DeclinedAction::with_cause(OperatorError::Taken, cause))
     }

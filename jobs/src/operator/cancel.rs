@@ -4,22 +4,19 @@
 use entity::database::StoreError;
 use entity::key::Record;
 use entity::spelling::operator_id;
+use entity::tables::audit_word::AuditWord;
 use entity::tables::change_history;
 use entity::tables::failed_cancellation::{CancellationFailure, REFUSED};
 use entity::tables::operator_action::{self, OperatorAction};
 use entity::tables::reservation::{self, Reservation, Status};
 
-use super::{Cause, Operator};
+use super::{Cause, CauseCode, Operator};
 use crate::booking::adapter::{Adapter, BookingState, Fault};
 use crate::booking::freshness::LookupStamp;
 use crate::booking::{Context, Standing, lookups};
 use crate::engine::cancel::{CancelKey, CancellationOutcome, WithdrawnBy};
 use crate::engine::settle::Settler;
 use crate::process::boot_clock::millis;
-
-/// The words for the audit log.
-const AUDIT_CANCEL_REQUESTED: &str = "cancel requested";
-pub(super) const AUDIT_CANCELLED_LOCALLY: &str = "cancelled here";
 
 /// Why a reservation stays as it is.
 #[derive(Debug, thiserror::Error)]
@@ -43,7 +40,7 @@ impl CancelError {
 
 fn busy() -> Cause {
     let text = "the reservation is not settled yet, or a change or a cancellation of it is not";
-    Cause::new("reservation_busy", text)
+    Cause::new(CauseCode::ReservationBusy, text)
 }
 
 /// What an operator may cancel.
@@ -74,7 +71,7 @@ impl Operator {
             Some(reservation) => Ok(reservation),
             None if key.is_some() => {
                 let text = "no booking of this reservation is confirmed";
-                Err(Cause::new("never_confirmed", text).into())
+                Err(Cause::new(CauseCode::NeverConfirmed, text).into())
             }
             None => Err(CancelError::NotFound),
         }
@@ -100,11 +97,11 @@ impl Operator {
         };
         if seen.status == Status::Cancelled {
             let text = "the reservation is cancelled already";
-            return Err(Cause::new("cancelled_already", text).into());
+            return Err(Cause::new(CauseCode::CancelledAlready, text).into());
         }
         if version.is_some_and(|version| version != seen.version) {
             let text = "the reservation has changed since it was read";
-            return Err(Cause::new("reservation_changed", text).into());
+            return Err(Cause::new(CauseCode::ReservationChanged, text).into());
         }
         if let Some(change) = waiting {
             return Ok(Cancellable::Waiting(change));
@@ -122,7 +119,7 @@ impl Operator {
             let (is_active, stamp) = is_active(&*booking, &seen, history.now_ms).await;
             if is_active {
                 let text = "the booking system still has this booking, so cancel it there too";
-                return Err(Cause::new("booking_stands", text).into());
+                return Err(Cause::new(CauseCode::BookingStands, text).into());
             }
             if !stamp.may_cancel_locally(&history, millis(booking.properties().lags_for)) {
                 return Err(CancelError::busy());
@@ -140,7 +137,7 @@ impl Operator {
         operator: String,
     ) -> Result<(), CancelError> {
         let Cancellable::Booked(seen) = seen else { return Err(CancelError::busy()) };
-        let action = OperatorAction { said: AUDIT_CANCELLED_LOCALLY.into(), reason, operator };
+        let action = OperatorAction { said: AuditWord::CancelledHere.into(), reason, operator };
         let is_stored = self.keys.follow_cancellation(seen, &action).await?;
         if is_stored { Ok(()) } else { Err(CancelError::busy()) }
     }
@@ -174,7 +171,7 @@ pub async fn cancel(
     reason: String,
     operator: String,
 ) -> Result<bool, CancelError> {
-    let action = OperatorAction { said: AUDIT_CANCEL_REQUESTED.into(), reason, operator };
+    let action = OperatorAction { said: AuditWord::CancelRequested.into(), reason, operator };
     let announce = |account| {
         operator_action::write_before_action(settler.keys().db(), seen.id(), account, &action)
     };
@@ -207,23 +204,23 @@ pub(super) fn cancellation_failure_cause(
     let refused = "the booking system refused the cancellation";
     match (cause.as_str(), detail) {
         (REFUSED, Some(why)) => {
-            Cause::with_value("refused_because", why, format!("{refused}: {why}"))
+            Cause::with_value(CauseCode::RefusedBecause, why, format!("{refused}: {why}"))
         }
-        (REFUSED, None) => Cause::new(REFUSED, refused),
+        (REFUSED, None) => Cause::new(CauseCode::CancellationRefused, refused),
         ("reservation_busy", _) => busy(),
         ("no_connection", _) => {
-            Cause::new("no_connection", "there was no connection to the booking system")
+            Cause::new(CauseCode::NoConnection, "there was no connection to the booking system")
         }
         ("booking_system_busy", _) => {
-            Cause::new("booking_system_busy", "the booking system was too busy")
+            Cause::new(CauseCode::BookingSystemBusy, "the booking system was too busy")
         }
         ("call_not_accepted", Some(status)) => {
             let text = format!("the booking system did not accept our call (status {status})");
-            Cause::with_value("call_not_accepted", status, text)
+            Cause::with_value(CauseCode::CallNotAccepted, status, text)
         }
         (cause, why) => {
             let why = why.as_deref().unwrap_or(cause);
-            Cause::new("other", format!("nothing was cancelled: {why}"))
+            Cause::new(CauseCode::Other, format!("nothing was cancelled: {why}"))
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Why something cannot be done: a sentence for people, and a code for programs. The console
 //! translates by the code.
 
-use super::OperatorError;
+use super::{CauseCode, OperatorError};
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{text}")]
@@ -20,47 +20,58 @@ pub struct Cause {
 }
 
 impl Cause {
-    pub(super) fn new(code: &'static str, text: impl Into<String>) -> Self {
-        Self { code, subcode: None, value: None, text: text.into() }
+    pub(super) fn new(code: CauseCode, text: impl Into<String>) -> Self {
+        Self { code: code.as_str(), subcode: None, value: None, text: text.into() }
     }
 
     pub(super) fn parked() -> Self {
         Self::new(
-            "parked",
+            CauseCode::Parked,
             "the key was parked after a restore or a move, so only a person settles it; after a \
              move, ask the old booking system, because the new one may deny a booking that exists",
         )
     }
 
     pub(super) fn with_value(
-        code: &'static str,
+        code: CauseCode,
         value: &(impl ToString + ?Sized),
         text: impl Into<String>,
     ) -> Self {
-        Self { code, subcode: None, value: Some(value.to_string()), text: text.into() }
+        Self { value: Some(value.to_string()), ..Self::new(code, text) }
+    }
+
+    pub(super) fn with_subcode(self, subcode: CauseCode) -> Self {
+        Self { subcode: Some(subcode.as_str()), ..self }
+    }
+
+    pub(super) fn has_code(&self, code: CauseCode) -> bool {
+        self.code == code.as_str()
     }
 }
 
 /// What the booking system says against an operator.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Contradiction {
-    pub(crate) code: &'static str,
+    pub(crate) code: CauseCode,
     /// `{}` stands for the value.
     pub(crate) words: &'static str,
 }
 
 impl Contradiction {
-    pub(super) const HELD: Self =
-        Self { code: "booking_held", words: "it holds the booking and waits for a confirmation" };
+    pub(super) const HELD: Self = Self {
+        code: CauseCode::BookingHeld,
+        words: "it holds the booking and waits for a confirmation",
+    };
     pub(super) const INCONCLUSIVE: Self =
-        Self { code: "no_clear_answer", words: "it gave no clear answer ({})" };
-    pub(super) const BOOKED: Self = Self { code: "booking_exists", words: "it has the booking {}" };
+        Self { code: CauseCode::NoClearAnswer, words: "it gave no clear answer ({})" };
+    pub(super) const BOOKED: Self =
+        Self { code: CauseCode::BookingExists, words: "it has the booking {}" };
     pub(super) const NOT_BOOKED: Self =
-        Self { code: "no_such_booking", words: "it has no such booking" };
+        Self { code: CauseCode::NoSuchBooking, words: "it has no such booking" };
     pub(super) const CHANGED: Self =
-        Self { code: "change_shown", words: "its booking shows the change" };
+        Self { code: CauseCode::ChangeShown, words: "its booking shows the change" };
     pub(super) const NOT_CHANGED: Self =
-        Self { code: "change_not_shown", words: "its booking does not show the change" };
+        Self { code: CauseCode::ChangeNotShown, words: "its booking does not show the change" };
     pub(crate) const ALL: [Self; 6] = [
         Self::HELD,
         Self::INCONCLUSIVE,
@@ -84,7 +95,7 @@ impl Contradiction {
 #[error("{}", instead.as_deref().map_or_else(|| error.to_string(), Cause::to_string))]
 pub struct DeclinedAction {
     pub error: OperatorError,
-    contradiction: Option<(&'static str, Option<String>)>,
+    contradiction: Option<(CauseCode, Option<String>)>,
     /// A cause for which [`OperatorError`] has no variant.
     instead: Option<Box<Cause>>,
 }
@@ -110,26 +121,26 @@ impl DeclinedAction {
 impl Cause {
     pub(crate) fn of(
         error: &OperatorError,
-        contradiction: Option<(&'static str, Option<String>)>,
+        contradiction: Option<(CauseCode, Option<String>)>,
     ) -> Self {
         let (code, value) = match error {
-            OperatorError::NotFound => ("no_such_key", None),
-            OperatorError::Expired => ("key_expired", None),
-            OperatorError::NoBookingSystem => ("no_booking_system", None),
-            OperatorError::Contradicted(_) => contradiction.unwrap_or(("other", None)),
+            OperatorError::NotFound => (CauseCode::NoSuchKey, None),
+            OperatorError::Expired => (CauseCode::KeyExpired, None),
+            OperatorError::NoBookingSystem => (CauseCode::NoBookingSystem, None),
+            OperatorError::Contradicted(_) => contradiction.unwrap_or((CauseCode::Other, None)),
             OperatorError::MayStillArrive { seconds } => {
-                ("may_still_arrive", Some(seconds.to_string()))
+                (CauseCode::MayStillArrive, Some(seconds.to_string()))
             }
-            OperatorError::NothingToAsk => ("nothing_to_ask", None),
-            OperatorError::NotUnknown(state) => ("key_not_unknown", Some(state.to_string())),
-            OperatorError::Changed => ("key_changed", None),
-            OperatorError::Ambiguous => ("several_accounts", None),
-            OperatorError::SeveralReservations => ("several_reservations", None),
-            OperatorError::ListOfTheFuture => ("list_of_the_future", None),
+            OperatorError::NothingToAsk => (CauseCode::NothingToAsk, None),
+            OperatorError::NotUnknown(state) => (CauseCode::KeyNotUnknown, Some(state.to_string())),
+            OperatorError::Changed => (CauseCode::KeyChanged, None),
+            OperatorError::Ambiguous => (CauseCode::SeveralAccounts, None),
+            OperatorError::SeveralReservations => (CauseCode::SeveralReservations, None),
+            OperatorError::ListOfTheFuture => (CauseCode::ListOfTheFuture, None),
             OperatorError::Incomplete { booking, .. } => {
-                ("list_lacks_booking", Some(booking.clone()))
+                (CauseCode::ListLacksBooking, Some(booking.clone()))
             }
-            OperatorError::Store(_) => ("database_failed", None),
+            OperatorError::Store(_) => (CauseCode::DatabaseFailed, None),
             // The console neither adopts nor erases.
             OperatorError::NoSuchBooking(_)
             | OperatorError::NotDescribed
@@ -139,9 +150,9 @@ impl Cause {
             | OperatorError::Taken
             | OperatorError::Nobody(_)
             | OperatorError::Unsettled(_)
-            | OperatorError::Unreadable(_) => ("other", None),
+            | OperatorError::Unreadable(_) => (CauseCode::Other, None),
         };
-        Self { code, subcode: None, value, text: error.cause() }
+        Self { value, ..Self::new(code, error.cause()) }
     }
 }
 
@@ -157,7 +168,10 @@ mod tests {
             assert_eq!(cause, Cause::from(&declined.error));
             assert_eq!(
                 (cause.code, cause.value.as_deref()),
-                (contradiction.code, contradiction.words.contains("{}").then_some("BK (1)"))
+                (
+                    contradiction.code.as_str(),
+                    contradiction.words.contains("{}").then_some("BK (1)")
+                )
             );
         }
     }

@@ -12,7 +12,7 @@ use entity::tables::call_log_words::{EntryKind, NoEffectCause};
 use entity::tables::operator_action;
 use entity::tables::reservation::{self, Reservation};
 
-use super::{Cause, Operator, OperatorError};
+use super::{Cause, CauseCode, Operator, OperatorError};
 use crate::engine::representation;
 use crate::engine::settle::Outcome;
 
@@ -93,7 +93,7 @@ impl History {
         }) else {
             // It got no slot from the concurrency limiter in time.
             return Some(Cause::new(
-                "not_sent",
+                CauseCode::NotSent,
                 "nothing was done: the request was not sent to the booking system",
             ));
         };
@@ -105,18 +105,19 @@ impl History {
         let said = |why: &str| format!("nothing was {done}: {why}");
         let status = call.status.unwrap_or_default();
         Some(match call.result.parse() {
-            Ok(NoEffectCause::NoConnection) => {
-                Cause::new("no_connection", said("there was no connection to the booking system"))
-            }
+            Ok(NoEffectCause::NoConnection) => Cause::new(
+                CauseCode::NoConnection,
+                said("there was no connection to the booking system"),
+            ),
             Ok(NoEffectCause::Busy) => {
-                Cause::new("booking_system_busy", said("the booking system was too busy"))
+                Cause::new(CauseCode::BookingSystemBusy, said("the booking system was too busy"))
             }
             Ok(NoEffectCause::NotAccepted) => Cause::with_value(
-                "call_not_accepted",
+                CauseCode::CallNotAccepted,
                 &status,
                 said(&format!("the booking system did not accept our call (status {status})")),
             ),
-            Err(_) => Cause::new("other", said(&call.result)),
+            Err(_) => Cause::new(CauseCode::Other, said(&call.result)),
         })
     }
 }

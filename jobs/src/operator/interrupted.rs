@@ -5,9 +5,10 @@
 
 use entity::key::{KeyMarks, Record, State};
 use entity::tables::attempt_journal::{Model, SHOWN_PENDING, UNCONFIRMED};
+use entity::tables::audit_word::AuditWord;
 use entity::tables::call_log_words::EntryKind;
 
-use super::{Finding, History, PARKED};
+use super::{Finding, History};
 
 const INTERRUPTED: &str = "interrupted: may have called";
 /// Until its lease is over, a dead worker looks like one that waits for a response.
@@ -34,14 +35,17 @@ impl History {
         let mut waits = is_cut && marks.is_waiting;
         for attempt in oldest.max(key.attempt - MAX_ATTEMPTS)..=key.attempt {
             let entries = || self.journal.iter().filter(|entry| entry.attempt == attempt);
-            let said = |words: &str| {
-                self.actions.iter().any(|action| action.attempt == attempt && action.said == words)
+            let said = |word: AuditWord| {
+                self.actions
+                    .iter()
+                    .any(|action| action.attempt == attempt && word.matches(&action.said))
             };
             waits |= entries().any(|entry| [SHOWN_PENDING, UNCONFIRMED].contains(&&*entry.result));
             // Parking counts as an attempt, but has no worker.
-            let is_explained =
-                waits || said(PARKED) || entries().any(|it| it.what == EntryKind::Attempt.as_str());
-            waits &= !said(&Finding::NotBooked.said(key.operation));
+            let is_explained = waits
+                || said(AuditWord::Parked)
+                || entries().any(|it| it.what == EntryKind::Attempt.as_str());
+            waits &= !said(Finding::NotBooked.audit_word(key.operation));
             if let Some(result) = unlogged_attempt_result(key, attempt).filter(|_| !is_explained) {
                 self.insert_unlogged_attempt(key, attempt, result);
             }

@@ -8,13 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use entity::key::{KeyState, Operation, Record};
 use entity::lifecycle::KeyFilter;
+use entity::tables::audit_word::AuditWord;
 use entity::tables::operator_action::OperatorAction;
 use entity::timestamp::Timestamp;
 use futures_util::{StreamExt as _, stream};
 
 use super::booking_list::{Export, PARTLY_CANCELLED};
 use super::booking_owners::{Assignment, BookingOwners};
-use super::{Cause, DeclinedAction, Finding, Operator, OperatorError};
+use super::{Cause, CauseCode, DeclinedAction, Finding, Operator, OperatorError};
 
 /// What an operator wants for a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -72,16 +73,19 @@ impl Evidence {
         let is_cancelled = self.cancelled.contains(&key.reservation_id);
         match (key.operation, ids.as_slice()) {
             (Operation::Change, _) => Err(Cause::new(
-                "list_shows_no_change",
+                CauseCode::ListShowsNoChange,
                 "a list does not show whether a booking was changed",
             )),
             _ if self.unread.contains(&key.reservation_id) => Err(Cause::new(
-                "reference_unread",
+                CauseCode::ReferenceUnread,
                 "its reference is in the list, but in a skipped row or in another column",
             )),
             (_, [] | [_]) if let Some(status) = self.unconfirmed.get(&key.reservation_id) => {
-                let code =
-                    if status == PARTLY_CANCELLED { "partly_cancelled" } else { "status_unclear" };
+                let code = if status == PARTLY_CANCELLED {
+                    CauseCode::PartlyCancelled
+                } else {
+                    CauseCode::StatusUnclear
+                };
                 Err(Cause::with_value(
                     code,
                     status,
@@ -91,32 +95,32 @@ impl Evidence {
             (_, [_, _, ..]) => {
                 let ids = ids.join(", ");
                 Err(Cause::with_value(
-                    "several_bookings",
+                    CauseCode::SeveralBookings,
                     &ids,
                     format!("the list has several bookings for it: {ids}"),
                 ))
             }
             (Operation::Create, [_]) if is_cancelled => {
-                Err(Cause::new("booking_cancelled", "its booking is cancelled there"))
+                Err(Cause::new(CauseCode::BookingCancelled, "its booking is cancelled there"))
             }
             (Operation::Create, [id]) => Ok(Finding::Booked((*id).to_owned())),
             (Operation::Cancel, [id]) if is_cancelled => Ok(Finding::Booked((*id).to_owned())),
             // "Not cancelled" would end its retries, and its caller may never ask again.
             (Operation::Cancel, [_]) => Err(Cause::new(
-                "cancellation_goes_on",
+                CauseCode::CancellationGoesOn,
                 "its booking is not cancelled yet; the release job keeps sending the cancellation",
             )),
             // From here on, only the absence of the booking speaks.
             (_, []) if let Some(gap) = &self.gap => Err(gap.clone()),
             (_, []) if is_late && !begins_earlier => {
-                Err(Cause::new("older_than_list", "its reservation is older than the list"))
+                Err(Cause::new(CauseCode::OlderThanList, "its reservation is older than the list"))
             }
             (Operation::Create, []) if is_late => Ok(Finding::NotBooked),
             (Operation::Cancel, []) if is_late => Ok(Finding::Booked(key.reservation_id.clone())),
             (Operation::Create | Operation::Cancel, _) => {
                 let until = Timestamp::from_millis(arrives_until_ms);
                 Err(Cause::with_value(
-                    "needs_later_list",
+                    CauseCode::NeedsLaterList,
                     &until,
                     format!("only a complete list that was made after {until} can tell"),
                 ))
@@ -143,7 +147,7 @@ impl Operator {
         let gap = skipped.first().filter(|_| complete_at.is_some());
         let gap = gap.map(|(place, _)| {
             Cause::new(
-                "rows_skipped",
+                CauseCode::RowsSkipped,
                 format!("the list is not complete, because {place} cannot be read"),
             )
         });
@@ -223,7 +227,7 @@ impl Operator {
             let settled = match evidence.finding(&key, self.settings.timing.in_flight_window_ms()) {
                 // Many lists leave out what is not approved yet.
                 Ok(Finding::NotBooked) if self.keys.is_waiting(&key).await.unwrap_or(true) => {
-                    Err(Cause::new("waits_for_approval", "its booking waits for approval"))
+                    Err(Cause::new(CauseCode::WaitsForApproval, "its booking waits for approval"))
                 }
                 Ok(finding) => {
                     let decision = Decision::Settle(finding.clone());
@@ -265,7 +269,7 @@ impl Operator {
         };
         match decision {
             Decision::LookAgain => {
-                self.recheck_soon(seen, action("look again".into()).as_ref()).await?;
+                self.recheck_soon(seen, action(AuditWord::LookAgain.into()).as_ref()).await?;
                 Ok(KeyState::OutcomeUnknown)
             }
             Decision::Settle(finding) => {

@@ -13,6 +13,7 @@ pub mod bookings;
 #[doc(hidden)]
 pub mod cancel;
 mod cause;
+mod cause_code;
 pub mod cli;
 pub(crate) mod comparison;
 mod find;
@@ -39,12 +40,14 @@ use std::sync::Arc;
 use entity::database::StoreError;
 use entity::key::{KeyState, Operation};
 use entity::lifecycle::Keys;
-use entity::tables::operator_action::BOOKED_AS;
+use entity::tables::audit_word::AuditWord;
 
 pub use cause::Cause;
 pub(crate) use cause::Contradiction;
 #[doc(hidden)]
 pub use cause::DeclinedAction;
+#[doc(hidden)]
+pub use cause_code::CauseCode;
 #[doc(hidden)]
 pub use release_warning::SettleWarnings;
 
@@ -59,9 +62,6 @@ use crate::engine::representation::UnreadableRequest;
 use crate::engine::settle::{SettleSettings, Settler};
 use crate::gate::Priority;
 
-/// The audit log's word for `keys park`. The entry stays when `parked_at_ms` is cleared.
-const PARKED: &str = "parked";
-
 /// What the operator found out about an unknown key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Finding {
@@ -75,13 +75,21 @@ impl Finding {
     /// The words for the audit log.
     #[must_use]
     pub fn said(&self, operation: Operation) -> String {
+        let word = self.audit_word(operation);
+        match (word, self) {
+            (AuditWord::BookedAs, Self::Booked(id)) => word.followed_by(id),
+            _ => word.into(),
+        }
+    }
+
+    const fn audit_word(&self, operation: Operation) -> AuditWord {
         match (operation, self) {
-            (Operation::Create, Self::Booked(id)) => format!("{BOOKED_AS}{id}"),
-            (Operation::Create, Self::NotBooked) => "not booked".into(),
-            (Operation::Change, Self::Booked(_)) => "changed".into(),
-            (Operation::Change, Self::NotBooked) => "not changed".into(),
-            (Operation::Cancel, Self::Booked(_)) => "cancelled".into(),
-            (Operation::Cancel, Self::NotBooked) => "not cancelled".into(),
+            (Operation::Create, Self::Booked(_)) => AuditWord::BookedAs,
+            (Operation::Create, Self::NotBooked) => AuditWord::NotBooked,
+            (Operation::Change, Self::Booked(_)) => AuditWord::Changed,
+            (Operation::Change, Self::NotBooked) => AuditWord::NotChanged,
+            (Operation::Cancel, Self::Booked(_)) => AuditWord::Cancelled,
+            (Operation::Cancel, Self::NotBooked) => AuditWord::NotCancelled,
         }
     }
 }

@@ -39,7 +39,7 @@ impl NameMatches {
             Err(OperatorError::Ambiguous) => OperatorError::Ambiguous,
             _ => OperatorError::SeveralReservations,
         };
-        let cause = Cause::with_value(Cause::of(&error, None).code, &references, text);
+        let cause = Cause { value: Some(references), text, ..Cause::of(&error, None) };
         Err(DeclinedAction::with_cause(error, cause))
     }
 }

@@ -6,12 +6,13 @@
 
 use entity::database::StoreError;
 use entity::extras::Extras;
-use entity::key::{Operation, Record, State};
+use entity::key::{Record, State};
+use entity::tables::audit_word::AuditWord;
 use entity::tables::reservation::{self, Details};
 use entity::tables::{change_history, operator_action};
 use serde_json::Value;
 
-use super::{Finding, Operator, OperatorError};
+use super::{Operator, OperatorError};
 use crate::booking::adapter::{Fault, Lookup};
 use crate::booking::{Context, Refusal, lookups};
 use crate::engine::cancel::CancelKey;
@@ -180,9 +181,8 @@ impl Operator {
             return Ok(true);
         }
         // An operator's release removes the time of the last call.
-        let released = Finding::NotBooked.said(Operation::Create);
         let actions = operator_action::of_reference(self.keys.db(), &key.reference).await?;
-        Ok(actions.iter().any(|action| action.said == released))
+        Ok(actions.iter().any(|action| AuditWord::NotBooked.matches(&action.said)))
     }
 
     async fn candidate_of_key(&self, key: Record) -> Result<Candidate, StoreError> {

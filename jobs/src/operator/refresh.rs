@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use entity::database::StoreError;
 use entity::lifecycle::{ERASED_NAME, Keys};
+use entity::tables::audit_word::AuditWord;
 use entity::tables::change_history;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Reservation};
@@ -17,11 +18,6 @@ use crate::process::boot_clock::millis;
 
 // Programs written for earlier releases use this name.
 pub use self::RefreshOutcome as Refreshed;
-
-/// The words for the audit log. The reason of a change that was followed is its new values, as
-/// JSON.
-pub(super) const AUDIT_CANCELLATION_SYNCED: &str = "refresh";
-pub(super) const AUDIT_CHANGE_SYNCED: &str = "followed";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -149,7 +145,7 @@ impl Refresher {
             && let Some(name) = asked_by
         {
             let action = OperatorAction {
-                said: AUDIT_CANCELLATION_SYNCED.into(),
+                said: AuditWord::CancellationSynced.into(),
                 reason: "the booking system shows it as cancelled or expired".into(),
                 operator: name.into(),
             };
@@ -214,7 +210,7 @@ pub(super) fn audit_followed_change(
     operator: &str,
 ) -> OperatorAction {
     let reason = Value::from_iter(changed_fields(here, there)).to_string();
-    OperatorAction { said: AUDIT_CHANGE_SYNCED.into(), reason, operator: operator.into() }
+    OperatorAction { said: AuditWord::ChangeSynced.into(), reason, operator: operator.into() }
 }
 
 /// The fields in which `there` differs, with its values.

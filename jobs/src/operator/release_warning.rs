@@ -10,11 +10,7 @@ use entity::database::StoreError;
 use entity::key::{Doubt, KeyMarks, Record};
 use entity::tables::origin_change;
 
-use super::{Cause, Finding, Operator};
-
-pub(super) const PARKED_BEFORE_MOVE: &str = "parked_before_move";
-pub(super) const REPORTED_CREATED: &str = "reported_created";
-pub(super) const CANCELLATION_MAY_MISS: &str = "cancellation_may_miss";
+use super::{Cause, CauseCode, Finding, Operator};
 
 /// The warnings for some keys, whichever way an operator settles them.
 #[doc(hidden)]
@@ -72,14 +68,14 @@ pub(super) fn reported_created() -> Cause {
     let text = "an unreadable response may have reported a booking for this key, so \"not found\" \
          proves nothing; search the booking system by the guest and the item, because each call may \
          have booked, and a wrong release can book twice";
-    Cause::new(REPORTED_CREATED, text)
+    Cause::new(CauseCode::ReportedCreated, text)
 }
 
 fn cancellation_may_miss() -> Cause {
     let text = "if the booking system does not find this booking by our reference, a cancellation \
          gets 204 while the booking stays; until `booking check --book ITEM` passes, also make any \
          cancellation there, and cancel this booking there now if its order is cancelled already";
-    Cause::new(CANCELLATION_MAY_MISS, text)
+    Cause::new(CauseCode::CancellationMayMiss, text)
 }
 
 /// Whether the booking system may have reported a booking for a call that is still in doubt.
@@ -91,7 +87,7 @@ fn warning(key: &Record, marks: &KeyMarks, moved_at_ms: Option<i64>) -> Option<C
     if marks.is_parked && moved_at_ms > Some(key.created_at_ms) {
         let text = "the key was parked before a move, so only the old booking system knows its \
              outcome; run `keys lookup` with the old settings, because a wrong release can book twice";
-        Some(Cause::new(PARKED_BEFORE_MOVE, text))
+        Some(Cause::new(CauseCode::ParkedBeforeMove, text))
     } else if is_reported_created(key, marks) {
         Some(reported_created())
     } else {

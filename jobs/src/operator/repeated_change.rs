@@ -6,7 +6,7 @@
 use entity::database::StoreError;
 use entity::key::{KeyState, Operation, Record, State};
 
-use super::{Cause, Operator};
+use super::{Cause, CauseCode, Operator};
 use crate::engine::settle::policy::backoff_ms;
 
 /// A pause helps only if it leaves a person this long to check the booking system and release.
@@ -45,7 +45,8 @@ impl Cause {
             "{self}; the change {reference} blocks every cancellation until it is settled; if it \
              always fails, `keys show {reference}` says how to settle it"
         );
-        Self { subcode: Some("blocked_by_change"), value: Some(reference.into()), text, ..self }
+        Self { value: Some(reference.into()), text, ..self }
+            .with_subcode(CauseCode::BlockedByChange)
     }
 }
 
@@ -90,7 +91,7 @@ impl Operator {
             ChanceToRelease::of(window_ms, window_left_s * 1000, repeats_in_ms, key.recheck_count);
         let (subcode, wait_s, advice) = match chance {
             ChanceToRelease::InThisPause => (
-                "repeated_release_soon",
+                CauseCode::RepeatedReleaseSoon,
                 window_left_s,
                 format!(
                     "a release can succeed in {window_left_s} s, until the next repetition in {} s; \
@@ -99,7 +100,7 @@ impl Operator {
                 ),
             ),
             ChanceToRelease::InLaterPause { in_ms } => (
-                "repeated_release_later",
+                CauseCode::RepeatedReleaseLater,
                 in_ms / 1000,
                 format!(
                     "its pauses grow, so a release can succeed in about {} s; wait that long, check \
@@ -108,7 +109,7 @@ impl Operator {
                 ),
             ),
             ChanceToRelease::OnlyWithoutJob => (
-                "repeated_stop_job",
+                CauseCode::RepeatedStopJob,
                 window_ms / 1000,
                 format!(
                     "no pause of the job is long enough for a release, so first stop the release \
@@ -123,8 +124,8 @@ impl Operator {
              for {} s; {advice}",
             window_ms / 1000
         );
-        let cause = Cause::with_value("may_still_arrive", &wait_s, text);
-        Ok(Some(Cause { subcode: Some(subcode), ..cause }))
+        let cause = Cause::with_value(CauseCode::MayStillArrive, &wait_s, text);
+        Ok(Some(cause.with_subcode(subcode)))
     }
 }
 

@@ -8,6 +8,7 @@ use entity::key::{KeyDigest, Operation, Record, State, StoredResponse};
 use entity::lifecycle::OrderId;
 use entity::search::SearchQuery;
 use entity::spelling::operator_id;
+use entity::tables::audit_word::AuditWord;
 use entity::tables::failed_cancellation::{self, CancellationFailure, REFUSED};
 use entity::tables::reservation::{self, Reservation, Status};
 use entity::tables::reservation_versions;
@@ -17,8 +18,7 @@ use poem_openapi::Object;
 use poem_openapi::types::Any;
 use serde_json::{Map, Value};
 
-use super::cancel::{AUDIT_CANCELLED_LOCALLY, cancellation_failure_cause};
-use super::refresh::{AUDIT_CANCELLATION_SYNCED, AUDIT_CHANGE_SYNCED};
+use super::cancel::cancellation_failure_cause;
 use super::refusal::StoredRefusal;
 use super::{Cause, Operator, OperatorError, versions};
 use crate::engine::representation::ReservationBody;
@@ -384,8 +384,8 @@ impl Operator {
 
     async fn operator_events(&self, reference: &str) -> Result<Vec<ReservationEvent>, StoreError> {
         let step = |action: operator_action::Model| {
-            let values =
-                (action.said == AUDIT_CHANGE_SYNCED).then(|| serde_json::from_str(&action.reason));
+            let has_values = AuditWord::ChangeSynced.matches(&action.said);
+            let values = has_values.then(|| serde_json::from_str(&action.reason));
             let values = values.and_then(Result::ok).map(Any);
             ReservationEvent {
                 at: Timestamp::from_millis(action.at_ms).into(),
@@ -409,12 +409,15 @@ fn infer_missing_last_event(
 ) -> Option<ReservationEvent> {
     let at: DateTime<Utc> = Timestamp::from_millis(reservation.updated_at_ms).into();
     let (what, words) = match reservation.status {
-        Status::Cancelled => ("cancel", &[AUDIT_CANCELLATION_SYNCED, AUDIT_CANCELLED_LOCALLY][..]),
+        Status::Cancelled => {
+            ("cancel", &[AuditWord::CancellationSynced, AuditWord::CancelledHere][..])
+        }
         Status::Confirmed if reservation.updated_at_ms == reservation.created_at_ms => return None,
-        Status::Confirmed => ("change", &[AUDIT_CHANGE_SYNCED][..]),
+        Status::Confirmed => ("change", &[AuditWord::ChangeSynced][..]),
     };
     let tells = |step: &ReservationEvent| {
-        (step.what == what && step.at == at) || (words.contains(&&*step.result) && step.at >= at)
+        let is_audited = words.iter().any(|word| word.matches(&step.result));
+        (step.what == what && step.at == at) || (is_audited && step.at >= at)
     };
     let step = ReservationEvent {
         at,

@@ -1,13 +1,13 @@
 //! Completes a history from the versions that are kept with the reservation.
 
 use chrono::{DateTime, Utc};
+use entity::tables::audit_word::AuditWord;
 use entity::tables::reservation::{Reservation, Status};
 use entity::tables::reservation_versions::ReservationVersion;
 use entity::timestamp::Timestamp;
 use poem_openapi::types::Any;
 use serde_json::{Map, Value, json};
 
-use super::refresh::AUDIT_CHANGE_SYNCED;
 use super::reservation_detail::ReservationEvent;
 
 /// Gives the `creation` its values, and adds the changes whose keys are gone to the `later` steps.
@@ -21,7 +21,8 @@ pub(super) fn backfill_history(
     let time =
         |version: &ReservationVersion| DateTime::<Utc>::from(Timestamp::from_millis(version.at_ms));
     let is_change = |step: &ReservationEvent| {
-        (step.what == "change" && step.result == "done") || step.result == AUDIT_CHANGE_SYNCED
+        (step.what == "change" && step.result == "done")
+            || AuditWord::ChangeSynced.matches(&step.result)
     };
     // `lost` counts the versions that the reservation has not kept. `told` counts the events from
     // keys and the audit log that match no kept version. Each of those stands in for a lost one.
@@ -48,7 +49,9 @@ pub(super) fn backfill_history(
             let until = states.peek().and_then(|next| next.first()).map(time);
             let is_this = |step: &&mut ReservationEvent| match &*step.result {
                 "done" | "erased" => step.what == "change" && step.at == at,
-                AUDIT_CHANGE_SYNCED => step.at >= at && until.is_none_or(|until| step.at < until),
+                said if AuditWord::ChangeSynced.matches(said) => {
+                    step.at >= at && until.is_none_or(|until| step.at < until)
+                }
                 _ => false,
             };
             let what = "change".into();

@@ -10,6 +10,7 @@ use entity::database::Database;
 use entity::extras::Extras;
 use entity::key::{BeforeChange, Operation};
 use entity::lifecycle::{ReservationEffect, Transition};
+use entity::tables::audit_word::AuditWord;
 use entity::tables::call_log_words::EntryKind;
 use entity::tables::change_history::{self, CHANGEABLE};
 use entity::tables::operator_action::OperatorAction;
@@ -539,7 +540,7 @@ async fn audit_missing_booking(Attempt { settler, record, .. }: &Attempt<'_>) ->
     let reservation = &record.reservation_id;
     tracing::warn!(%reservation, "cancelling a reservation whose booking was not found");
     let action = OperatorAction {
-        said: "booking not found".into(),
+        said: AuditWord::BookingNotFound.into(),
         reason: "no cancellation was sent; check that the booking is gone".into(),
         operator: format!("account {}", record.account),
     };

@@ -4,6 +4,7 @@
 
 use entity::database::StoreError;
 use entity::lifecycle::OrderId;
+use entity::tables::audit_word::AuditWord;
 use entity::tables::change_history;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Reservation, Status};
@@ -20,10 +21,10 @@ pub(crate) enum Correction {
 }
 
 impl Correction {
-    const fn audit_word(self) -> &'static str {
+    const fn audit_word(self) -> AuditWord {
         match self {
-            Self::NumberAdded => "order number added",
-            Self::TimeCleared | Self::Both => "adoption corrected",
+            Self::NumberAdded => AuditWord::OrderNumberAdded,
+            Self::TimeCleared | Self::Both => AuditWord::AdoptionCorrected,
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::operator::Cause;
+use crate::operator::{Cause, CauseCode};
 use crate::process::text_file::DecodeError;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -65,30 +65,32 @@ impl From<&ExportError> for Cause {
         let text = error.to_string();
         match error {
             ExportError::NoColumn { option: "--reference-column", found, .. } => {
-                Self::with_value("no_reference_column", found, text)
+                Self::with_value(CauseCode::NoReferenceColumn, found, text)
             }
             ExportError::NoColumn { option: "--booking-id-column", found, .. } => {
-                Self::with_value("no_booking_id_column", found, text)
+                Self::with_value(CauseCode::NoBookingIdColumn, found, text)
             }
             ExportError::NoColumn { found, .. } => {
-                Self::with_value("no_status_column", found, text)
+                Self::with_value(CauseCode::NoStatusColumn, found, text)
             }
-            ExportError::Page(sign) => Self::with_value("list_is_a_page", sign, text),
+            ExportError::Page(sign) => Self::with_value(CauseCode::ListIsAPage, sign, text),
             ExportError::List(error) => match error {
-                ListError::Empty => Self::new("list_empty", text),
-                ListError::NoText(_) => Self::new("list_not_text", text),
+                ListError::Empty => Self::new(CauseCode::ListEmpty, text),
+                ListError::NoText(_) => Self::new(CauseCode::ListNotText, text),
                 ListError::Encoding(DecodeError { line, .. }) => {
-                    Self::with_value("list_encoding", line, text)
+                    Self::with_value(CauseCode::ListEncoding, line, text)
                 }
-                ListError::Nul => Self::new("list_has_nul", text),
-                ListError::Json(why) => Self::with_value("list_not_json", why, text),
-                ListError::Quote { line } => Self::with_value("quote_not_closed", line, text),
-                ListError::NothingOfOurs(_) => Self::new("nothing_of_ours", text),
-                ListError::Columns => Self::new("no_columns", text),
+                ListError::Nul => Self::new(CauseCode::ListHasNul, text),
+                ListError::Json(why) => Self::with_value(CauseCode::ListNotJson, why, text),
+                ListError::Quote { line } => {
+                    Self::with_value(CauseCode::QuoteNotClosed, line, text)
+                }
+                ListError::NothingOfOurs(_) => Self::new(CauseCode::NothingOfOurs, text),
+                ListError::Columns => Self::new(CauseCode::NoColumns, text),
                 // Only `read` fails for a single row.
                 ListError::BookingId { .. }
                 | ListError::Rounded { .. }
-                | ListError::References { .. } => Self::new("other", text),
+                | ListError::References { .. } => Self::new(CauseCode::Other, text),
             },
         }
     }
@@ -131,11 +133,13 @@ impl From<&RowError> for Cause {
     fn from(flaw: &RowError) -> Self {
         let text = flaw.to_string();
         match flaw {
-            RowError::Fields { found, .. } => Self::with_value("row_fields", found, text),
-            RowError::NoBookingId => Self::new("row_without_booking_id", text),
-            RowError::Rounded(booking_id) => Self::with_value("row_id_rounded", booking_id, text),
-            RowError::SeveralReferences => Self::new("row_several_references", text),
-            RowError::BrokenReference => Self::new("row_broken_reference", text),
+            RowError::Fields { found, .. } => Self::with_value(CauseCode::RowFields, found, text),
+            RowError::NoBookingId => Self::new(CauseCode::RowWithoutBookingId, text),
+            RowError::Rounded(booking_id) => {
+                Self::with_value(CauseCode::RowIdRounded, booking_id, text)
+            }
+            RowError::SeveralReferences => Self::new(CauseCode::RowSeveralReferences, text),
+            RowError::BrokenReference => Self::new(CauseCode::RowBrokenReference, text),
         }
     }
 }

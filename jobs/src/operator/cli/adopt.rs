@@ -4,7 +4,7 @@ use std::error::Error;
 
 use entity::spelling::operator_id;
 use entity::tables::api_token;
-use entity::tables::operator_action::ADOPTED;
+use entity::tables::audit_word::AuditWord;
 use entity::tables::reservation::Details;
 use program::terminal::{print_warning, printable};
 
@@ -45,7 +45,7 @@ pub(super) async fn run(
     };
     let id = known_id.unwrap_or_else(|| uuid::Uuid::now_v7().to_string());
     let adoption = Adoption { id, order_number, values, source };
-    let audit = (!action.dry_run).then(|| action.audit_action(ADOPTED));
+    let audit = (!action.dry_run).then(|| action.audit_action(AuditWord::Adopted));
     let adopter = Adopter::prepare(operator, account, &[&adoption]).await?;
     let Adopted { reservation, correction, warnings } =
         adopter.adopt(&adoption, audit.as_ref()).await.map_err(|error| match error {

@@ -6,7 +6,8 @@ use std::path::PathBuf;
 
 use clap::builder::NonEmptyStringValueParser;
 use encoding_rs::Encoding;
-use entity::tables::operator_action::{ADOPTED, OperatorAction};
+use entity::tables::audit_word::AuditWord;
+use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Reservation;
 use program::terminal::{print_warning, printable, show, show_progress};
 
@@ -62,7 +63,7 @@ pub(super) async fn run(operator: &Operator, list: &AdoptList) -> Result<String,
     warn_of_repeated_numbers(&adoptions);
     let adopter = Adopter::prepare(operator, &list.account, &adoptions).await?;
     let action = list.reason.clone().filter(|_| list.apply).map(|reason| OperatorAction {
-        said: ADOPTED.into(),
+        said: AuditWord::Adopted.into(),
         reason,
         operator: operator_name(),
     });

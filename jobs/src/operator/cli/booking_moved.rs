@@ -3,6 +3,7 @@
 use std::error::Error;
 
 use entity::lifecycle::Keys;
+use entity::tables::audit_word::AuditWord;
 
 use super::Action;
 use crate::config::{self, BookingArgs};
@@ -27,8 +28,8 @@ pub(super) async fn run(
     let url = booking.booking_url.as_ref().ok_or("BOOKING_URL is not set: name the new URL")?;
     let origin = url.origin().ascii_serialization();
     let forced = if *force { " (forced)" } else { "" };
-    let audit =
-        (!action.dry_run).then(|| action.audit_action(&format!("moved to {origin}{forced}")));
+    let said = AuditWord::MovedTo.followed_by(&format!("{origin}{forced}"));
+    let audit = (!action.dry_run).then(|| action.audit_action(said));
     if !config::identity_check(booking).record_move(keys, *force, audit.as_ref()).await? {
         return Ok("this BOOKING_URL is recorded already".into());
     }

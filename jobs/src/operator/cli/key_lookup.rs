@@ -8,8 +8,9 @@ use program::terminal::{print_warning, printable};
 
 use super::named_key;
 use crate::booking::adapter::Lookup;
-use crate::operator::release_warning::{PARKED_BEFORE_MOVE, REPORTED_CREATED};
-use crate::operator::{Cause, Finding, KeyName, KeyTrace, Operator, OperatorError, bookings};
+use crate::operator::{
+    Cause, CauseCode, Finding, KeyName, KeyTrace, Operator, OperatorError, bookings,
+};
 
 const NOT_FOUND_AFTER_MOVE: &str = "not found at this BOOKING_URL\n\
      The key was parked before a move, so only the old booking system knows its outcome. Unless \
@@ -46,10 +47,12 @@ pub(super) async fn run(
     if let Some(key) = key
         && let Some(warning) = operator.warning_for(&key, &Finding::NotBooked).await?
     {
-        match (warning.code, &found) {
-            (PARKED_BEFORE_MOVE, Lookup::NotFound) => return Ok(NOT_FOUND_AFTER_MOVE.into()),
-            (REPORTED_CREATED, Lookup::Found(_)) => {}
-            (REPORTED_CREATED, _) => {
+        match (warning.code.parse(), &found) {
+            (Ok(CauseCode::ParkedBeforeMove), Lookup::NotFound) => {
+                return Ok(NOT_FOUND_AFTER_MOVE.into());
+            }
+            (Ok(CauseCode::ReportedCreated), Lookup::Found(_)) => {}
+            (Ok(CauseCode::ReportedCreated), _) => {
                 print_warning(format_args!("warning: {warning}"));
                 if found == Lookup::NotFound {
                     return Ok("not found, but reported as created\n".into());

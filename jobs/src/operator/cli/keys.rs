@@ -8,6 +8,7 @@ use clap::Subcommand;
 use entity::key::{KeyState, Operation, Record, State};
 use entity::lifecycle::KeyFilter;
 use entity::spelling::operator_id;
+use entity::tables::audit_word::AuditWord;
 use entity::tables::reservation::{self, Details};
 use entity::timestamp::Timestamp;
 use program::terminal::{print_error, print_warning, printable};
@@ -19,8 +20,7 @@ use crate::config::{account, duration};
 use crate::operator::adoption::{parse_guest, parse_item_code, parse_note};
 use crate::operator::question::{format_meaning, format_question};
 use crate::operator::refusal::StoredRefusal;
-use crate::operator::release_warning::REPORTED_CREATED;
-use crate::operator::{Finding, History, KeyName, KeyTrace, Operator, OperatorError};
+use crate::operator::{CauseCode, Finding, History, KeyName, KeyTrace, Operator, OperatorError};
 use crate::process::boot_clock::millis;
 
 #[derive(Debug, Subcommand)]
@@ -278,7 +278,8 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                 && !operator.keys.is_waiting(key).await?
             {
                 let warning = operator.warning_for(key, &Finding::NotBooked).await?;
-                if let Some(warning) = warning.filter(|it| it.code == REPORTED_CREATED) {
+                if let Some(warning) = warning.filter(|it| it.has_code(CauseCode::ReportedCreated))
+                {
                     let _ = writeln!(text, "warning           {warning}");
                 }
                 text += &format_question(key, reservation.as_ref());
@@ -291,7 +292,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                 return many::schedule_rechecks(operator, which, action).await;
             };
             let key = named_key::for_write(operator, &name).await?;
-            let said = (!action.dry_run).then(|| action.audit_action("look again"));
+            let said = (!action.dry_run).then(|| action.audit_action(AuditWord::LookAgain));
             operator.recheck_soon(&key, said.as_ref()).await?;
             Ok(format!(
                 "{} {} with the next run of the release job\n",
@@ -343,7 +344,7 @@ async fn resolve(
     let warning = operator.warning_for(&key, finding).await?;
     let has_202 = operator.keys.marks(&key).await?.is_accepted;
     let before = reservation::find_any(operator.keys.db(), &key.reservation_id).await?;
-    let said = (!action.dry_run).then(|| action.audit_action(&finding.said(key.operation)));
+    let said = (!action.dry_run).then(|| action.audit_action(finding.said(key.operation)));
     let state = match operator.settle(&key, finding, said.as_ref(), force).await {
         Ok(state) => state,
         Err(why) if matches!(why.error, OperatorError::Taken) => {

@@ -16,10 +16,7 @@ use super::{Action, operator_name, read_booking_export};
 use crate::config::duration;
 use crate::operator::booking_list::{Export, ExportFormat};
 use crate::operator::many::Decision;
-use crate::operator::release_warning::{
-    CANCELLATION_MAY_MISS, PARKED_BEFORE_MOVE, REPORTED_CREATED,
-};
-use crate::operator::{Cause, KeyName, Operator};
+use crate::operator::{CauseCode, KeyName, Operator};
 use crate::process::boot_clock::millis;
 
 #[derive(Debug, Clone, clap::Args)]
@@ -112,13 +109,13 @@ pub(super) async fn schedule_rechecks(
                 count += 1;
                 continue;
             };
+            let cause = declined.cause();
             // These are the same for every key.
-            match declined.cause() {
-                Cause { code: "nothing_to_ask" | "database_failed", .. } => {
-                    return Err(declined.into());
-                }
-                cause => _ = writeln!(text, "{}  left: {cause}", key.reference),
+            if cause.has_code(CauseCode::NothingToAsk) || cause.has_code(CauseCode::DatabaseFailed)
+            {
+                return Err(declined.into());
             }
+            let _ = writeln!(text, "{}  left: {cause}", key.reference);
         }
     }
     let are = if action.dry_run { "would be" } else { "are" };
@@ -151,8 +148,10 @@ pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<Strin
             // After a restore every key is parked, and a list is the usual way to settle them.
             if let Some(warning) = finding.as_ref().ok().and_then(|it| warnings.get(&key, it))
                 && matches!(
-                    warning.code,
-                    PARKED_BEFORE_MOVE | REPORTED_CREATED | CANCELLATION_MAY_MISS
+                    warning.code.parse(),
+                    Ok(CauseCode::ParkedBeforeMove
+                        | CauseCode::ReportedCreated
+                        | CauseCode::CancellationMayMiss)
                 )
             {
                 print_warning(format_args!("warning: {}: {warning}", key.reference));

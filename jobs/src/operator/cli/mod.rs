@@ -54,7 +54,7 @@ pub struct Action {
 }
 
 impl Action {
-    fn audit_action(&self, said: &str) -> OperatorAction {
+    fn audit_action(&self, said: impl Into<String>) -> OperatorAction {
         OperatorAction { said: said.into(), reason: self.reason.clone(), operator: operator_name() }
     }
 

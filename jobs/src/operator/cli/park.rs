@@ -6,10 +6,10 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use entity::database::StoreError;
 use entity::lifecycle::Keys;
+use entity::tables::audit_word::AuditWord;
 use entity::tables::operator_action::OperatorAction;
 
 use super::operator_name;
-use crate::operator::PARKED;
 
 /// After a restore, or before a move to another booking system: leave the unsettled creations and changes to a person, except bookings that wait for approval
 #[derive(Debug, Args)]
@@ -26,7 +26,11 @@ pub struct Park {
 pub(super) async fn run(keys: &Keys, park: &Park) -> Result<String, StoreError> {
     let reason = park.reason.clone();
     let operator = operator_name();
-    let action = (!park.dry_run).then(|| OperatorAction { said: PARKED.into(), reason, operator });
+    let action = (!park.dry_run).then(|| OperatorAction {
+        said: AuditWord::Parked.into(),
+        reason,
+        operator,
+    });
     let parked = keys.park(action.as_ref()).await?;
     let mut text =
         if parked.is_empty() { String::new() } else { super::keys::format_key_table(&parked) };

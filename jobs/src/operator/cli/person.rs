@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::{ArgGroup, ArgMatches, FromArgMatches, Subcommand};
 use entity::lifecycle::{ErasureByAgeCounts, Person};
 use entity::spelling;
+use entity::tables::audit_word::AuditWord;
 use entity::timestamp::Timestamp;
 use program::terminal::{print_error, printable};
 
@@ -146,7 +147,7 @@ async fn erase_past_reservations(
     if by > Timestamp::from_millis(now_ms) {
         return Err(format!("{by} is in the future, so nothing was erased").into());
     }
-    let said = (!action.dry_run).then(|| action.audit_action("erased"));
+    let said = (!action.dry_run).then(|| action.audit_action(AuditWord::Erased));
     let response = representation::erased(&operator.settings.public_base);
     let erased = operator.keys.erase_ended(by, undated_by_creation, &response, said.as_ref()).await;
     let ErasureByAgeCounts { reservations, keys, without_times, unsettled } =
@@ -171,7 +172,7 @@ pub async fn run(operator: &Operator, command: &PersonCommand) -> Result<String,
             Person::OfReservation(spelling::operator_id(&typed).unwrap_or(typed))
         }
     };
-    let said = (!action.dry_run).then(|| action.audit_action("erased"));
+    let said = (!action.dry_run).then(|| action.audit_action(AuditWord::Erased));
     let erased = operator.erase(&person, said.as_ref()).await?;
     let waiting = if erased.unsettled > 0 {
         format!(", not settled yet: {}", erased.unsettled)
