@@ -74,7 +74,9 @@ mod tests {
     fn the_page_loads_only_files_that_are_served() {
         // The page also links to Swagger UI, which another module serves.
         let served: Vec<String> = super::paths().chain(["/docs".to_owned()]).collect();
-        for rest in include_str!("console.html").split("{root}").skip(1) {
+        let links: Vec<_> = include_str!("console.html").split("{root}").skip(1).collect();
+        assert!(links.len() > 2, "only {} links begin with the root", links.len());
+        for rest in links {
             let path = rest.split('"').next().unwrap_or_default();
             assert!(path.is_empty() || served.iter().any(|known| known == path), "{path}");
         }

@@ -33,36 +33,37 @@ fn without_tests(path: &Path) -> String {
     code
 }
 
+/// The files below these folders, each with its code. The tests here search for what must not be
+/// there, so they would pass on too little text. `at_least` is about half of today's lines.
+fn code_in(root: &Path, folders: &[&str], at_least: usize) -> Vec<(PathBuf, String)> {
+    let paths = folders.iter().flat_map(|folder| sources(&root.join(folder)));
+    let files: Vec<_> = paths.map(|path| (path.clone(), without_tests(&path))).collect();
+    let lines: usize = files.iter().map(|(_, code)| code.lines().count()).sum();
+    assert!(lines >= at_least, "only {lines} lines in {folders:?}: has the code moved?");
+    files
+}
+
 #[test]
 fn statements_are_sent_by_one_folder_and_calls_by_one_file() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    for (crates, allowed, words) in [
+    let files = code_in(root, &["entity/src", "jobs/src", "api/src"], 35_000);
+    for (allowed, used, unused) in [
         (
-            &["entity", "jobs", "api"][..],
             "entity/src/database",
-            &[
-                "one_raw(",
-                "all_raw(",
-                "execute_raw(",
-                "execute_unprepared",
-                "begin_with",
-                ".commit()",
-                "sqlx::query",
-                "raw_sql(",
-            ][..],
+            &["all_raw(", "sqlx::query", "raw_sql("][..],
+            &["one_raw(", "execute_raw(", "execute_unprepared", "begin_with", ".commit()"][..],
         ),
-        (
-            &["entity", "jobs", "api"][..],
-            "jobs/src/booking/client.rs",
-            &["reqwest::Client", ".send().await"][..],
-        ),
+        ("jobs/src/booking/client.rs", &["reqwest::Client", ".send().await"][..], &[][..]),
     ] {
-        for path in crates.iter().flat_map(|name| sources(&root.join(name).join("src"))) {
-            if path.starts_with(root.join(allowed)) {
-                continue;
-            }
-            let text = without_tests(&path).replace("tx.commit()", "");
-            for word in words {
+        let (inside, outside): (Vec<_>, Vec<_>) =
+            files.iter().partition(|(path, _)| path.starts_with(root.join(allowed)));
+        for word in used {
+            let is_used = inside.iter().any(|(_, code)| code.contains(word));
+            assert!(is_used, "{allowed} no longer uses {word}: search for what replaced it");
+        }
+        for (path, code) in outside {
+            let text = code.replace("tx.commit()", "");
+            for word in used.iter().chain(unused) {
                 assert!(!text.contains(word), "{} uses {word}: only {allowed} may", path.display());
             }
         }
@@ -74,8 +75,7 @@ fn statements_are_sent_by_one_folder_and_calls_by_one_file() {
 #[test]
 fn no_request_reaches_the_xml_parser() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    for path in ["api/src", "jobs/src"].iter().flat_map(|folder| sources(&root.join(folder))) {
-        let code = without_tests(&path);
+    for (path, code) in code_in(root, &["api/src", "jobs/src"], 30_000) {
         for word in ["Xml", "into_xml", "parse_from_xml", "quick_xml"] {
             assert!(!code.contains(word), "{} uses {word}: see deny.toml", path.display());
         }
@@ -87,19 +87,27 @@ fn no_request_reaches_the_xml_parser() {
 fn lookups_pass_the_file_that_stamps_them() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
     let folders = ["api/src", "jobs/src/engine", "jobs/src/scheduled", "jobs/src/operator"];
-    for path in folders.iter().flat_map(|folder| sources(&root.join(folder))) {
+    for (path, code) in code_in(root, &folders, 18_000) {
         let name = path.to_string_lossy();
         // `booking check` tests the adapter itself, and stores no reservation.
         if name.contains("operator/booking_check") || name.ends_with("cli/booking.rs") {
             continue;
         }
-        let call = direct_lookup(&without_tests(&path));
+        let call = direct_lookup(&code);
         assert_eq!(call, None, "{name} calls an adapter: call `booking::lookups` instead");
     }
     for code in ["system.look_up(context)", "a.b().standing(&c)", "Adapter::inspect(system, c)"] {
         assert!(direct_lookup(code).is_some(), "{code}");
     }
+    let folder = root.join("jobs/src/booking");
+    let traits = ["adapter.rs", "system.rs"].map(|name| without_tests(&folder.join(name))).concat();
+    for call in LOOKUP_CALLS {
+        assert!(traits.contains(&call.replace('.', "fn ")), "adapters no longer have {call}");
+    }
 }
+
+const LOOKUP_CALLS: [&str; 6] =
+    [".look_up(", ".look_up_with(", ".standing(", ".inspect(", ".describe(", ".try_describe("];
 
 /// Finds a call of a method that has the name of a lookup, whatever its arguments are.
 fn direct_lookup(code: &str) -> Option<&'static str> {
@@ -109,9 +117,7 @@ fn direct_lookup(code: &str) -> Option<&'static str> {
     let code: String = code.split_whitespace().collect();
     let code = others.iter().fold(code, |code, other| code.replace(other, ""));
     let code = code.replace("lookups::", " ").replace("::", ".");
-    [".look_up(", ".look_up_with(", ".standing(", ".inspect(", ".describe("]
-        .into_iter()
-        .find(|call| code.contains(call))
+    LOOKUP_CALLS.into_iter().find(|call| code.contains(call))
 }
 
 /// A module of `jobs` may use only those before it.
@@ -132,18 +138,18 @@ const LAYERS: [&str; 10] = [
 fn the_layers_of_jobs_point_one_way() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../jobs/src");
     let layer = |name: &str| LAYERS.iter().position(|layer| *layer == name);
-    let mut upwards = Vec::new();
-    for path in sources(&root) {
+    let (mut uses, mut upwards) = (0, Vec::new());
+    for (path, text) in code_in(&root, &[""], 20_000) {
         let top = path.strip_prefix(&root).unwrap().iter().next().unwrap().to_string_lossy();
         let top = top.trim_end_matches(".rs");
         if ["bin", "lib", "main", "compat"].contains(&top) {
             continue;
         }
         let own = layer(top).unwrap_or_else(|| panic!("give {top} a place in LAYERS"));
-        let text = without_tests(&path);
         // A comment may link to anything, and a released item is re-exported at its old path.
         let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
         for rest in code.flat_map(|line| line.split("crate::").skip(1)) {
+            uses += 1;
             let used = rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap();
             if used != "compat" && layer(used).is_none_or(|used| used > own) {
                 upwards.push(format!("{} uses crate::{rest}", path.display()));
@@ -151,6 +157,7 @@ fn the_layers_of_jobs_point_one_way() {
         }
     }
     assert!(upwards.is_empty(), "{upwards:#?}");
+    assert!(uses > 200, "only {uses} paths begin with `crate::`: has the style changed?");
 }
 
 /// A request copies its future several times, with those of all statements that it might send.
