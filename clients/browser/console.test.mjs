@@ -186,10 +186,12 @@ test("it works on a phone, in the dark and in Japanese", async () => {
     const { stays } = await import("./console/causes.js");
     return stays([
       ...["2031-05-01T10:00:00.5Z", "2031-05-01T09:00:00Z"].map((value) => ({ cause: { code: "needs_later_list", value }, sentence: value })),
-      { cause: { code: "key_not_unknown", value: "completed" }, sentence: "other words" }, { cause: { code: "of_a_later_release" }, sentence: "its own words" },
+      { cause: { code: "key_not_unknown", value: "completed" }, sentence: "other words" },
+      { cause: { code: "cannot_find_out", subcode: "reported_created" }, sentence: "" }, { cause: { code: "of_a_later_release" }, sentence: "its own words" },
     ]);
   });
   assert.match(lines.pop(), /its own words/);
+  assert.match(lines.pop(), /予約を作成したという応答だった可能性/);
   assert.equal(lines.length, 2);
   assert.match(lines[0], /^2 件: .*:01 .*より後に/);
   assert.match(lines[1], /^1 件: .*「完了」/);

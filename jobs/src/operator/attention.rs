@@ -113,7 +113,7 @@ impl AttentionEntry {
                 "the booking waits for approval, and its start is near or it has waited for a day",
             ),
             (None, State::OutcomeUnknown { next_check_at_ms: None }) => {
-                Cause::new(CauseCode::CannotFindOut, "the service cannot find out what happened")
+                cannot_find_out(&key, marks)
             }
             (None, _) if key.operation == Operation::Change => {
                 unknown_for_long().blocked_by_change(&key.reference)
@@ -134,6 +134,16 @@ impl AttentionEntry {
             text: cause.text,
         }
     }
+}
+
+/// A reported booking is only a subcode here, because scripts compare the released code.
+fn cannot_find_out(key: &Record, marks: &KeyMarks) -> Cause {
+    let cause = Cause::new(CauseCode::CannotFindOut, "the service cannot find out what happened");
+    if !is_reported_created(key, marks) {
+        return cause;
+    }
+    let text = format!("{cause}; {}", reported_created());
+    Cause { text, ..cause }.with_subcode(CauseCode::ReportedCreated)
 }
 
 fn unknown_for_long() -> Cause {

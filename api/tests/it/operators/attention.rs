@@ -18,6 +18,7 @@ tests!(both [
     an_unknown_outcome_is_listed_once_only_a_person_can_settle_it,
     a_cancellation_that_gets_a_stored_500_is_listed_and_has_a_way_out,
 ] sqlite [
+    without_lookups_only_a_reported_booking_is_listed_as_maybe_booked,
     two_bookings_under_one_reference_are_listed_immediately: "needs json-server",
 ]);
 
@@ -276,6 +277,31 @@ async fn an_erasure_removes_the_words_of_a_refusal(case: &Case) {
     clean_up(case, &upstream).await;
     assert_eq!(case.database.rows_with("Hanako").await, 0, "a later refusal brings no name back");
     assert_eq!(listed(&service).await, ["not_cancelled cancellation_refused"]);
+}
+
+async fn without_lookups_only_a_reported_booking_is_listed_as_maybe_booked(case: &Case) {
+    let foreign_success = Raw(200, "application/json", &[], r#"{"bookingId":1}"#.into());
+    for (deduplicates, response, is_reported) in
+        [(true, foreign_success, true), (false, Close, false)]
+    {
+        let upstream = case.upstream_with(deduplicates, false).await;
+        let (service, key, body) = (case.api(&upstream).start().await, case.key(), case.body());
+        upstream.on_post(&body, [vec![Book, response.clone()], vec![Book, response]]);
+        service.post(&key, &body).await;
+        service.wait_for_state(&key, "outcome_unknown").await;
+
+        let list = OperatorClient::at(&service).await.call("attention", "", None).await.json();
+        let cause = &list["items"][0]["cause"];
+        assert_eq!(cause["code"], "cannot_find_out");
+        assert_eq!(cause["subcode"].as_str(), is_reported.then_some("reported_created"));
+        let command = case.jobs(&upstream).arguments(["attention", "list"]).run().await;
+        let printed = &command.expect_success().stdout;
+        assert!(printed.contains("the service cannot find out what happened"), "{printed}");
+        assert_eq!(printed.contains("may have reported a booking"), is_reported, "{printed}");
+
+        service.kill_9();
+        case.database.execute("DELETE FROM idempotency_key").await;
+    }
 }
 
 async fn an_unknown_outcome_is_listed_once_only_a_person_can_settle_it(case: &Case) {
