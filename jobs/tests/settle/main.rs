@@ -17,6 +17,7 @@ mod operator;
 mod order;
 mod release_job;
 mod replies;
+mod reports;
 mod rest;
 mod slots;
 mod webhooks;

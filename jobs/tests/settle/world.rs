@@ -11,6 +11,7 @@ use entity::lifecycle::{
 };
 use entity::tables::reservation::{self, Details, Reservation};
 use jobs::booking::HttpSettings;
+use jobs::booking::adapter::Adapter;
 use jobs::booking::http::HttpBookingSystem;
 use jobs::engine::representation;
 use jobs::engine::settle::journal::CallLog;
@@ -115,6 +116,15 @@ impl World {
         capabilities: Capabilities,
         change: impl FnOnce(&mut SettleSettings),
     ) -> Settler {
+        self.settler_for_adapter(jobs::booking::adapter::of(booking), capabilities, change)
+    }
+
+    pub fn settler_for_adapter(
+        &self,
+        booking: Arc<dyn Adapter>,
+        capabilities: Capabilities,
+        change: impl FnOnce(&mut SettleSettings),
+    ) -> Settler {
         let mut settings = SettleSettings {
             capabilities,
             timing: Timing {
@@ -140,7 +150,7 @@ impl World {
             })
         };
         let (keys, limiter) = (self.keys.clone(), self.limiter.clone().unwrap_or_else(open));
-        let (booking, tasks) = (jobs::booking::adapter::of(booking), TaskTracker::new());
+        let tasks = TaskTracker::new();
         Settler::from_parts(
             keys,
             booking,
