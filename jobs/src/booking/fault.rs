@@ -127,6 +127,10 @@ impl Fault {
         matches!(self, Self::Busy { .. } | Self::Status { status: 429, .. })
     }
 
+    pub(crate) const fn is_server_error(&self) -> bool {
+        matches!(self, Self::Status { status: 500.., .. })
+    }
+
     /// Whether the other side has turned our credentials or our URL down.
     pub(crate) const fn is_access_denied(&self) -> bool {
         matches!(

@@ -11,6 +11,8 @@ mod charset;
 pub(crate) mod client;
 mod content_coding;
 mod context;
+#[doc(hidden)]
+pub mod evidence;
 mod fault;
 #[doc(hidden)]
 pub mod freshness;

@@ -17,8 +17,10 @@ use super::calls::{FinishedWrite, KeyRequest};
 use super::outcome::Outcome;
 use super::policy::{KeySituation, Step, Timing, Trigger};
 use super::refusal::{self, InheritedCheck};
-use super::{unproven_system, wanted};
+use super::report_policy::{self, ReportAction, ReportFacts};
+use super::{proof, wanted};
 use crate::booking::adapter::{Fault, Lookup, WriteReply};
+use crate::booking::evidence::Evidence;
 use crate::booking::{Booking, Context, Created, NewBooking, Refusal};
 use crate::engine::representation;
 use crate::gate::{CallKind, Slot};
@@ -141,19 +143,7 @@ impl CreationWorker<'_, '_> {
             found = Lookup::Unknown(Fault::Cached);
         }
         match found {
-            Lookup::NotFound if self.is_reported_created(&situation) => {
-                self.log_denial_once();
-                self.back_off_or_stop().await
-            }
-            Lookup::NotFound => {
-                self.attempt.accepted.is_looked_up = true;
-                self.absent = situation.absence_is_certain(self.timing);
-                Continue(situation.after_not_found_or_doubted(
-                    self.is_doubted(),
-                    self.trigger_if_wanted,
-                    self.timing,
-                ))
-            }
+            Lookup::NotFound => self.after_not_found(&situation).await,
             Lookup::Unknown(why) => {
                 self.attempt.log_inconclusive(EntryKind::LookUp, &why);
                 if why == Fault::Undecided {
@@ -168,6 +158,19 @@ impl CreationWorker<'_, '_> {
             }
             found => self.act_on_lookup(found, &situation).await,
         }
+    }
+
+    async fn after_not_found(&mut self, situation: &KeySituation) -> StepResult {
+        if let Some(next) = self.apply_report_rule(Evidence::NotFound, situation).await {
+            return next;
+        }
+        self.attempt.accepted.is_looked_up = true;
+        self.absent = situation.absence_is_certain(self.timing);
+        Continue(situation.after_not_found_or_doubted(
+            self.is_doubted(),
+            self.trigger_if_wanted,
+            self.timing,
+        ))
     }
 
     /// Acts on a conclusive lookup.
@@ -289,24 +292,16 @@ impl CreationWorker<'_, '_> {
             WriteReply::Refused(_) | WriteReply::Declined | WriteReply::NoEffect(_) => {
                 self.back_off_or_stop().await
             }
-            WriteReply::Unknown(ref fault @ Fault::ReportedCreated { ref why, is_garbled }) => {
-                self.attempt.record_failed_call(fault);
-                // A system without proof may garble every response. That matters only for a
-                // repetition, so the first report is stored without waiting for the read.
-                let may_always_be_garbled = is_garbled
-                    && self.is_reported_created(&before)
-                    && unproven_system::counts_as_report(self.attempt, why).await;
-                self.after_reported_creation(is_garbled && !may_always_be_garbled, &before).await
-            }
             WriteReply::Unknown(why) => {
                 self.attempt.record_failed_call(&why);
-                if unproven_system::counts_as_report(self.attempt, &why).await {
-                    return self.after_reported_creation(false, &before).await;
+                let adapter = self.attempt.settler.raw_adapter().properties();
+                let evidence = Evidence::of_fault(&why, adapter);
+                if let Some(next) = self.apply_report_rule(evidence, &before).await {
+                    return next;
                 }
-                let is_5xx = matches!(why, Fault::Status { status: 500.., .. });
                 // The supplier may be rejecting a reference that it knows: it responded to a reuse
                 // with 5xx, or only a cached lookup says that the hold is gone.
-                if (used_before && is_5xx) || why == Fault::Outdated {
+                if (used_before && why.is_server_error()) || why == Fault::Outdated {
                     self.mark_reference_doubted().await;
                 }
                 self.back_off_or_stop().await
@@ -314,27 +309,42 @@ impl CreationWorker<'_, '_> {
         }
     }
 
-    /// Whether the booking system may have said that it created this booking. That outweighs a
-    /// later "not found" or 4xx, whatever the settings claim about the system.
-    fn is_reported_created(&self, situation: &KeySituation) -> bool {
-        self.attempt.marks.doubt == Some(Doubt::ReportedCreated) && !situation.no_call_in_doubt()
-    }
-
-    /// Handles an unreadable response that reports a booking.
-    async fn after_reported_creation(
+    /// Carries out what `report_policy.rs` decides. `situation` is the one in which the call began.
+    /// Returns `None` if the usual rules apply.
+    async fn apply_report_rule(
         &mut self,
-        is_garbled: bool,
-        before: &KeySituation,
-    ) -> StepResult {
-        // Only a system without lookups gets a repetition. Further ones would get the same
-        // response, and each of them may book.
-        if self.is_reported_created(before) && !is_garbled {
-            return self.leave_report_to_operator().await;
+        evidence: Evidence,
+        situation: &KeySituation,
+    ) -> Option<StepResult> {
+        let has_mark = self.attempt.marks.doubt == Some(Doubt::ReportedCreated);
+        let mut facts = ReportFacts {
+            // An operator's "not booked" ends the doubt, but 0.14.0 leaves the mark on the key then.
+            has_report: has_mark && !situation.no_call_in_doubt(),
+            has_lookups: situation.capabilities.lookup,
+            has_proof: None,
+        };
+        loop {
+            match report_policy::next_action(evidence, facts) {
+                ReportAction::ReadProof => {
+                    facts.has_proof = Some(proof::has_proof(self.attempt).await);
+                }
+                ReportAction::AsUsual => return None,
+                ReportAction::StoreReport => {
+                    // Commit the mark before the backoff. After a crash without it, the next worker
+                    // would believe "not found".
+                    self.attempt.store_doubt(Doubt::ReportedCreated).await;
+                    return Some(self.back_off_or_stop().await);
+                }
+                ReportAction::DistrustLookup => {
+                    self.log_denial_once();
+                    return Some(self.back_off_or_stop().await);
+                }
+                ReportAction::LookUp => return Some(Continue(Step::LookUp)),
+                ReportAction::LeaveToOperator => {
+                    return Some(self.leave_report_to_operator().await);
+                }
+            }
         }
-        // Commit the mark before the backoff. After a crash without it, the next worker would
-        // believe "not found".
-        self.attempt.store_doubt(Doubt::ReportedCreated).await;
-        self.back_off_or_stop().await
     }
 
     async fn leave_report_to_operator(&mut self) -> StepResult {
@@ -378,13 +388,9 @@ impl CreationWorker<'_, '_> {
         if refusal.status.is_none() && write.before.no_call_in_doubt() {
             return self.reject(&refusal).await;
         }
-        // A 4xx may mean that the reported booking took the last place. A refusal with 2xx shows
-        // that this very booking has ended.
-        if self.is_reported_created(&write.before) && matches!(refusal.status, Some(400..)) {
-            return match write.before.capabilities.lookup {
-                true => Continue(Step::LookUp),
-                false => self.leave_report_to_operator().await,
-            };
+        let evidence = Evidence::of_refusal(&refusal);
+        if let Some(next) = self.apply_report_rule(evidence, &write.before).await {
+            return next;
         }
         match refusal::verify_by_lookup(self.attempt, self.request, &write).await {
             Some(Lookup::NotFound | Lookup::Spent) | None => self.reject(&refusal).await,

@@ -25,13 +25,15 @@ pub mod journal;
 mod looked_up;
 mod outcome;
 pub mod policy;
+mod proof;
 mod recovery_permits;
 mod refusal;
 mod report;
+#[doc(hidden)]
+pub mod report_policy;
 mod run;
 mod settler;
 mod store;
-mod unproven_system;
 mod unsent;
 mod wanted;
 
