@@ -1,8 +1,10 @@
 //! The steps of the model, and which of them are possible in a state.
 
 use entity::key::KeyState;
+use jobs::booking::evidence::Evidence;
 
 use crate::mutations::Mutation;
+use crate::reports::{self, BrokenAssumption};
 use crate::settings::Settings;
 use crate::state::{State, WorkerKind, WorkerStage};
 use crate::{closing, unsent};
@@ -11,6 +13,8 @@ use crate::{closing, unsent};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reply {
     Booked,
+    /// The call books, but the worker cannot read the booking (`reports.rs`).
+    Unreadable(Evidence),
     /// `copy_books`: a proxy sent our request twice. The first copy books, and this refusal answers
     /// the second.
     Refused {
@@ -22,6 +26,13 @@ pub enum Reply {
     Unknown {
         takes_effect: bool,
     },
+}
+
+impl Reply {
+    /// Whether this is how the system normally responds, so that it counts as no fault.
+    pub const fn is_confirmation(self) -> bool {
+        matches!(self, Self::Booked | Self::Unreadable(_))
+    }
 }
 
 /// One step. `worker` and `send` are indexes into the lists of the state. `retries`: the worker of
@@ -88,6 +99,11 @@ pub enum Action {
         reply: Reply,
         retries: bool,
     },
+    /// The worker commits a report.
+    StoreReport {
+        worker: usize,
+        retries: bool,
+    },
     /// A call that no worker waits for takes effect.
     TakeEffect {
         send: usize,
@@ -131,12 +147,14 @@ pub fn push_enabled_actions(settings: &Settings, state: &State, actions: &mut Ve
 /// A tick may pass unless it would break an assumption.
 fn tick_may_pass(settings: &Settings, state: &State) -> bool {
     state.in_flight.iter().all(|s| s.left > 1)
+        && !reports::forbids_tick(settings, state)
         && state.workers.iter().all(|w| match w.stage {
             WorkerStage::LeaseChecked { age, .. } => age < settings.pause_before_send,
             WorkerStage::Sent { left, .. } => left > 1,
             WorkerStage::LookingUp { .. }
             | WorkerStage::LookupRead { .. }
             | WorkerStage::ReadyToSend
+            | WorkerStage::StoringReport
             | WorkerStage::Ending(_) => true,
         })
 }
@@ -228,7 +246,9 @@ fn push_worker_actions(
         WorkerStage::ReadyToSend => actions.push(Action::CheckLease { worker }),
         WorkerStage::LeaseChecked { .. } => actions.push(Action::Send { worker }),
         WorkerStage::Sent { .. } => {
-            actions.push(Action::SendReturns { worker, reply: Reply::Booked, retries: false });
+            for reply in reports::confirmations(settings) {
+                actions.push(Action::SendReturns { worker, reply, retries: false });
+            }
             if faults {
                 let reference = &state.references[usize::from(w.reference)];
                 let replies = [
@@ -244,6 +264,16 @@ fn push_worker_actions(
                     if is_refused
                         && reference.bookings > 0
                         && crate::booking::deduplicates(settings, reference)
+                        && settings.unreadable.is_none()
+                    {
+                        continue;
+                    }
+                    let books_unheard = matches!(
+                        reply,
+                        Reply::Refused { copy_books: true } | Reply::Unknown { takes_effect: true }
+                    );
+                    if books_unheard
+                        && reports::rules_out(settings, BrokenAssumption::ResponseIsLost)
                     {
                         continue;
                     }
@@ -263,11 +293,16 @@ fn push_worker_actions(
                 }
             }
         }
+        WorkerStage::StoringReport => {
+            actions.extend(retries.iter().map(|&retries| Action::StoreReport { worker, retries }));
+        }
         WorkerStage::Ending(_) => actions.push(Action::StoreOutcome { worker }),
     }
     let is_ending = matches!(w.stage, WorkerStage::Ending(_));
     let fates: &[bool] = if has_sent { &[true, false] } else { &[false] };
-    if state.budget.crashes > 0 {
+    let must_store_report =
+        reports::owes_report(&w) && reports::rules_out(settings, BrokenAssumption::WorkerVanishes);
+    if state.budget.crashes > 0 && !must_store_report {
         actions.extend(fates.iter().map(|&takes_effect| Action::Crash { worker, takes_effect }));
     }
     if w.kind != WorkerKind::FinalCheck && !is_ending {

@@ -8,7 +8,7 @@ const MAX_BOOKINGS: u8 = 2;
 
 /// Whether the booking system recognises a second send under this reference.
 pub fn deduplicates(settings: &Settings, reference: &Reference) -> bool {
-    settings.capabilities.idempotent
+    settings.unreadable.map_or(settings.capabilities.idempotent, |system| system.deduplicates)
         && settings.booking_key_retention.is_none_or(|ticks| reference.age < ticks)
 }
 

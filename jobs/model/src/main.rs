@@ -12,7 +12,8 @@
 //!
 //! `unsent.rs` adds an unsent request with a 202, which must be booked without its caller.
 //! `closing.rs` cancels an order at any moment. `holds.rs` models systems that hold first and
-//! confirm later, and `waiting.rs` a booking that waits for approval.
+//! confirm later, and `waiting.rs` a booking that waits for approval. `reports.rs` adds a system
+//! that books, responds unreadably and denies the booking.
 #![expect(clippy::print_stdout, reason = "the tests print figures and counter-examples")]
 
 mod actions;
@@ -21,6 +22,7 @@ mod closing;
 mod holds;
 mod mutations;
 mod properties;
+mod reports;
 mod runs;
 mod settings;
 mod state;
@@ -114,7 +116,8 @@ impl ModelCheck {
             }
             Action::Renew { worker } => store.renew(state, worker),
             Action::ReadBooking { worker } => {
-                state.workers[worker] = worker::read_booking(state.workers[worker], state);
+                state.workers[worker] =
+                    worker::read_booking(settings, state.workers[worker], state);
                 true
             }
             Action::LookupReturns { worker } => {
@@ -137,11 +140,17 @@ impl ModelCheck {
                 true
             }
             Action::SendReturns { worker, reply, retries } => {
-                if reply != actions::Reply::Booked {
+                if !reply.is_confirmation() {
                     state.budget.faults -= 1;
                 }
                 state.workers[worker] =
                     worker::send_returns(settings, state.workers[worker], state, reply, retries);
+                true
+            }
+            Action::StoreReport { worker, retries } => {
+                let reported = reports::store(state, state.workers[worker]);
+                state.workers[worker] =
+                    worker::after_inconclusive(settings, reported, state, retries);
                 true
             }
             Action::TakeEffect { send } => {

@@ -63,6 +63,8 @@ pub enum Mutation {
     CancelledBeforeFinalCheck,
     /// The reservations of a closed order are cancelled before its key is read.
     ReservationsReadBeforeKey,
+    /// An unreadable response that reports a booking counts like a timeout.
+    NoReportRule,
 }
 
 /// The rules of one run.

@@ -14,7 +14,7 @@ use crate::actions::{Action, Reply, push_enabled_actions};
 use crate::closing::OrderState;
 use crate::settings::{FaultBudget, LEASE};
 use crate::state::{State, WorkerStage};
-use crate::{ModelCheck, closing, unsent};
+use crate::{ModelCheck, closing, reports, unsent};
 
 /// Guarantee 1.
 pub const ONE_BOOKING: &str = "at most one booking";
@@ -108,13 +108,13 @@ impl Continuation {
         let of_worker = |action: &&Action| match action {
             Action::SendReturns { reply, retries, .. } => {
                 !retries
-                    && *reply
-                        == if self.accepts {
-                            Reply::Booked
-                        } else {
-                            Reply::Refused { copy_books: false }
-                        }
+                    && if self.accepts {
+                        reply.is_confirmation()
+                    } else {
+                        *reply == Reply::Refused { copy_books: false }
+                    }
             }
+            Action::StoreReport { retries, .. } => !retries,
             Action::ReadBooking { .. }
             | Action::LookupReturns { .. }
             | Action::Unsent(unsent::UnsentStep::Sending { .. })
@@ -162,6 +162,12 @@ impl ModelCheck {
     }
 
     fn verdict(&self, state: &State) -> LivenessVerdict {
+        // By assumption, these workers do not vanish now. The states after their report are checked.
+        if reports::rules_out(&self.settings, reports::BrokenAssumption::WorkerVanishes)
+            && state.workers.iter().any(reports::owes_report)
+        {
+            return LivenessVerdict::GOOD;
+        }
         let start = Self::without_workers(state);
         if let Some(verdict) =
             self.verdicts.lock().unwrap_or_else(PoisonError::into_inner).get(&start)
@@ -277,14 +283,16 @@ impl ModelCheck {
     }
 
     /// Whether only an operator can settle the key: there may be a booking, but the booking system
-    /// offers no lookup and does not deduplicate, or no longer does.
+    /// offers no lookup and does not deduplicate, or no longer does. A system whose booking is
+    /// reported but never shown needs an operator too.
     fn needs_operator(&self, state: &State) -> bool {
         let Some(key) = &state.key else { return false };
         let reference = &state.references[usize::from(key.reference)];
         let capabilities = self.settings.capabilities;
         let service_can_settle = capabilities.lookup
             || (capabilities.idempotent && crate::booking::deduplicates(&self.settings, reference));
-        key.state == KeyState::OutcomeUnknown && key.next_check.is_none() && !service_can_settle
+        key.state == KeyState::OutcomeUnknown
+            && (key.has_report || (key.next_check.is_none() && !service_can_settle))
     }
 }
 

@@ -11,6 +11,7 @@ use stateright::{Checker, HasDiscoveries, Model};
 
 use crate::mutations::Mutation;
 use crate::properties::{ACCEPTED_IS_BOOKED, CANCELLED_PERMANENTLY, NO_ORPHAN, ONE_BOOKING};
+use crate::reports::{BrokenAssumption, UnreadableSystem};
 use crate::settings::{ABSENT_AFTER, FaultBudget, LEASE, Settings, TIMEOUT};
 use crate::{ModelCheck, trace};
 
@@ -284,5 +285,51 @@ fn every_broken_assumption_breaks_a_guarantee() {
         copied(DEDUPLICATION),
         "one copy of a send books, and another is refused",
         NO_ORPHAN,
+    );
+}
+
+/// The settings claim lookups, or deduplication without them. Only the second claim is true.
+const fn unreadable(claims: Settings, broken_assumption: Option<BrokenAssumption>) -> Settings {
+    let system = UnreadableSystem { deduplicates: !claims.capabilities.lookup, broken_assumption };
+    Settings { unreadable: Some(system), operator: true, ..claims }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_system_that_responds_unreadably_and_denies_its_booking_books_once() {
+    for claims in [BOTH, LOOKUP, DEDUPLICATION] {
+        assert_guarantees_hold(unreadable(claims, None));
+        assert_guarantees_hold(Settings { rebook: true, ..unreadable(claims, None) });
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn without_the_rule_for_reports_such_a_system_breaks_a_guarantee() {
+    for (claims, guarantee) in
+        [(BOTH, ONE_BOOKING), (LOOKUP, ONE_BOOKING), (DEDUPLICATION, NO_ORPHAN)]
+    {
+        assert_mutation_breaks(Mutation::NoReportRule, unreadable(claims, None), guarantee);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_rule_for_reports_needs_each_of_its_assumptions() {
+    for broken in [
+        BrokenAssumption::ResponseIsLost,
+        BrokenAssumption::WorkerVanishes,
+        BrokenAssumption::LeaseExpires,
+        BrokenAssumption::SystemHasProof,
+    ] {
+        let reason = format!("{broken:?}");
+        assert_guarantee_violated(unreadable(BOTH, Some(broken)), &reason, ONE_BOOKING);
+    }
+    // Without lookups, the service repeats the request once.
+    let system = UnreadableSystem { deduplicates: false, broken_assumption: None };
+    assert_guarantee_violated(
+        Settings { unreadable: Some(system), ..DEDUPLICATION },
+        "no lookups, and no deduplication in spite of the claim",
+        ONE_BOOKING,
     );
 }

@@ -5,6 +5,7 @@
 use jobs::engine::settle::policy::{Capabilities, Timing};
 
 use crate::mutations::Mutation;
+use crate::reports::UnreadableSystem;
 
 /// The length of a tick, equal to the first pause of `backoff_ms`.
 pub const TICK_MS: i64 = 1000;
@@ -57,6 +58,8 @@ pub struct Settings {
     /// Their keys also store the 202, so the release job sends them again after a call with an
     /// unknown outcome.
     pub resends: bool,
+    /// The system does not speak our protocol, whatever `capabilities` claims (`reports.rs`).
+    pub unreadable: Option<UnreadableSystem>,
     /// Number of workers at the same time, of all kinds and in all processes.
     pub workers: usize,
     /// Number of references. Each belongs to one life of the key.
@@ -85,6 +88,7 @@ impl Settings {
             closes: false,
             marks: false,
             resends: false,
+            unreadable: None,
             workers: 2,
             references: 2,
             budget: FaultBudget { requests: 2, crashes: 1, faults: 1 },
@@ -126,6 +130,7 @@ impl Settings {
             name.push_str(&format!(", forgets after {ticks}"));
         }
         let parts = [
+            (self.unreadable.is_some(), ", unreadable"),
             (self.order, ", order"),
             (self.closes, ", cancelled"),
             (self.marks, ", 202"),

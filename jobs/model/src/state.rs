@@ -43,6 +43,8 @@ pub struct Key {
     pub is_marked: bool,
     /// The key is not settled, its caller has a 202, and `RETRY_ACCEPTED_FOR` is not over.
     pub is_accepted: bool,
+    /// The mark `Doubt::ReportedCreated`.
+    pub has_report: bool,
 }
 
 /// What happened under one reference.
@@ -99,7 +101,7 @@ pub struct Worker {
     pub reference: ReferenceIndex,
     pub recheck_count: u8,
     pub maybe_sent: Option<MaybeSent>,
-    /// `Attempt::absent`: a lookup found no booking, and that result is certain.
+    /// `CreationWorker::absent`: a lookup found no booking, and that result is certain.
     pub absent: bool,
     /// The worker may mark the key as not sent: it claimed a new key or took over one with that
     /// mark, and none of its calls can have had an effect.
@@ -111,6 +113,8 @@ pub struct Worker {
     pub is_first: bool,
     /// The worker found an accepted request when it took the key, and sends where it would release.
     pub may_send_unattended: bool,
+    /// The worker has got a report, or has found one on the key.
+    pub has_report: bool,
     pub stage: WorkerStage,
 }
 
@@ -129,6 +133,8 @@ pub enum WorkerStage {
     /// The worker has sent the booking and waits for the response. `left` is as in
     /// [`InFlightCall`].
     Sent { left: i8, believes_refusal: bool, no_call_in_doubt: bool },
+    /// The response has reported a booking, and the next step commits that report.
+    StoringReport,
     /// The next step stores the outcome.
     Ending(Outcome),
 }

@@ -117,6 +117,7 @@ impl Store<'_> {
             response: None,
             is_marked: false,
             is_accepted: self.settings.resends,
+            has_report: false,
         });
         true
     }
@@ -173,6 +174,7 @@ impl Store<'_> {
             may_be_marked: key.is_marked,
             may_send_unattended: key.is_marked || has_202,
             is_first: false,
+            has_report: key.has_report,
             stage: WorkerStage::ReadyToSend,
         }
     }
@@ -194,6 +196,7 @@ impl Store<'_> {
             may_be_marked: false,
             may_send_unattended: false,
             is_first: false,
+            has_report: false,
             // A final check ignores `if_not_found`: only the lookup itself counts.
             stage: WorkerStage::LookingUp {
                 if_not_found: IfNotFound { certain: true, then: StepAfterNotFound::Stop },

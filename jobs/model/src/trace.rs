@@ -115,6 +115,7 @@ fn describe_action(state: &State, action: Action) -> String {
             worker,
             match reply {
                 Reply::Booked => r#"gets "booked""#,
+                Reply::Unreadable(_) => "gets an unreadable response; its send has booked",
                 Reply::Refused { copy_books: false } => r#"gets "refused""#,
                 Reply::Refused { copy_books: true } => r#"gets "refused", but a copy books"#,
                 Reply::NoEffect => r#"gets "no effect""#,
@@ -122,6 +123,7 @@ fn describe_action(state: &State, action: Action) -> String {
                 Reply::Unknown { takes_effect: false } => "gets no response; its send is lost",
             },
         ),
+        Action::StoreReport { worker, .. } => by(worker, "stores the report"),
         Action::TakeEffect { .. } => String::from("a send that no worker waits for takes effect"),
         Action::StoreOutcome { worker } => {
             let WorkerStage::Ending(outcome) = state.workers[worker].stage else {

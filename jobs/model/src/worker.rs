@@ -7,21 +7,23 @@ use entity::key::KeyState;
 use entity::lifecycle::LeaseOrigin;
 use jobs::booking::Refusal;
 use jobs::booking::adapter::{Fault, WriteReply};
+use jobs::booking::evidence::Evidence;
 use jobs::engine::settle::accepted_policy::{
     AfterNoEffect, PossibleEffects, RetryContext, SendConditions, SendVerdict, StopAction,
 };
 use jobs::engine::settle::policy::{
     KeySituation, LeaveAction, ReplyCertainty, Step, Trigger, backoff_ms,
 };
+use jobs::engine::settle::report_policy::ReportAction;
 
 use crate::actions::Reply;
-use crate::booking;
 use crate::mutations::{Mutation, Rules};
 use crate::settings::{CONNECT_TIMEOUT, Settings, TICK_MS};
 use crate::state::{
     IfNotFound, MaybeSent, Outcome, State, StepAfterNotFound, Worker, WorkerKind, WorkerStage,
     age_after_tick,
 };
+use crate::{booking, reports};
 
 /// The pause before the next recheck or final check.
 pub fn backoff_ticks(recheck_count: u8) -> i16 {
@@ -34,7 +36,7 @@ fn ticks(ms: i64) -> i16 {
         .unwrap_or(i16::MAX)
 }
 
-/// Like `Creation::trigger_if_wanted`.
+/// Like `CreationWorker::trigger_if_wanted`.
 const fn trigger(worker: &Worker) -> Trigger {
     match worker.kind {
         WorkerKind::Request => Trigger::Request,
@@ -42,7 +44,7 @@ const fn trigger(worker: &Worker) -> Trigger {
     }
 }
 
-/// Like `wanted::verdict`, for a call. Returns the outcome if nobody wants it.
+/// Like `wanted::check_still_wanted`, for a call. Returns the outcome if nobody wants it.
 fn outcome_if_unwanted(settings: &Settings, worker: &Worker, state: &State) -> Option<Outcome> {
     let demand = SendConditions {
         trigger: match trigger(worker) {
@@ -110,6 +112,11 @@ fn enter_step(settings: &Settings, worker: Worker, step: Step, state: &State) ->
 fn if_not_found(settings: &Settings, worker: &Worker, state: &State) -> IfNotFound {
     let rules = rules(settings);
     let began = situation(settings, worker, state);
+    let has_report = worker.has_report && !began.no_call_in_doubt();
+    if reports::action(settings, Evidence::NotFound, has_report) == ReportAction::DistrustLookup {
+        // The worker of a request may first repeat the lookup, which only lets time pass.
+        return IfNotFound { certain: false, then: StepAfterNotFound::Stop };
+    }
     let then = match rules.after_not_found(&began, trigger(worker)) {
         Step::Send => StepAfterNotFound::Send,
         Step::Release => StepAfterNotFound::Release,
@@ -157,16 +164,22 @@ pub fn stop(settings: &Settings, worker: &Worker, state: &State, is_overdue: boo
     }
 }
 
-/// Like `Creation::next_step`.
-fn after_inconclusive(settings: &Settings, worker: Worker, state: &State, retries: bool) -> Worker {
+/// Like `CreationWorker::back_off_or_stop`.
+pub fn after_inconclusive(
+    settings: &Settings,
+    worker: Worker,
+    state: &State,
+    retries: bool,
+) -> Worker {
     let next = situation(settings, &worker, state).after_inconclusive(trigger(&worker));
     let next = if worker.kind == WorkerKind::Request && !retries { Step::Stop } else { next };
     enter_step(settings, worker, next, state)
 }
 
-pub fn read_booking(worker: Worker, state: &State) -> Worker {
+pub fn read_booking(settings: &Settings, worker: Worker, state: &State) -> Worker {
     let WorkerStage::LookingUp { if_not_found } = worker.stage else { return worker };
-    let found = state.references[usize::from(worker.reference)].bookings > 0;
+    let is_booked = state.references[usize::from(worker.reference)].bookings > 0;
+    let found = is_booked && settings.unreadable.is_none();
     Worker { stage: WorkerStage::LookupRead { found, if_not_found }, ..worker }
 }
 
@@ -249,7 +262,7 @@ pub fn send(settings: &Settings, worker: Worker) -> Worker {
     Worker { stage: WorkerStage::Sent { left, believes_refusal, no_call_in_doubt }, ..worker }
 }
 
-/// Like `Attempt::look_up_after_refusal`.
+/// Like `refusal::verify_by_lookup`.
 fn look_up_after_refusal(worker: Worker) -> Worker {
     Worker {
         stage: WorkerStage::LookingUp {
@@ -257,6 +270,33 @@ fn look_up_after_refusal(worker: Worker) -> Worker {
         },
         ..worker
     }
+}
+
+/// Like `CreationWorker::apply_report_rule`, for the response to a booking.
+fn apply_report_rule(
+    settings: &Settings,
+    worker: Worker,
+    state: &State,
+    reply: Reply,
+    no_call_in_doubt: bool,
+) -> Option<Worker> {
+    let evidence = match reply {
+        Reply::Unreadable(evidence) => evidence,
+        Reply::Refused { .. } => Evidence::Refused,
+        Reply::Booked | Reply::NoEffect | Reply::Unknown { .. } => Evidence::None,
+    };
+    let stage = match reports::action(settings, evidence, worker.has_report && !no_call_in_doubt) {
+        ReportAction::AsUsual => return None,
+        ReportAction::LookUp => return Some(enter_step(settings, worker, Step::LookUp, state)),
+        ReportAction::StoreReport => WorkerStage::StoringReport,
+        ReportAction::LeaveToOperator => {
+            WorkerStage::Ending(Outcome::MarkUnknown { next_check: None })
+        }
+        ReportAction::ReadProof | ReportAction::DistrustLookup => {
+            unreachable!("the proof has been read, and this is no lookup")
+        }
+    };
+    Some(Worker { stage, ..worker })
 }
 
 /// The worker gets `reply` to its call. The call takes effect now, later or never.
@@ -279,12 +319,13 @@ pub fn send_returns(
     let end = |outcome| Worker { stage: WorkerStage::Ending(outcome), ..worker };
     let age = (settings.takes_effect_within - left).min(crate::settings::MAX_AGE);
     let maybe_sent = Some(MaybeSent { age, own: true });
-    if reply == (Reply::Refused { copy_books: true }) {
+    if matches!(reply, Reply::Refused { copy_books: true } | Reply::Unreadable(_)) {
         booking::book(settings, state, worker.reference);
     }
     let busy = Fault::Busy { retry_after_s: 1 };
     let sent = match reply {
         Reply::Booked => WriteReply::Done { status: 201, result: () },
+        Reply::Unreadable(_) => WriteReply::Unknown(Fault::Unreadable(None)),
         Reply::Refused { .. } => WriteReply::Refused(Refusal::with_status(409)),
         Reply::NoEffect => WriteReply::NoEffect(busy.clone()),
         Reply::Unknown { .. } => WriteReply::Unknown(Fault::TimedOut),
@@ -292,10 +333,14 @@ pub fn send_returns(
     let reading = ReplyCertainty::of(&sent, believes_refusal, no_call_in_doubt);
     let worker =
         if reading == ReplyCertainty::InDoubt { Worker { maybe_sent, ..worker } } else { worker };
+    if reading == ReplyCertainty::Inconclusive {
+        return after_inconclusive(settings, worker, state, retries);
+    }
+    if let Some(next) = apply_report_rule(settings, worker, state, reply, no_call_in_doubt) {
+        return next;
+    }
     match reply {
-        _ if reading == ReplyCertainty::Inconclusive => {
-            after_inconclusive(settings, worker, state, retries)
-        }
+        Reply::Unreadable(_) => after_inconclusive(settings, worker, state, retries),
         Reply::Booked => {
             booking::book(settings, state, worker.reference);
             end(Outcome::Booked)
@@ -334,7 +379,8 @@ pub fn tick(worker: &mut Worker) {
         WorkerStage::LeaseChecked { age, .. } => *age = age_after_tick(*age),
         WorkerStage::LookingUp { .. }
         | WorkerStage::LookupRead { .. }
-        | WorkerStage::ReadyToSend => {}
+        | WorkerStage::ReadyToSend
+        | WorkerStage::StoringReport => {}
     }
     if let Some(maybe_sent) = &mut worker.maybe_sent {
         maybe_sent.age = age_after_tick(maybe_sent.age);

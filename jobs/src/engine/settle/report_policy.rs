@@ -1,4 +1,4 @@
-//! The rule for reported bookings (`docs/reference/recovery.md`).
+//! The rule for reported bookings (`docs/reference/unreadable-responses.md`).
 //!
 //! A *report* is a response which says that the system has booked, although we cannot read the
 //! booking. Such a system may not speak our protocol at all. It may then deny the booking in a
