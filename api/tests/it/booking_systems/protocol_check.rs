@@ -17,6 +17,8 @@ tests!(sqlite [
     a_cancellation_by_the_systems_own_id_gets_advice,
     a_refused_repetition_gets_advice,
     a_lookup_that_never_finds_gets_advice,
+    without_lookups_only_a_unique_constraint_may_claim_deduplication,
+    the_verdict_says_what_each_setting_leaves_open,
     a_404_without_json_names_both_causes,
     only_a_404_to_every_change_is_not_proven,
     a_redirect_gets_a_hint,
@@ -172,6 +174,30 @@ async fn a_lookup_that_never_finds_gets_advice(case: &Case) {
     upstream.on_lookup([vec![Refuse(422, "not an integer")]]);
     let exit = check(case.jobs(&upstream).set("BOOKING_LOOKUP", true)).await;
     expect_failure(&exit, &["not the system's own id"]);
+}
+
+async fn without_lookups_only_a_unique_constraint_may_claim_deduplication(case: &Case) {
+    for deduplicates in [true, false] {
+        let upstream = case.upstream_with(deduplicates, false).await;
+        upstream.on_change([vec![Status(404)]]);
+        let exit = check(case.jobs(&upstream).set("BOOKING_LOOKUP", true)).await;
+        expect_failure(&exit, &["not the system's own id", "BOOKING_LOOKUP=false"]);
+        for advice in ["BOOKING_IDEMPOTENT=false", "unique constraint"] {
+            assert_eq!(exit.stderr.contains(advice), deduplicates, "{}", exit.stderr);
+        }
+    }
+}
+
+async fn the_verdict_says_what_each_setting_leaves_open(case: &Case) {
+    for deduplicates in [true, false] {
+        let upstream = case.upstream_with(deduplicates, true).await;
+        let exit = check(case.jobs(&upstream)).await;
+        let (verdict, not_verified) =
+            exit.expect_success().stdout.split_once("Not verified:").unwrap();
+        assert_eq!(not_verified.contains("searches and then inserts"), deduplicates, "{exit:?}");
+        let reminder = "Every start of the server needs BOOKING_IDEMPOTENT=false too";
+        assert_eq!(verdict.contains(reminder), !deduplicates, "{exit:?}");
+    }
 }
 
 async fn a_404_without_json_names_both_causes(case: &Case) {

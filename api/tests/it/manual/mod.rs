@@ -3,4 +3,5 @@
 mod compose;
 mod documents;
 mod named_tests;
+mod own_system;
 mod sustained_rate;

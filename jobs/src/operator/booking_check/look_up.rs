@@ -99,6 +99,22 @@ impl BookingCheck<'_> {
         }
     }
 
+    /// Advises on a system with our protocol whose lookups find nothing. Without lookups, the service
+    /// repeats a request to learn its outcome, so a wrong claim of deduplication books many times.
+    fn advice_if_never_found(&self) -> String {
+        let deduplication = match self.settings.capabilities.idempotent {
+            true => {
+                ". Then also set BOOKING_IDEMPOTENT=false: only a system with a unique constraint \
+                 on the reference may keep it on"
+            }
+            false => "",
+        };
+        format!(
+            "; {PATH_HOLDS_REFERENCE}. If the system cannot search by it, set \
+             BOOKING_LOOKUP=false, and check again before you start the service{deduplication}"
+        )
+    }
+
     /// Expects exactly one booking, which shows what was sent. It may still wait for approval.
     pub(super) async fn expect_booking(&self, trial: &mut TrialBooking) -> Result<(), String> {
         if trial.ids.len() <= 1 && self.settings.capabilities.lookup {
@@ -125,10 +141,7 @@ impl BookingCheck<'_> {
                 }
                 Lookup::NotFound => {
                     let advice = match self.has_own_protocol() {
-                        true => &format!(
-                            "; {PATH_HOLDS_REFERENCE}. If the system cannot search by it, set \
-                             BOOKING_LOOKUP=false, and check again before you start the service"
-                        ),
+                        true => &self.advice_if_never_found(),
                         false => self.advice_if_mapping(
                             "; compare [find] with where [create] and [change] put the reference",
                         ),

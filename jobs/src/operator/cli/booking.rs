@@ -152,6 +152,7 @@ async fn check_and_conclude(
         None => {}
     }
     let pace = &Pace::new(booking.booking_rate.0);
+    let has_own_protocol = system.properties().has_own_protocol;
     let check = BookingCheck { system, mapped_system, settings: &settings, pace, mapping };
     let checked = booking_check::run(&check, &items, request.as_ref(), *clash, stop).await;
     let findings = checked.map_err(|wrong| {
@@ -160,7 +161,8 @@ async fn check_and_conclude(
     })?;
     let mut lines = vec![match request {
         Some((details, _)) => {
-            format_findings(&findings, settings.capabilities, details.starts_at.is_some(), *clash)
+            let has_times = details.starts_at.is_some();
+            format_findings(&findings, settings.capabilities, has_own_protocol, has_times, *clash)
         }
         None => conclude_read_only_check(booking, &address, items.first(), pace, stop).await?,
     }];
@@ -212,6 +214,7 @@ async fn conclude_read_only_check(
 fn format_findings(
     findings: &booking_check::CheckFindings,
     Capabilities { idempotent: deduplicates, lookup }: Capabilities,
+    has_own_protocol: bool,
     has_times: bool,
     clash: bool,
 ) -> String {
@@ -230,6 +233,12 @@ fn format_findings(
         "refusals, such as sold out",
         "other items",
     ];
+    if deduplicates {
+        open.push(
+            "that concurrent copies always book once: a system that searches and then inserts can \
+             pass, and book twice when it is slow",
+        );
+    }
     if has_times && !clash {
         open.push("that a taken slot is refused: for a room, add --clash");
     }
@@ -267,13 +276,19 @@ fn format_findings(
     } else {
         ""
     };
+    // A mapping and OCTO do not take this setting.
+    let setting = if has_own_protocol && !deduplicates {
+        "Every start of the server needs BOOKING_IDEMPOTENT=false too, or a retry can book twice.\n"
+    } else {
+        ""
+    };
     let verdict = match findings.possible_copy {
         Some(_) => "no step failed, but",
         None => "the system did what the settings claim, and",
     };
     format!(
         "OK: {verdict} {left}.\n\
-         {copies}{names}{approval}{clash}Not verified:\n- {}",
+         {setting}{copies}{names}{approval}{clash}Not verified:\n- {}",
         open.join("\n- ")
     )
 }
