@@ -452,11 +452,11 @@ paths:
       tags:
         - "Reservations"
     post:
-      description: "Books at most once for each key, even after crashes, timeouts and retries. Create one key for each booking that\nyou intend, before the first attempt. Send the same request with the same key until you get a final response.\n\nSome generators leave out header parameters, and so the key, unless you ask for them: orval needs `headers: true`."
+      description: "Books at most once for each key, even after crashes, timeouts and retries. Create one key for each booking that\nyou intend, before the first attempt. Send the same request with the same key until you get a final response.\n\nPut the guest's phone number and email address in `contact`, and data of your own, such as a price, in `metadata`.\n\nSome generators leave out header parameters, and so the key, unless you ask for them: orval needs `headers: true`."
       operationId: "createReservation"
       parameters:
         -
-          description: "One key per intended booking, reused for every retry: a quoted string of 1 to 255 visible ASCII characters."
+          description: "One key per intended booking, reused for every retry: a quoted string of 1 to 255 visible ASCII characters.\nEvery retry must send the characters of the first attempt, in the same case, so store keys in a text column."
           in: "header"
           name: "Idempotency-Key"
           required: true
@@ -1020,7 +1020,7 @@ paths:
         - "Reservations"
   /reservations/ensure:
     post:
-      description: "Books at most once for each `client_reference` of your account, such as an order number, with no limit in time. It\nneeds no `Idempotency-Key`, so you store nothing but your orders. Send the same request until you get a final\nresponse, and again whenever you are not sure. If the order has a reservation, nothing is booked, and you get the\nreservation as it is now: **check its `status`**, because it may have been cancelled."
+      description: "Books at most once for each `client_reference` of your account, such as an order number, with no limit in time. It\nneeds no `Idempotency-Key`, so you store nothing but your orders. Send the same request until you get a final\nresponse, and again whenever you are not sure. If the order has a reservation, nothing is booked, and you get the\nreservation as it is now: **check its `status`**, because it may have been cancelled.\n\nPut the guest's phone number and email address in `contact`, and data of your own, such as a price, in `metadata`."
       operationId: "ensureReservation"
       parameters:
         -
@@ -1769,7 +1769,7 @@ paths:
           schema:
             type: "string"
         -
-          description: "One key per intended change, reused for every retry: a quoted string of 1 to 255 visible ASCII characters."
+          description: "One key per intended change, reused for every retry: a quoted string of 1 to 255 visible ASCII characters.\nEvery retry must send the characters of the first attempt, in the same case, so store keys in a text column."
           in: "header"
           name: "Idempotency-Key"
           required: true

@@ -53,6 +53,8 @@ impl ReservationsApi {
     /// Books at most once for each key, even after crashes, timeouts and retries. Create one key for each booking that
     /// you intend, before the first attempt. Send the same request with the same key until you get a final response.
     ///
+    /// Put the guest's phone number and email address in `contact`, and data of your own, such as a price, in `metadata`.
+    ///
     /// Some generators leave out header parameters, and so the key, unless you ask for them: orval needs `headers: true`.
     #[oai(path = "/reservations", method = "post", operation_id = "createReservation")]
     async fn create(
@@ -60,6 +62,7 @@ impl ReservationsApi {
         request: &Request,
         caller: Caller,
         /// One key per intended booking, reused for every retry: a quoted string of 1 to 255 visible ASCII characters.
+        /// Every retry must send the characters of the first attempt, in the same case, so store keys in a text column.
         #[oai(name = "Idempotency-Key")]
         key: KeyParameter,
         /// `wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240).
@@ -76,6 +79,8 @@ impl ReservationsApi {
     /// needs no `Idempotency-Key`, so you store nothing but your orders. Send the same request until you get a final
     /// response, and again whenever you are not sure. If the order has a reservation, nothing is booked, and you get the
     /// reservation as it is now: **check its `status`**, because it may have been cancelled.
+    ///
+    /// Put the guest's phone number and email address in `contact`, and data of your own, such as a price, in `metadata`.
     #[oai(path = "/reservations/ensure", method = "post", operation_id = "ensureReservation")]
     async fn ensure(
         &self,
@@ -126,6 +131,7 @@ impl ReservationsApi {
         /// Id of the reservation.
         id: Path<String>,
         /// One key per intended change, reused for every retry: a quoted string of 1 to 255 visible ASCII characters.
+        /// Every retry must send the characters of the first attempt, in the same case, so store keys in a text column.
         #[oai(name = "Idempotency-Key")]
         key: KeyParameter,
         /// The `ETag` of the reservation as you read it, or `*`. A new change needs it.

@@ -27,6 +27,10 @@ pub(super) const METADATA_VALUE_MAX: usize = 500;
 
 pub(super) const METADATA_PAIRS_MAX: usize = 50;
 
+const UNKNOWN_FIELD: &str = "this request has no such member";
+const UNKNOWN_IN_CREATION: &str = "this request has no such member; put a phone number or an email \
+                                   address in contact, and data of your own in metadata";
+
 // A field that the document lacks is refused.
 static CREATE_FIELDS: LazyLock<Vec<&str>> = LazyLock::new(fields_of::<CreateReservationBody>);
 static CONTACT_FIELDS: LazyLock<Vec<&str>> = LazyLock::new(fields_of::<NewContactBody>);
@@ -47,7 +51,7 @@ fn fields_of<Schema: Type>() -> Vec<&'static str> {
 /// # Errors
 /// Every error in the body; the list is never empty.
 pub fn creation(value: &Value) -> Result<Creation, Vec<FieldError>> {
-    let mut fields = FieldReader::of(value, &CREATE_FIELDS)?;
+    let mut fields = FieldReader::with_message(value, &CREATE_FIELDS, UNKNOWN_IN_CREATION)?;
     let item_code = fields.required("item_code", |v| text(v, 1, ITEM_CODE_MAX));
     let quantity = fields.required("quantity", quantity);
     let reserved_by = fields.required("reserved_by", |v| text(v, 1, RESERVED_BY_MAX));
@@ -182,11 +186,19 @@ struct FieldReader<'v> {
 
 impl<'v> FieldReader<'v> {
     fn of(value: &'v Value, known: &[&str]) -> Result<Self, Vec<FieldError>> {
+        Self::with_message(value, known, UNKNOWN_FIELD)
+    }
+
+    fn with_message(
+        value: &'v Value,
+        known: &[&str],
+        if_unknown: &str,
+    ) -> Result<Self, Vec<FieldError>> {
         let object =
             value.as_object().ok_or_else(|| vec![FieldError::new("", "must be a JSON object")])?;
         let mut fields = Self { object, errors: Vec::new() };
         for name in object.keys().filter(|name| !known.contains(&name.as_str())) {
-            fields.report_error(&to_field(name), "this request has no such member");
+            fields.report_error(&to_field(name), if_unknown);
         }
         // Errors in known fields come later and are always reported, however many unknown fields
         // there are.

@@ -13,6 +13,7 @@ tests!(both [
 ] sqlite [
     they_are_part_of_the_request_unless_they_are_empty,
     an_error_names_its_field_and_claims_nothing,
+    an_unknown_field_of_a_creation_points_to_them,
     the_sandboxes_keep_them,
 ]);
 
@@ -197,6 +198,29 @@ async fn an_error_names_its_field_and_claims_nothing(case: &Case) {
     assert_eq!(pointers, ["/contact/mail", "/contact/email", "/metadata/a~1b"]);
     assert_eq!(upstream.request_count(), 0);
     service.post(&key, &body).await.expect_created();
+}
+
+async fn an_unknown_field_of_a_creation_points_to_them(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let only_error = |reply: Reply| {
+        let errors = reply.expect_problem(400, "request-invalid").json()["errors"].clone();
+        assert_eq!(errors.as_array().unwrap().len(), 1, "{errors}");
+        let text = |name: &str| errors[0][name].as_str().unwrap().to_owned();
+        (text("pointer"), text("detail"))
+    };
+    let body = changed(&case.body(), json!({"client_reference": "17", "phone": "555"}));
+    let ensure = service.request("POST", "/reservations/ensure").json(&body);
+    for creation in [service.post(&case.key(), &body), ensure] {
+        let (pointer, detail) = only_error(creation.await);
+        assert_eq!(pointer, "/phone");
+        assert!(detail.starts_with("this request has no such member"), "{detail}");
+        assert!(detail.contains("in contact") && detail.contains("in metadata"), "{detail}");
+    }
+
+    // A change cannot carry either of them.
+    let booked = service.post(&case.key(), &case.body()).await;
+    let change = service.patch(&booked.id(), &case.key(), "*", &json!({"price": 1})).await;
+    assert_eq!(only_error(change), ("/price".into(), "this request has no such member".into()));
 }
 
 async fn the_sandboxes_keep_them(case: &Case) {
