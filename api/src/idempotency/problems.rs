@@ -4,6 +4,7 @@ use entity::key::{Operation, Record, State};
 use jobs::booking::Refusal;
 use jobs::booking::adapter::{Fault, FaultClass};
 use jobs::engine::representation::location;
+use jobs::engine::settle::early_recheck;
 use serde_json::Value;
 
 use super::keyed::RequestIntent;
@@ -36,7 +37,7 @@ pub(super) fn key_waits_for_slot() -> Problem {
         .retry_after_s(rand::random_range(1..=5))
 }
 
-pub(super) fn outcome_unknown(record: &Record) -> Problem {
+pub(super) fn outcome_unknown(service: &Service, record: &Record) -> Problem {
     let problem = Problem::new(
         Code::OutcomeUnknown,
         "We do not know yet whether this request took effect. Send it again with the same key; a \
@@ -44,7 +45,9 @@ pub(super) fn outcome_unknown(record: &Record) -> Problem {
     );
     match record.state {
         State::OutcomeUnknown { next_check_at_ms: Some(at) } => {
-            let wait_ms = u64::try_from(at - record.now_ms).unwrap_or(0);
+            let timing = &service.settler.settings().timing;
+            let in_window_ms = early_recheck::retry_after_ms(record, timing).unwrap_or(0);
+            let wait_ms = u64::try_from(in_window_ms.max(at - record.now_ms)).unwrap_or(0);
             problem.retry_after_s(wait_ms.div_ceil(1000).clamp(1, 300))
         }
         State::OutcomeUnknown { .. }

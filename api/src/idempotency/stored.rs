@@ -92,7 +92,7 @@ async fn response_to(
             accepted::respond(service, request, policy, &record, retry_after_s).await
         }
         ClaimResult::InProgress(record) => Err(problems::key_in_progress(&record, policy)),
-        ClaimResult::OutcomeUnknown(record) => Err(problems::outcome_unknown(&record)),
+        ClaimResult::OutcomeUnknown(record) => Err(problems::outcome_unknown(service, &record)),
         ClaimResult::Mismatch(record) => Err(problems::key_reused(&record, &request.body)),
         ClaimResult::UnknownFingerprint(version) => {
             tracing::error!(

@@ -35,7 +35,8 @@ pub struct Record {
     pub maybe_sent_until_ms: Option<i64>,
     /// When the lease of the current recheck ends. It stays set if that worker has crashed.
     pub recheck_until_ms: Option<i64>,
-    /// Number of lookups by the release job that settled nothing.
+    /// Number of lookups by the release job that settled nothing. Those that are followed by an
+    /// early recheck, inside the in-flight window, do not count.
     pub recheck_count: i64,
     /// When the key was first claimed and got its reference.
     pub created_at_ms: i64,

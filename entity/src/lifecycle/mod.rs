@@ -47,6 +47,8 @@ pub use finalize::ReservationEffect;
 pub use meaning::KeyDisposition;
 pub use new_key::{CommitDecision, NewKey, Precondition};
 pub use order::is_replaceable;
+#[doc(hidden)]
+pub use outcomes::NextRecheck;
 pub use read::{Backlog, KeyFilter, KeyOrder};
 #[doc(hidden)]
 pub use unsent::UnsentMark;

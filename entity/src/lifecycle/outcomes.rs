@@ -61,11 +61,22 @@ statement!(
 statement!(
     MARK_UNKNOWN = Event::MarkUnknown.as_str(),
     "UPDATE idempotency_key SET state = 'outcome_unknown', lease_until_ms = NULL, \
-     lease_ended_at_ms = NULL, looks = looks + 1, next_look_at_ms = {{now}} + $4, \
+     lease_ended_at_ms = NULL, looks = looks + $5, next_look_at_ms = {{now}} + $4, \
      maybe_sent_until_ms = {} WHERE digest = $1 AND lease_token = $2 AND {}",
     later_time_sql("maybe_sent_until_ms", "$3"),
     Event::MarkUnknown.state_filter()
 );
+
+/// In how many milliseconds the release job asks again about an unknown key.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NextRecheck {
+    /// It adds to the key's count of rechecks, which lengthens later pauses. `None` leaves the key to
+    /// an operator.
+    Counted(Option<i64>),
+    /// It lies inside the in-flight window, and leaves the count as it is.
+    Early(i64),
+}
 
 /// Runs a statement that unclaims or releases a key. If its request was accepted, also lists it as
 /// given up.
@@ -147,11 +158,28 @@ impl Keys {
         last_sent_ms_ago: Option<i64>,
         next_check_in_ms: Option<i64>,
     ) -> Result<Transition, StoreError> {
+        let next = NextRecheck::Counted(next_check_in_ms);
+        self.mark_unknown_until(lease, last_sent_ms_ago, next).await
+    }
+
+    /// Like [`Keys::mark_unknown`], but it can also schedule an early recheck.
+    #[doc(hidden)]
+    pub async fn mark_unknown_until(
+        &self,
+        lease: &Lease,
+        last_sent_ms_ago: Option<i64>,
+        next: NextRecheck,
+    ) -> Result<Transition, StoreError> {
+        let (next_check_in_ms, added_to_count) = match next {
+            NextRecheck::Counted(in_ms) => (in_ms, 1_i64),
+            NextRecheck::Early(in_ms) => (Some(in_ms), 0),
+        };
         let values = vec![
             lease.digest.into(),
             lease.token.clone().into(),
             last_sent_ms_ago.into(),
             next_check_in_ms.into(),
+            added_to_count.into(),
         ];
         Ok(Transition::from_rows(self.db.execute(&MARK_UNKNOWN, values).await?))
     }

@@ -495,7 +495,7 @@ DELETE FROM idempotency_key
 
 -- entity::lifecycle::outcomes::MARK_UNKNOWN
 UPDATE idempotency_key
-  SET state = 'outcome_unknown', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = looks + 1, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END
+  SET state = 'outcome_unknown', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = looks + $5, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END
   WHERE digest = $1
   AND lease_token = $2
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE;

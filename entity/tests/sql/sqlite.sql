@@ -493,7 +493,7 @@ DELETE FROM idempotency_key
 
 -- entity::lifecycle::outcomes::MARK_UNKNOWN
 UPDATE idempotency_key
-  SET state = 'outcome_unknown', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = looks + 1, next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 END
+  SET state = 'outcome_unknown', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = looks + $5, next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 END
   WHERE digest = $1
   AND lease_token = $2
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE;

@@ -27,7 +27,7 @@ use futures_util::future::join_all;
 use super::cancel::CancellationOutcome;
 use super::settle::{MAX_PROBE_WAIT, Settler};
 use crate::booking::adapter::Fault;
-use crate::gate::{CallKind, Lane};
+use crate::gate::Lane;
 
 /// The most bookings of one order that a check cancels concurrently.
 const BATCH_SIZE: usize = 32;
@@ -168,7 +168,7 @@ impl Settler {
         if self.was_withdrawal_refused(&check.order, &booked.id).await? {
             return Ok(CancellationProgress::InProgress);
         }
-        let lane = Lane::new(&booked.account, &booked.details.item_code, CallKind::Send);
+        let lane = Lane::of_cancellations(&booked.account, &booked.details.item_code);
         if self.limiter().item_blocked_for(lane) > MAX_PROBE_WAIT {
             let retry_after_s = self.limiter().retry_after_s();
             self.record_cancellation_if_failed(

@@ -2,6 +2,7 @@
 
 mod crash;
 mod crash_points;
+mod early_rechecks;
 mod failed_move;
 pub(crate) mod jobs;
 mod leases;

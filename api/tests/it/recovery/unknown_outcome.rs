@@ -202,7 +202,7 @@ async fn without_deduplication_a_404_is_trusted_only_after_absent_after(case: &C
 
     let in_100_s = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() + 100_000;
     case.database
-        .execute(&format!("UPDATE idempotency_key SET next_look_at_ms = {in_100_s}"))
+        .execute(&format!("UPDATE idempotency_key SET next_look_at_ms = {in_100_s}, looks = 1"))
         .await;
     let reply = service.post(&never.0, &never.1).await;
     reply.expect_problem(409, "outcome-unknown");

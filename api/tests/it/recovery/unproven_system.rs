@@ -18,6 +18,7 @@ tests!(both [
     no_success_is_repeated_whatever_its_body: "slow",
     other_unknown_outcomes_are_repeated,
     a_failed_read_proves_nothing: "slow",
+    a_failed_read_falls_back_on_the_last_successful_one: "slow",
     a_clean_stop_outlasts_a_failing_read: "slow",
     without_lookups_each_success_is_sent_twice_whatever_its_body: "slow",
     later_proof_clears_no_mark,
@@ -273,6 +274,24 @@ async fn a_failed_read_proves_nothing(case: &Case) {
     book(case, &service).await;
     case.database.execute("DROP TABLE origin_change").await;
     assert!(!has_proof(case, &upstream, &service).await);
+}
+
+async fn a_failed_read_falls_back_on_the_last_successful_one(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("LEASE", "20s").start().await;
+    let has_proof_while_the_read_fails = async || {
+        case.database.execute("ALTER TABLE origin_change RENAME TO hidden").await;
+        let has_proof = has_proof(case, &upstream, &service).await;
+        case.database.execute("ALTER TABLE hidden RENAME TO origin_change").await;
+        has_proof
+    };
+    let id = book(case, &service).await.id();
+    assert!(has_proof(case, &upstream, &service).await);
+    assert!(has_proof_while_the_read_fails().await);
+
+    assert_eq!(service.delete(&id).until_final().await.status, 204);
+    assert!(!has_proof(case, &upstream, &service).await);
+    assert!(!has_proof_while_the_read_fails().await);
 }
 
 async fn a_clean_stop_outlasts_a_failing_read(case: &Case) {

@@ -143,7 +143,11 @@ impl CreationWorker<'_, '_> {
             found = Lookup::Unknown(Fault::Cached);
         }
         match found {
-            Lookup::NotFound => self.after_not_found(&situation).await,
+            Lookup::NotFound => {
+                let next = self.after_not_found(&situation).await;
+                self.attempt.stops_at_not_found = next == Continue(Step::Stop);
+                next
+            }
             Lookup::Unknown(why) => {
                 self.attempt.log_inconclusive(EntryKind::LookUp, &why);
                 if why == Fault::Undecided {

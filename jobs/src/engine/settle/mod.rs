@@ -20,6 +20,8 @@ mod calls;
 mod change;
 pub mod counts;
 mod create;
+#[doc(hidden)]
+pub mod early_recheck;
 mod heartbeat;
 pub mod journal;
 mod looked_up;

@@ -7,11 +7,11 @@ use std::time::Duration;
 use backon::{ExponentialBuilder, Retryable};
 use entity::database::StoreError;
 use entity::key::{Doubt, Operation, StoredResponse};
-use entity::lifecycle::{LeaseOrigin, ReservationEffect, Transition};
+use entity::lifecycle::{LeaseOrigin, NextRecheck, ReservationEffect, Transition};
 
 use super::attempt::Attempt;
 use super::outcome::Outcome;
-use super::{approval_policy, counts, policy};
+use super::{approval_policy, counts, early_recheck, policy};
 use crate::booking::Refusal;
 use crate::booking::adapter::Fault;
 use crate::engine::representation;
@@ -80,6 +80,12 @@ impl Attempt<'_> {
     /// `least_pause_ms` at the earliest.
     pub(super) async fn mark_unknown(&mut self, least_pause_ms: i64) -> Outcome {
         let situation = self.situation();
+        if self.stops_at_not_found
+            && let Some(pause_ms) =
+                early_recheck::pause_ms(&situation, self.timing(), self.record.recheck_count)
+        {
+            return self.store_recheck(NextRecheck::Early(add_jitter_ms(pause_ms))).await;
+        }
         let now_ms = self.now_ms();
         let next_check = match (&self.waiting, self.record.operation) {
             (Some(row), _) => Some(approval_policy::next_lookup_in_ms(
@@ -103,10 +109,12 @@ impl Attempt<'_> {
     /// Marks the key `outcome_unknown`, with a recheck in `next_check` milliseconds. Without one,
     /// only an operator settles the key.
     pub(super) async fn store_unknown(&mut self, next_check: Option<i64>) -> Outcome {
-        let sent = self.last_sent_ms_ago();
-        let stored = self
-            .store_outcome(|| self.settler.keys().mark_unknown(&self.lease, sent, next_check))
-            .await;
+        self.store_recheck(NextRecheck::Counted(next_check)).await
+    }
+
+    async fn store_recheck(&mut self, next: NextRecheck) -> Outcome {
+        let (keys, sent) = (self.settler.keys(), self.last_sent_ms_ago());
+        let stored = self.store_outcome(|| keys.mark_unknown_until(&self.lease, sent, next)).await;
         let is_new = self.origin != LeaseOrigin::Recheck && self.waiting.is_none();
         if stored == Some(Transition::Applied) && is_new {
             self.settler.counts().add(counts::UNKNOWN);
