@@ -15,7 +15,8 @@ pub const CHANGEABLE: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
 const RESTORED: i64 = 16;
 
 /// The bit that says that a change of ours has overwritten values that staff had set. It stays
-/// until [`clear_overwritten_edit`].
+/// until [`clear_overwritten_edit`]. The staff's values are not stored, so the service must assume
+/// meanwhile that any further change returns to them.
 const OVERWROTE_EDIT: i64 = 32;
 
 /// Records a change in the statement that stores it. The new values are `$2` to `$5`.

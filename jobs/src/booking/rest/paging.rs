@@ -1,5 +1,6 @@
 //! Guards the claim of `complete` that a list has no further page. If it has one after all, a
 //! booking on that page counts as absent, and the service books it again.
+//! The service follows no link to that page, because a deletion between two pages can hide a row.
 //!
 //! Some systems always send a next link, and some count other things in their total. So a running
 //! service overrules the file only on strong evidence, and `booking check` names every doubt.

@@ -1,5 +1,6 @@
 //! Works on a key whose request waits for approval in the booking system. The worker only makes
-//! lookups, and cancels the booking if somebody withdraws the request.
+//! lookups, and cancels the booking if somebody withdraws the request. Meanwhile the key stays
+//! `in_progress` or `outcome_unknown`.
 //!
 //! `approval_policy.rs` decides, and this file carries the decisions out.
 

@@ -259,7 +259,7 @@ impl KeySituation {
 
     /// Returns the step after the reference's hold has expired. A delayed confirmation could revive
     /// that hold, so nothing is booked until the in-flight window is over. Call it on the situation
-    /// in which the call began.
+    /// in which the call began, so that retries do not extend that window.
     #[must_use]
     pub fn after_spent(&self, trigger: Trigger, timing: &Timing) -> Step {
         match trigger {
