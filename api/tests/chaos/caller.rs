@@ -13,6 +13,7 @@ use super::orders;
 use super::settings::LEASE_MS;
 use super::world::World;
 
+/// After the faults have stopped, every server must accept a new reservation within this time.
 const ACCEPTS_WITHIN: Duration = Duration::from_secs(30);
 
 /// The end of a request, as seen by its caller.

@@ -4,6 +4,9 @@
 //! An open breaker lets single calls through as *probes*, and closes when one gets a response. So a
 //! wrong `Retry-After` costs little, and the queue never runs into a system that is still down.
 //!
+//! The first probe follows after `Retry-After`, but after half of `BOOKING_TIMEOUT` at the latest.
+//! After consecutive failures, it follows after a tenth of `BOOKING_TIMEOUT`.
+//!
 //! The time between probes doubles, up to `BOOKING_TIMEOUT`, or twice that after a 429, and never
 //! exceeds `Retry-After`. After five seconds of 502, for example, probes go out 1, 3 and 7 s after
 //! the fifth failure. "Pending" and "exists" are not failures.

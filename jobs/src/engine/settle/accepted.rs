@@ -29,7 +29,7 @@ use crate::process::boot_clock::BootInstant;
 /// that cannot be sent yet.
 pub(super) const RETAKE_DELAY: Duration = Duration::from_secs(1);
 /// How often the pause between rechecks may double for an accepted request. Longer pauses would use
-/// up `RETRY_ACCEPTED_FOR`.
+/// up `RETRY_ACCEPTED_FOR`. The pause grows to about 16 seconds.
 const MAX_BACKOFF_DOUBLINGS: i64 = 4;
 
 /// Resolves the race between a request that wants to respond with 202 and its worker that wants to
