@@ -23,10 +23,11 @@ from service import ROOT  # noqa: E402
 
 DEADLINE = 300
 KEYS_PAGE = (ROOT / "docs/api/keys.md").read_text()
-(STATUSES,) = re.findall(r"`statuses` is `(.+?)`", KEYS_PAGE)
+LIBRARIES_PAGE = (ROOT / "docs/api/libraries.md").read_text()
+(STATUSES,) = re.findall(r"`statuses` is `(.+?)`", LIBRARIES_PAGE)
 ORDER = {"item_code": "ROOM", "quantity": 1, "reserved_by": "taro"}
 
-#: A program for each row of the page. OPTIONS stands for the row's code.
+#: A program for each row of the table in libraries.md. OPTIONS stands for the row's code.
 URLLIB3 = """
 import json, sys
 from urllib3 import Retry, request
@@ -92,13 +93,13 @@ def retry_row(library: str, options: str) -> Caller:
 
 
 def retry_rows() -> dict[str, Caller]:
-    rows = dict(re.findall(r"^\| (\S+) [0-9.]+ \| `(.+?)`", KEYS_PAGE, re.MULTILINE))
+    rows = dict(re.findall(r"^\| (\S+) [0-9.]+ \| `(.+?)`", LIBRARIES_PAGE, re.MULTILINE))
     assert rows.keys() == {"urllib3", *NODE}, f"the page has rows for {list(rows)}"
     return {library: retry_row(library, options.replace(r"\|", "|")) for library, options in rows.items()}
 
 
 def curl(request: Request) -> list[str]:
-    (line,) = re.findall(r"^`(curl .+?)`", KEYS_PAGE, re.MULTILINE)
+    (line,) = re.findall(r"^curl --fail-with-body .+", KEYS_PAGE, re.MULTILINE)
     method, url, headers, body = request.parts()
     arguments = ["-sS", "-X", method, url, "-d", body, *(f"-H{name}: {value}" for name, value in headers.items())]
     return ["sh", "-ec", f"{line} {shlex.join(arguments)}; cat response.json"]
