@@ -3,8 +3,8 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
-# The commit of the last version, 0.15.0.
-RELEASED := 9bb6a237
+# The commit of the last version, 0.16.0.
+RELEASED := c9c0232a
 
 CARGO_DENY_VERSION := 0.19.0
 

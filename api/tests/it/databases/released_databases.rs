@@ -65,6 +65,7 @@ releases! {
     release_0_13: "0.13.0" => opens_with_closed_orders_and_a_202,
     release_0_14: "0.14.0" => opens_with_closed_orders_and_a_202,
     release_0_15: "0.15.0" => opens_with_closed_orders_and_a_202,
+    release_0_16: "0.16.0" => opens_with_closed_orders_and_a_202,
 }
 
 /// The token of the account `acme` in each of these databases.
