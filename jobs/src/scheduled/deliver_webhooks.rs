@@ -27,8 +27,12 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const REDELIVER_AFTER: Duration = CALL_TIMEOUT.saturating_mul(2);
 /// The batch size for postponing events that must wait for an earlier one.
 const POSTPONE_BATCH_SIZE: u32 = 500;
-/// The pauses between the attempts for one event, in seconds, as Standard Webhooks recommends.
-const RETRY_DELAYS_S: [i64; 9] = [5, 300, 1800, 7200, 18_000, 36_000, 50_400, 72_000, 86_400];
+/// How often an event is retried. The pauses double from one second, and add up to three days.
+///
+/// Standard Webhooks suggests five minutes after the second failure, which would keep a backlog
+/// from a receiver that only limits its rate. A 429 has no schedule of its own, because all
+/// failures share one count of attempts: after many 429s, a single 500 would end the event.
+const RETRIES: i64 = 18;
 
 /// The webhook job. Clones share their HTTP connections.
 #[derive(Debug, Clone)]
@@ -234,10 +238,11 @@ impl DeliverWebhooks {
 /// Decides whether and when to retry after this failed attempt. `busy_s` is the receiver's
 /// `Retry-After`.
 fn retry_or_give_up(attempt: i64, busy_s: i64) -> DeliveryOutcome {
-    let pause_s = usize::try_from(attempt - 1).ok().and_then(|retry| RETRY_DELAYS_S.get(retry));
-    pause_s.map_or(DeliveryOutcome::GiveUp, |pause_s| DeliveryOutcome::Again {
-        in_ms: add_jitter_ms((*pause_s).max(busy_s) * 1000),
-    })
+    if !(1..=RETRIES).contains(&attempt) {
+        return DeliveryOutcome::GiveUp;
+    }
+    let pause_s = 1_i64 << (attempt - 1);
+    DeliveryOutcome::Again { in_ms: add_jitter_ms(pause_s.max(busy_s) * 1000) }
 }
 
 impl DeliveryReport {
@@ -259,10 +264,11 @@ mod tests {
             DeliveryOutcome::Again { in_ms } => in_ms / 1000,
             DeliveryOutcome::Delivered | DeliveryOutcome::GiveUp => -1,
         };
-        assert!((5..=6).contains(&pause_s(1, 0)));
-        assert!((300..=375).contains(&pause_s(2, 0)));
-        assert!((86_400..=108_000).contains(&pause_s(9, 0)));
-        assert_eq!(pause_s(10, 60), -1);
+        assert_eq!([pause_s(1, 0), pause_s(2, 0)], [1, 2]);
+        assert!((512..=640).contains(&pause_s(10, 60)));
+        let hours = (1..=18).map(|attempt| pause_s(attempt, 0)).sum::<i64>() / 3600;
+        assert!((72..=91).contains(&hours), "{hours}");
+        assert_eq!([pause_s(19, 0), pause_s(19, 60)], [-1, -1]);
         assert!((60..=75).contains(&pause_s(1, 60)), "as long as the receiver wants");
     }
 }

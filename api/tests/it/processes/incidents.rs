@@ -370,7 +370,8 @@ async fn a_receiver_of_events_fails_under_cron(case: &Case) {
         service.post(&case.key(), &case.body()).await.expect_created();
         case.jobs(&upstream).arguments(["--once", "--job", "webhooks"]).run().await;
         let attempts = "SELECT max(attempts) AS n FROM webhook_event";
-        assert_eq!(case.database.number(attempts).await, 1);
+        // A slow run can outlast the first pause, which is one second.
+        assert!(case.database.number(attempts).await >= 1);
         let aged = "UPDATE webhook_event SET created_at_ms = created_at_ms - 3700000";
         case.database.execute(aged).await;
     };

@@ -12,10 +12,15 @@ tests!(both [
     every_event_arrives_in_order_although_everything_fails: "slow",
     a_202_is_followed_by_an_event_if_nothing_was_sent,
     the_events_of_an_order_arrive_in_order,
+    after_a_410_the_week_counts_from_the_creation_of_each_event,
 ] sqlite [
     an_answer_decides_what_follows,
     a_webhook_that_answered_410_loses_no_event,
     send_again_does_not_wait_for_retry_after,
+    an_event_outlasts_ten_429s_and_a_500,
+    an_event_that_always_fails_is_given_up_and_can_be_sent_again,
+    a_second_webhook_for_an_account_and_url_gets_a_warning,
+    a_webhook_for_another_account_or_url_gets_no_warning,
     a_receiver_that_hangs_delays_no_other,
     operators_manage_webhooks_on_the_command_line,
     a_webhook_for_an_account_without_callers_says_so,
@@ -32,7 +37,7 @@ async fn create(case: &Case, receiver: &Receiver) -> String {
     secret
 }
 
-/// Makes a failed event due immediately. The pauses last for hours. PostgreSQL may refuse this,
+/// Makes a failed event due immediately. The later pauses last for hours. PostgreSQL may refuse this,
 /// because answers are recorded at the same time.
 async fn skip_pauses(case: &Case) {
     let skip = "UPDATE webhook_event SET next_attempt_at_ms = 1 WHERE attempts > 0 AND next_attempt_at_ms > 1";
@@ -425,4 +430,122 @@ async fn the_events_of_an_order_arrive_in_order(case: &Case) {
     let types: Vec<_> =
         receiver.accepted().iter().map(|(_, event)| event["type"].clone()).collect();
     assert_eq!(types, ["reservation.not_booked", "reservation.confirmed"]);
+}
+
+/// Books once, and returns the booking system. The event waits, because no job runs.
+async fn add_waiting_event(case: &Case, receiver: &Receiver) -> Upstream {
+    let (upstream, service) = case.start_without_scheduler().await;
+    create(case, receiver).await;
+    service.post(&case.key(), &case.body()).await.expect_created();
+    upstream
+}
+
+async fn run_job(case: &Case, upstream: &Upstream, job: &str) {
+    case.jobs(upstream).arguments(["--once", "--job", job]).run().await.expect_success();
+}
+
+/// Skips all pauses until no event waits.
+async fn deliver_to_the_end(case: &Case, upstream: &Upstream) {
+    let waiting = "SELECT count(*) AS n FROM webhook_event WHERE next_attempt_at_ms IS NOT NULL";
+    for _ in 0..30 {
+        if case.database.number(waiting).await == 0 {
+            return;
+        }
+        skip_pauses(case).await;
+        case.database.execute("UPDATE webhook SET paused_until_ms = NULL").await;
+        run_job(case, upstream, "webhooks").await;
+    }
+    panic!("an event is retried without end");
+}
+
+async fn an_event_outlasts_ten_429s_and_a_500(case: &Case) {
+    let receiver = Receiver::start(|number| {
+        ReceiverAction::Say(match number {
+            0..10 => "429 Slow Down\r\nRetry-After: 5",
+            10 => "500 Oops",
+            _ => "204 Fine",
+        })
+    })
+    .await;
+    let upstream = add_waiting_event(case, &receiver).await;
+    deliver_to_the_end(case, &upstream).await;
+    assert_eq!((receiver.requests().len(), receiver.accepted().len()), (12, 1));
+}
+
+async fn an_event_that_always_fails_is_given_up_and_can_be_sent_again(case: &Case) {
+    let receiver =
+        Receiver::start(|n| ReceiverAction::Say(if n < 19 { "500 Oops" } else { "204 Fine" }))
+            .await;
+    let upstream = add_waiting_event(case, &receiver).await;
+    deliver_to_the_end(case, &upstream).await;
+    assert_eq!((receiver.requests().len(), receiver.accepted().len()), (19, 0));
+    webhook(case, &["send-again", "1"]).await.expect_success();
+    run_job(case, &upstream, "webhooks").await;
+    assert_eq!(receiver.accepted().len(), 1);
+}
+
+/// Both events waited through a long stop, and the receiver answers 410 when the service starts.
+async fn after_a_410_the_week_counts_from_the_creation_of_each_event(case: &Case) {
+    let receiver =
+        Receiver::start(|n| ReceiverAction::Say(if n < 2 { "410 Gone" } else { "204 Fine" })).await;
+    let (upstream, service) = case.start_without_scheduler().await;
+    create(case, &receiver).await;
+    let mut ids = Vec::new();
+    for days in [8_i64, 6] {
+        let id = service.post(&case.key(), &case.body()).await.id();
+        let age = format!(
+            "UPDATE webhook_event SET created_at_ms = created_at_ms - {} \
+             WHERE reservation_id = '{id}'",
+            days * 86_400_000
+        );
+        case.database.execute(&age).await;
+        ids.push(id);
+    }
+    let kept = "SELECT reservation_id AS name FROM webhook_event ORDER BY id";
+    run_job(case, &upstream, "cleanup").await;
+    assert_eq!(case.database.texts(kept).await, ids, "an enabled webhook keeps both");
+
+    run_job(case, &upstream, "webhooks").await;
+    run_job(case, &upstream, "cleanup").await;
+    assert_eq!(case.database.texts(kept).await, ids[1..]);
+    webhook(case, &["enable", "1"]).await.expect_success();
+    run_job(case, &upstream, "webhooks").await;
+    let accepted = receiver.accepted();
+    assert!(matches!(&accepted[..], [(_, event)] if event["data"]["reservation_id"] == ids[1]));
+}
+
+/// Following the warning leaves one webhook, which has lost no event.
+async fn a_second_webhook_for_an_account_and_url_gets_a_warning(case: &Case) {
+    let receiver = Receiver::start(|_| ReceiverAction::Say("204 Fine")).await;
+    let (upstream, service) = case.start_without_scheduler().await;
+    let url = receiver.url();
+    let create = async |url| webhook(case, &["create", "--account", "local", url]).await;
+    create(&url).await.expect_success();
+    service.post(&case.key(), &case.body()).await.expect_created();
+    let in_capitals = url.replace("http", "HTTP");
+    let second = create(&in_capitals).await;
+    let secret = &second.expect_success().stdout;
+    assert!(secret.starts_with("whsec_") && secret.lines().count() == 1, "{second:?}");
+    for words in ["warning: webhook 1 ", "rotate 1`", "delete 2`", "loses its waiting events"] {
+        assert!(second.stderr.contains(words), "{second:?}");
+    }
+    assert!(!second.stderr.contains("enable"), "{second:?}");
+    service.post(&case.key(), &case.body()).await.expect_created();
+    receiver.verify_with(webhook(case, &["rotate", "1"]).await.expect_success().stdout.trim());
+    webhook(case, &["delete", "2"]).await.expect_success();
+    run_job(case, &upstream, "webhooks").await;
+    assert_eq!((receiver.requests().len(), receiver.accepted().len()), (2, 2));
+
+    case.database.execute("UPDATE webhook SET disabled_at_ms = 1").await;
+    assert!(create(&url).await.expect_success().stderr.contains("`webhook enable 1`"));
+}
+
+async fn a_webhook_for_another_account_or_url_gets_no_warning(case: &Case) {
+    case.program("migration").arguments(["up"]).run().await.expect_success();
+    let port = free_port();
+    for (account, path) in [("acme", "a"), ("acme", "b"), ("local", "a")] {
+        let url = format!("http://127.0.0.1:{port}/{path}");
+        let created = webhook(case, &["create", "--account", account, &url]).await;
+        assert!(!created.expect_success().stderr.contains("warning"), "{created:?}");
+    }
 }

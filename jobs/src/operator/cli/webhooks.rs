@@ -7,7 +7,7 @@ use entity::database::{Database, StoreError};
 use entity::tables::api_token::{self, LOCAL_ACCOUNT};
 use entity::tables::webhook::{self, Event, EventFilter, ResendSelection, Webhook};
 use entity::timestamp::Timestamp;
-use program::terminal::printable;
+use program::terminal::{print_warning, printable};
 
 use crate::config::{account, duration};
 use crate::process::boot_clock::millis;
@@ -95,7 +95,12 @@ pub async fn run(
         WebhookCommand::Create { account, url, allow_private } => {
             let secret = sender::new_secret();
             let hint = missing_token_hint(db, account).await?;
+            // A read that failed after the commit would lose the secret.
+            let others = webhook::all(db).await?;
             let id = webhook::create(db, account, url, &secret, *allow_private).await?;
+            for other in others.iter().filter(|it| it.account == *account && it.url == *url) {
+                warn_of_duplicate(other, id);
+            }
             let made = format!(
                 "webhook {id} gets the events of {account} from now on; try it with \
                  `reservation-ctl webhook test {id}`"
@@ -170,6 +175,21 @@ pub async fn run(
             }
         }
     })
+}
+
+/// A receiver recognises a repeated event by its `webhook-id`, which differs between webhooks.
+fn warn_of_duplicate(other: &Webhook, new_id: i64) {
+    let id = other.id;
+    let (when, enable) = match other.disabled_at_ms {
+        Some(_) => (" once both are enabled", format!(", enable it with `webhook enable {id}`")),
+        None => ("", String::new()),
+    };
+    print_warning(format_args!(
+        "warning: webhook {id} has the same account and URL, so every event is sent under two \
+         `webhook-id`s{when}. To keep only webhook {id}{enable}, get a new secret with `webhook \
+         rotate {id}` if you need one, and run `webhook delete {new_id}`. Deleting a webhook loses \
+         its waiting events"
+    ));
 }
 
 /// Says so if no reservation can belong to the account now. A misspelt account would go unnoticed.
