@@ -6,7 +6,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures_util::FutureExt;
-use jobs::process::telemetry::{REQUEST_ID as CURRENT_REQUEST, TRACE, continue_trace, sends_spans};
+use jobs::process::telemetry::{
+    REQUEST_ID as CURRENT_REQUEST, TRACE, continue_trace, describe_request, sends_spans,
+};
 use poem::http::uri::{PathAndQuery, Uri};
 use poem::http::{HeaderName, HeaderValue, Method, StatusCode, header};
 use poem::{Endpoint, IntoResponse, Request, Response, Result};
@@ -74,7 +76,9 @@ impl<E: Endpoint> Endpoint for Root<E> {
             Err(error) => self.problem_response(from_poem_error(&error), &method, &path, language),
         };
         if traced {
-            span.record("status", response.status().as_u16());
+            let status = response.status().as_u16();
+            span.record("status", status);
+            describe_request(&span, method.as_str(), self.route(&path), status);
             if response.status().is_server_error() {
                 span.record("otel.status_code", "error");
             }
@@ -162,11 +166,16 @@ impl<E> Root<E> {
 
     /// The path without the ids and keys in it, for the log.
     fn path_template(&self, path: &str) -> &str {
+        self.route(path).unwrap_or("unknown")
+    }
+
+    /// The template that matches this path, if any does.
+    fn route(&self, path: &str) -> Option<&str> {
         // As in the router, `/reservations/ensure` comes before `/reservations/{id}`.
         let matching = self.paths.iter().filter(|known| known.matches(path));
         matching
             .min_by_key(|known| known.segments.iter().filter(|segment| segment.is_none()).count())
-            .map_or("unknown", |known| &known.template)
+            .map(|known| known.template.as_str())
     }
 
     /// Says which slash keeps this path from its route.

@@ -47,8 +47,9 @@ const LOG_BUFFER_LINES: usize = 10_000;
 static DROPPED_LINES: OnceLock<ErrorCounter> = OnceLock::new();
 static SENDS_SPANS: OnceLock<()> = OnceLock::new();
 
-/// Whether a collector gets spans. `tracing::enabled!` would answer this too, but with several
-/// layers it makes the log lose the next line (tokio-rs/tracing#2704).
+/// Whether spans are recorded. A collector gets them unless `OTEL_TRACES_EXPORTER` is `none`.
+/// `tracing::enabled!` would answer this too, but with several layers it makes the log lose the
+/// next line (tokio-rs/tracing#2704).
 #[must_use]
 pub fn sends_spans() -> bool {
     SENDS_SPANS.get().is_some()
@@ -61,12 +62,17 @@ pub fn protocol_warning() -> Option<String> {
     let (name, protocol) = ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_EXPORTER_OTLP_PROTOCOL"]
         .into_iter()
         .find_map(|name| Some((name, std::env::var(name).ok().filter(|it| !it.is_empty())?)))?;
-    (sends_spans() && !protocol.trim().eq_ignore_ascii_case("http/protobuf")).then(|| {
+    let exports = sends_spans() && !is_exporter_off();
+    (exports && !protocol.trim().eq_ignore_ascii_case("http/protobuf")).then(|| {
         format!(
             "{name} is ignored: spans are always sent as http/protobuf, which collectors usually \
              accept on port 4318"
         )
     })
+}
+
+fn is_exporter_off() -> bool {
+    std::env::var("OTEL_TRACES_EXPORTER").is_ok_and(|name| name.trim().eq_ignore_ascii_case("none"))
 }
 
 /// How many lines of the log were dropped, because nobody read it.
@@ -240,6 +246,10 @@ fn build_tracer_provider(program: &'static str) -> Result<Option<SdkTracerProvid
     {
         return Ok(None);
     }
+    if is_exporter_off() {
+        // Spans still get their ids, so the caller's `traceparent` reaches the booking system.
+        return Ok(Some(SdkTracerProvider::builder().build()));
+    }
     // The exporter's HTTP client needs it. Fails if it is installed already, which is fine.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let exporter = opentelemetry_otlp::SpanExporter::builder().with_http().build();
@@ -247,19 +257,38 @@ fn build_tracer_provider(program: &'static str) -> Result<Option<SdkTracerProvid
         Some(advice) => format!("OTEL_EXPORTER_OTLP_ENDPOINT: {error}; {advice}"),
         None => format!("OTEL_EXPORTER_OTLP_ENDPOINT: {error}"),
     })?;
-    let attribute = EnvResourceDetector::new().detect().get(&"service.name".into());
-    let has_name_attribute = attribute.is_some_and(|name| !name.as_str().is_empty());
-    let resource = if is_set("OTEL_SERVICE_NAME") || has_name_attribute {
-        Resource::builder()
-    } else {
-        Resource::builder().with_service_name(format!("reservation-{program}"))
-    };
+    let resource = Resource::builder().with_service_name(service_name(program));
     Ok(Some(
         SdkTracerProvider::builder()
             .with_batch_exporter(LoggingExporter::new(exporter))
             .with_resource(resource.build())
             .build(),
     ))
+}
+
+/// OpenTelemetry's specification puts `OTEL_SERVICE_NAME` before the attribute, but its library
+/// does the opposite.
+fn service_name(program: &str) -> String {
+    let attribute = EnvResourceDetector::new().detect().get(&"service.name".into());
+    [std::env::var("OTEL_SERVICE_NAME").ok(), attribute.map(|name| name.to_string())]
+        .into_iter()
+        .flatten()
+        .find(|name| !name.is_empty())
+        .unwrap_or_else(|| format!("reservation-{program}"))
+}
+
+/// Adds OpenTelemetry's attributes for HTTP to the span of a request. They are no fields of the
+/// span, because those would appear in every line of the log.
+#[doc(hidden)]
+pub fn describe_request(span: &Span, method: &str, route: Option<&str>, status: u16) {
+    const METHODS: [&str; 9] =
+        ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "CONNECT", "TRACE"];
+    let method = METHODS.into_iter().find(|known| *known == method).unwrap_or("_OTHER");
+    span.set_attribute("http.request.method", method);
+    span.set_attribute("http.response.status_code", i64::from(status));
+    if let Some(route) = route {
+        span.set_attribute("http.route", route.to_owned());
+    }
 }
 
 /// Makes the span a part of the caller's trace. `traceparent` is the header of W3C Trace Context.

@@ -17,6 +17,11 @@ tests!(both [
     only_a_5xx_marks_its_span_as_an_error,
     the_resource_attributes_can_name_the_service,
     other_attributes_leave_the_name_of_the_service,
+    the_variable_for_the_name_beats_the_attribute,
+    a_span_names_its_route_method_and_status,
+    a_span_keeps_its_name_and_its_fields_in_the_log,
+    without_an_exporter_only_the_booking_system_gets_the_trace,
+    the_exporter_otlp_sends_spans,
 ]);
 
 /// A collector of OpenTelemetry. It keeps what it gets; one that `hangs` never answers.
@@ -258,4 +263,120 @@ async fn other_attributes_leave_the_name_of_the_service(case: &Case) {
     let setting = ("OTEL_RESOURCE_ATTRIBUTES", "service.namespace=hotel");
     expect_service_name(case, setting, "reservation-api").await;
     expect_service_name(case, ("OTEL_SERVICE_NAME", "front-desk"), "front-desk").await;
+}
+
+/// Starts a server with these settings, lets `requests` use it, and stops it. Returns all its
+/// spans and its log.
+async fn record(
+    case: &Case,
+    settings: &[(&str, &str)],
+    requests: impl AsyncFnOnce(&Upstream, &Service),
+) -> (Vec<u8>, String) {
+    let (address, spans) = collector(false).await;
+    let upstream = case.upstream().await;
+    let setup = case
+        .api(&upstream)
+        .set("OTEL_EXPORTER_OTLP_ENDPOINT", &address)
+        .set("OTEL_BSP_SCHEDULE_DELAY", "50");
+    let service =
+        settings.iter().fold(setup, |setup, (name, value)| setup.set(name, value)).start().await;
+    requests(&upstream, &service).await;
+    if !settings.contains(&("OTEL_TRACES_EXPORTER", "none")) {
+        // A stop waits only a second for the collector. Spans leave in the order of their ends.
+        let last = service.get("/health/live").unchecked().await;
+        let id = last.header("request-id").unwrap().as_bytes();
+        let has_arrived = async || contains(&spans.lock().unwrap(), id).then_some(());
+        eventually("the last span arrives", has_arrived).await;
+    }
+    service.terminate();
+    service.wait_for_exit().await;
+    let spans = spans.lock().unwrap().clone();
+    (spans, service.log())
+}
+
+/// A short field of protobuf that has a length.
+fn field(number: u8, content: &[u8]) -> Vec<u8> {
+    [&[(number << 3) | 2, u8::try_from(content.len()).unwrap()], content].concat()
+}
+
+fn attribute(name: &str, value: &[u8]) -> Vec<u8> {
+    [field(1, name.as_bytes()), field(2, value)].concat()
+}
+
+fn text_attribute(name: &str, text: &str) -> Vec<u8> {
+    attribute(name, &field(1, text.as_bytes()))
+}
+
+async fn the_variable_for_the_name_beats_the_attribute(case: &Case) {
+    let attributes = ("OTEL_RESOURCE_ATTRIBUTES", "service.name=hotel,team=a");
+    for (variable, name) in [("front-desk", "front-desk"), ("", "hotel")] {
+        let settings = [attributes, ("OTEL_SERVICE_NAME", variable)];
+        let (spans, _) = record(case, &settings, async |_, _| {}).await;
+        assert!(contains(&spans, &text_attribute("service.name", name)), "{name}");
+        assert!(contains(&spans, &text_attribute("team", "a")));
+    }
+}
+
+async fn a_span_names_its_route_method_and_status(case: &Case) {
+    /// `int_value: 201` in protobuf.
+    const CREATED: &[u8] = &[0x18, 0xc9, 1];
+    let (spans, _) = record(case, &[], async |_, service| {
+        let id = service.post(&case.key(), &case.body()).await.id();
+        service.delete(&id).await.expect_no_content();
+        let order = json!({"client_reference": "order-17"});
+        service.request("POST", "/reservations/cancel").json(&order).await;
+        service.request("BREW", "/nowhere").unchecked().await;
+    })
+    .await;
+    for route in ["/reservations", "/reservations/{id}", "/reservations/cancel"] {
+        assert!(contains(&spans, &text_attribute("http.route", route)), "{route}");
+    }
+    for method in ["POST", "DELETE", "_OTHER"] {
+        assert!(contains(&spans, &text_attribute("http.request.method", method)), "{method}");
+    }
+    assert!(contains(&spans, &attribute("http.response.status_code", CREATED)));
+    for invented in [b"BREW".to_vec(), b"nowhere".to_vec(), text_attribute("http.route", "unknown")]
+    {
+        assert!(!contains(&spans, &invented), "{}", invented.escape_ascii());
+    }
+}
+
+async fn a_span_keeps_its_name_and_its_fields_in_the_log(case: &Case) {
+    const NAME: u8 = 5;
+    let (spans, log) = record(case, &[("LOG_FORMAT", "json")], async |_, service| {
+        service.post(&case.key(), &case.body()).await.expect_created();
+    })
+    .await;
+    assert!(contains(&spans, &field(NAME, b"POST")) && contains(&spans, &field(1, b"status")));
+    let line = log.lines().find(|line| line.contains(r#""status":201"#)).expect(&log);
+    let line: Value = serde_json::from_str(line).unwrap();
+    let mut fields = Vec::from_iter(line["span"].as_object().unwrap().keys());
+    fields.retain(|name| !["account", "token"].contains(&name.as_str()));
+    fields.sort();
+    assert_eq!(fields, ["id", "name", "otel.kind", "otel.name", "status"]);
+}
+
+/// Books as a part of a trace, which must reach the booking system. Returns the spans and the log.
+async fn book_with_exporter(case: &Case, exporter: &str) -> (Vec<u8>, String) {
+    let settings = [("OTEL_TRACES_EXPORTER", exporter), ("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc")];
+    record(case, &settings, async |upstream, service| {
+        let (body, trace) = (case.body(), "00-4bf92f3577b34da6a3ce929d0e0e4736-");
+        let request = service.post(&case.key(), &body);
+        request.header("traceparent", format!("{trace}00f067aa0ba902b7-01")).await.expect_created();
+        let sent = upstream.posts(&body)[0].head.header("traceparent").unwrap().to_owned();
+        assert!(sent.starts_with(trace) && sent.ends_with("-01"), "{sent}");
+    })
+    .await
+}
+
+async fn without_an_exporter_only_the_booking_system_gets_the_trace(case: &Case) {
+    let (spans, log) = book_with_exporter(case, "none").await;
+    assert_eq!(spans.len(), 0);
+    assert!(!log.contains("spans are always sent"), "{log}");
+}
+
+async fn the_exporter_otlp_sends_spans(case: &Case) {
+    let (spans, log) = book_with_exporter(case, "otlp").await;
+    assert!(contains(&spans, b"createReservation"));
+    assert!(log.contains("spans are always sent"), "{log}");
 }
