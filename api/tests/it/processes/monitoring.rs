@@ -10,6 +10,8 @@ tests!(
         every_metric_is_explained_and_every_name_exists: "needs Linux",
         failures_of_every_call_are_counted_from_zero,
         prometheus_finds_what_the_rules_need: "needs Prometheus",
+        the_dashboard_shows_a_scrape_per_minute: "needs promtool",
+        the_dashboard_shows_a_scrape_per_15_seconds: "needs promtool",
     ]
 );
 
@@ -170,6 +172,49 @@ async fn prometheus_finds_what_the_rules_need(case: &Case) {
         service.port()
     );
     eventually("the alert about the dead process fires", async || finds(&alert).await).await;
+}
+
+/// Prometheus scrapes once a minute by default.
+async fn the_dashboard_shows_a_scrape_per_minute(case: &Case) {
+    expect_no_empty_query(case, "1m").await;
+}
+
+async fn the_dashboard_shows_a_scrape_per_15_seconds(case: &Case) {
+    expect_no_empty_query(case, "15s").await;
+}
+
+/// Evaluates the dashboard's queries over a range of time, with the series that a server has.
+async fn expect_no_empty_query(case: &Case, scrape_interval: &str) {
+    let (_, service) = case.start_service().await;
+    service.post(&case.key(), &case.body()).await.expect_created();
+    let dashboard: Value = serde_json::from_str(&read("monitoring/dashboard.json")).unwrap();
+    let panels = dashboard["panels"].as_array().unwrap().iter();
+    let targets = panels.flat_map(|panel| panel["targets"].as_array().unwrap());
+    let queries = targets.map(|target| target["expr"].as_str().unwrap());
+    let queries = Vec::from_iter(queries.filter(|query| query.contains('[')));
+    assert!(queries.len() >= 10, "{queries:?}");
+    let (metrics, used) = (service.metrics().await, names(&queries.join(" ")));
+    let samples =
+        metrics.lines().filter(|it| !it.starts_with('#') && !names(it).is_disjoint(&used));
+    let series =
+        samples.map(|it| json!({"series": it.rsplit_once(' ').unwrap().0, "values": "0+1x60"}));
+    let checks = queries.iter().map(|query| {
+        json!({"expr": format!("absent({query})"), "eval_time": "10m10s", "exp_samples": []})
+    });
+    let test = json!({"tests": [{
+        "interval": scrape_interval,
+        "input_series": Vec::from_iter(series),
+        "promql_expr_test": Vec::from_iter(checks),
+    }]});
+    let file = case.folder().join("dashboard.test.yaml");
+    std::fs::write(&file, test.to_string()).unwrap();
+    let run = std::process::Command::new("promtool").args(["test", "rules"]).arg(file).output();
+    let run = run.expect("promtool (Debian: prometheus)");
+    assert!(
+        run.status.success(),
+        "{}",
+        String::from_utf8_lossy(&[run.stdout, run.stderr].concat())
+    );
 }
 
 /// Ends the process with the test.
