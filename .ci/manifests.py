@@ -98,6 +98,17 @@ def image():
     assert "!rust-toolchain" not in (DEPLOYMENT / "Dockerfile.dockerignore").read_text(), "it would override FROM"
 
 
+def hosted_jobs():
+    """A new lint must not fail the job that denies warnings, and another job must still try the newest Rust."""
+    oldest = re.search(r'^rust-version = "(.+)"', (ROOT / "Cargo.toml").read_text(), re.M)[1]
+    workflow = yaml.safe_load((ROOT / ".github/workflows/ci.yml").read_text())
+    jobs = {job["steps"][-1]["run"]: job for job in workflow["jobs"].values()}
+    strict, newest = jobs[".ci/run"], jobs["make test"]
+    assert newest["container"]["image"] == "rust:bookworm" and "env" not in newest and "env" not in workflow
+    assert strict.get("env", {}).get("RUSTUP_TOOLCHAIN", "").startswith(f"{oldest}."), f".ci/run needs RUSTUP_TOOLCHAIN {oldest}"
+    assert any("--component clippy,rustfmt" in step.get("run", "") for step in strict["steps"])
+
+
 def docker_run():
     """Follows the section on Docker in containers.md."""
     section = (ROOT / "docs/operate/containers.md").read_text().split("\n## Docker\n")[1].split("\n## ")[0]
@@ -288,6 +299,7 @@ def containers_spares_a_live_project() -> None:
 def main():
     containers_spares_a_live_project()
     image()
+    hosted_jobs()
     docker_run()
     compose_starts_in_order()
     create_role_with_password()

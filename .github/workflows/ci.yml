@@ -20,14 +20,19 @@ jobs:
     container:
       image: rust:bookworm
       options: --init --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined
+    # .ci/run denies warnings, so a new lint of the newest Rust would fail it without any change of ours.
+    env:
+      RUSTUP_TOOLCHAIN: "1.95.0"
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
+      # RUSTUP_TOOLCHAIN also overrides the components of rust-toolchain.toml.
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - run: .ci/run
 
-  # What a new contributor types first, before any other program is installed.
+  # What a new contributor types first, before any other program is installed. It uses the newest Rust.
   plain:
     runs-on: ubuntu-latest
     timeout-minutes: 45
