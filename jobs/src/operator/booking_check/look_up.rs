@@ -102,16 +102,17 @@ impl BookingCheck<'_> {
     /// Advises on a system with our protocol whose lookups find nothing. Without lookups, the service
     /// repeats a request to learn its outcome, so a wrong claim of deduplication books many times.
     fn advice_if_never_found(&self) -> String {
-        let deduplication = match self.settings.capabilities.idempotent {
-            true => {
-                ". Then also set BOOKING_IDEMPOTENT=false: only a system with a unique constraint \
-                 on the reference may keep it on"
-            }
-            false => "",
+        let (settings, exception) = match self.settings.capabilities.idempotent {
+            true => (
+                "BOOKING_IDEMPOTENT=false and BOOKING_LOOKUP=false",
+                ". Only a system with a unique constraint on the reference may keep \
+                 BOOKING_IDEMPOTENT on",
+            ),
+            false => ("BOOKING_LOOKUP=false", ""),
         };
         format!(
-            "; {PATH_HOLDS_REFERENCE}. If the system cannot search by it, set \
-             BOOKING_LOOKUP=false, and check again before you start the service{deduplication}"
+            "; {PATH_HOLDS_REFERENCE}. If the system cannot search by it, set {settings}, and check \
+             again before you start the service{exception}"
         )
     }
 
