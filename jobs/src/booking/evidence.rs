@@ -13,9 +13,10 @@ pub enum Evidence {
     Accepted,
     /// A success whose body names no booking. It may also be a gateway's page.
     UnclearSuccess,
-    /// It says "created" in a well-formed body, so a repetition would get the same body.
+    /// It says "created": it is a 201, or a 200 with an id (`http.rs`). Its body is well-formed, so a
+    /// repetition would get the same body.
     Created,
-    /// It says "created" in a malformed body. That may happen once, or every time.
+    /// It says "created" in a malformed document, such as HTML. That may happen once, or every time.
     CreatedGarbled,
     /// It says "created", but the body did not arrive.
     CreatedCutOff,
@@ -30,6 +31,7 @@ impl Evidence {
     pub(crate) fn of_fault(fault: &Fault, adapter: AdapterProperties) -> Self {
         match fault {
             Fault::ReportedCreated { is_garbled: false, .. } => Self::Created,
+            // `is_garbled` also covers a body that did not arrive, and `why` tells the two apart.
             Fault::ReportedCreated { why, .. } => match Self::of_fault(why, adapter) {
                 Self::UnclearSuccess => Self::CreatedGarbled,
                 _ => Self::CreatedCutOff,
