@@ -8,9 +8,10 @@ use entity::key::Record;
 
 use super::policy::{KeySituation, Timing};
 
-const PAUSE_MS: i64 = 10_000;
-/// The pause with the most jitter. A later recheck would delay the one at the end of the window.
-const LONGEST_PAUSE_MS: i64 = PAUSE_MS + PAUSE_MS / 4;
+const MIN_PAUSE_MS: i64 = 10_000;
+/// In a long window, the pause grows to this fraction of the call's age. Otherwise a key would get
+/// hundreds of lookups, and each would make an operator's decision about it outdated.
+const AGE_PER_PAUSE: i64 = 10;
 /// By then the recheck at the end of the window has usually run, in spite of its jitter and the
 /// schedule of the release job.
 const RETRY_AFTER_WINDOW_MS: i64 = 8000;
@@ -22,8 +23,11 @@ pub(super) fn pause_ms(
     timing: &Timing,
     recheck_count: i64,
 ) -> Option<i64> {
-    let window_left_ms = timing.in_flight_window_ms() - situation.unknown_send_age_ms?;
-    (recheck_count == 0 && window_left_ms > LONGEST_PAUSE_MS).then_some(PAUSE_MS)
+    let call_age_ms = situation.unknown_send_age_ms?;
+    let pause_ms = MIN_PAUSE_MS.max(call_age_ms / AGE_PER_PAUSE);
+    let window_left_ms = timing.in_flight_window_ms() - call_age_ms;
+    // Allow for the jitter. A later recheck would delay the one at the end of the window.
+    (recheck_count == 0 && window_left_ms > pause_ms + pause_ms / 4).then_some(pause_ms)
 }
 
 /// Returns when the caller of an unknown key should retry, if the key has had only early rechecks.
@@ -37,7 +41,7 @@ pub fn retry_after_ms(record: &Record, timing: &Timing) -> Option<i64> {
 
 const fn until_middle_or_end_ms(call_age_ms: i64, timing: &Timing) -> i64 {
     let until_middle_ms = timing.in_flight_window_ms() / 2 - call_age_ms;
-    if until_middle_ms >= PAUSE_MS {
+    if until_middle_ms >= MIN_PAUSE_MS {
         until_middle_ms
     } else {
         (timing.in_flight_window_ms() - call_age_ms).saturating_add(RETRY_AFTER_WINDOW_MS)
@@ -66,6 +70,18 @@ mod tests {
         assert_eq!(pause(Some(57_500), 0), None);
         assert_eq!(pause(Some(0), 1), None);
         assert_eq!(pause(None, 0), None);
+    }
+
+    #[test]
+    fn a_long_window_gets_few_lookups() {
+        let timing = Timing { absent_after_ms: 7_200_000, ..DEFAULTS };
+        let pause = |call_age_ms| {
+            let lookups = Capabilities { idempotent: false, lookup: true };
+            pause_ms(&KeySituation::new(lookups, &timing, 0, Some(call_age_ms)), &timing, 0)
+        };
+        assert_eq!([100_000, 600_000, 6_500_000].map(pause), [Some(10_000), Some(60_000), None]);
+        let ages = std::iter::successors(Some(0), |age_ms| Some(age_ms + pause(*age_ms)?));
+        assert_eq!(ages.count(), 55);
     }
 
     #[test]
