@@ -125,15 +125,18 @@ for (const [name, options] of [["a desk", { viewport: { width: 1100, height: 100
 }
 
 for (const [name, options] of [["a desk", { locale: "en-GB", viewport: { width: 1100, height: 1000 } }], ["a phone", { locale: "ja-JP", viewport: { width: 390, height: 844 } }]]) {
-  test(`at ${name}, events of a webhook are sent again`, async () => {
+  test(`at ${name}, events of a webhook are sent again`, async (context) => {
     const calls = [];
     let status = 500;
     const receiver = createServer((request, response) => { calls.push(request.headers["webhook-id"]); response.writeHead(status).end(); });
     await new Promise((resolve) => receiver.listen(0, "127.0.0.1", resolve));
+    // An open socket would keep Node from ending, and from reporting a failure.
+    context.after(() => receiver.close());
     service.run("webhook", "create", "--account", "acme", `http://127.0.0.1:${receiver.address().port}/`);
     const number = service.run("webhook", "list").split("\n").at(-1).split(" ")[0];
+    context.after(() => service.run("webhook", "delete", number));
     const order = `<b>${Math.random()}</b>`;
-    await book(order, "ROOM-101", { client_reference: order });
+    assert.equal((await book(order, "ROOM-101", { client_reference: order })).status, 201);
 
     const { page, problems } = await open(options);
     await page.locator("#login input").fill(service.operatorToken);
@@ -155,13 +158,14 @@ for (const [name, options] of [["a desk", { locale: "en-GB", viewport: { width: 
     await page.locator("#since input[name=since]").fill("2020-01-01T00:00:00");
     await page.locator("#since button").click();
     await page.locator("#yes").click();
-    while (calls.length === before) await page.waitForTimeout(100);
+    for (let tries = 0; calls.length === before; tries += 1) {
+      assert.ok(tries < 600, "the event was not sent again");
+      await page.waitForTimeout(100);
+    }
     assert.equal(new Set(calls).size, 1);
     const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
     assert.ok(overflow <= 0, `the page is ${overflow} px too wide`);
     assert.deepEqual(problems, []);
-    service.run("webhook", "delete", number);
-    receiver.close();
   });
 }
 
