@@ -456,7 +456,7 @@ paths:
       operationId: "createReservation"
       parameters:
         -
-          description: "One key per intended booking, reused for every retry: a quoted string of 1 to 255 visible ASCII characters.\nEvery retry must send the characters of the first attempt, in the same case, so store keys in a text column."
+          description: "One key per intended booking, reused for every retry: a quoted string of 1 to 255 visible ASCII characters. Every retry must send the characters of the first attempt, in the same case, so store keys in a text column."
           in: "header"
           name: "Idempotency-Key"
           required: true
@@ -1769,7 +1769,7 @@ paths:
           schema:
             type: "string"
         -
-          description: "One key per intended change, reused for every retry: a quoted string of 1 to 255 visible ASCII characters.\nEvery retry must send the characters of the first attempt, in the same case, so store keys in a text column."
+          description: "One key per intended change, reused for every retry: a quoted string of 1 to 255 visible ASCII characters. Every retry must send the characters of the first attempt, in the same case, so store keys in a text column."
           in: "header"
           name: "Idempotency-Key"
           required: true

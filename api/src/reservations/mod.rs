@@ -61,8 +61,9 @@ impl ReservationsApi {
         &self,
         request: &Request,
         caller: Caller,
-        /// One key per intended booking, reused for every retry: a quoted string of 1 to 255 visible ASCII characters.
-        /// Every retry must send the characters of the first attempt, in the same case, so store keys in a text column.
+        // A parameter's description is one line: generators put it into a list, which a line break would end.
+        #[doc = "One key per intended booking, reused for every retry: a quoted string of 1 to 255 visible ASCII characters. \
+                 Every retry must send the characters of the first attempt, in the same case, so store keys in a text column."]
         #[oai(name = "Idempotency-Key")]
         key: KeyParameter,
         /// `wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240).
@@ -130,8 +131,8 @@ impl ReservationsApi {
         caller: Caller,
         /// Id of the reservation.
         id: Path<String>,
-        /// One key per intended change, reused for every retry: a quoted string of 1 to 255 visible ASCII characters.
-        /// Every retry must send the characters of the first attempt, in the same case, so store keys in a text column.
+        #[doc = "One key per intended change, reused for every retry: a quoted string of 1 to 255 visible ASCII characters. \
+                 Every retry must send the characters of the first attempt, in the same case, so store keys in a text column."]
         #[oai(name = "Idempotency-Key")]
         key: KeyParameter,
         /// The `ETag` of the reservation as you read it, or `*`. A new change needs it.
