@@ -4,7 +4,7 @@
 //! and every response.
 //!
 //! `make chaos` runs a short chaos test on each database, or longer ones on request.
-//! `docs/develop/testing.md` explains the checks and the results.
+//! `docs/develop/testing.md` explains how to run it and how to read the results.
 //!
 //! A chaos test runs four worlds, one for each kind of booking system, with 16 callers each. An
 //! operator settles unknown keys by what the booking system shows. That system has a few workers
