@@ -12,6 +12,7 @@ const DESK = { locale: "en-GB", viewport: { width: 1280, height: 800 } };
 const PHONE = { locale: "ja-JP", colorScheme: "dark", viewport: { width: 375, height: 667 } };
 /** The server allows "not booked" only after the in-flight window. */
 const SHORT_WINDOW = { BOOKING_TIMEOUT: "1s", BOOKING_CONNECT_TIMEOUT: "900ms", ANSWER_WITHIN: "1s", ABSENT_AFTER: "1ms" };
+const isPastWindow = (key) => Date.parse(key.maybe_sent_until) + 1100 < Date.now();
 
 let browser;
 before(async () => {
@@ -34,7 +35,7 @@ async function twoUnknownKeys(t) {
     await send("POST", "/reservations", { ...BODY, item_code: "ROOM-B", client_reference: "1042" });
     const keys = await eventually(async () => {
         const unknown = await get("/operator/keys?state=outcome_unknown");
-        return unknown.length === 2 && unknown.every((key) => Date.parse(key.maybe_sent_until) + 1100 < Date.now()) && unknown;
+        return unknown.length === 2 && unknown.every(isPastWindow) && unknown;
     });
     const [a, b] = keys.map(({ reference }) => reference);
     const states = () => Promise.all([a, b].map(async (reference) => (await get(`/operator/keys/${reference}`)).key.state));
@@ -263,7 +264,7 @@ test("both pages say how to settle a change that always fails", async (t) => {
     const partly = /only a part took effect, record it as changed.*200.*did not save/;
     assert.match(await page.textContent("#settle"), partly);
     await page.fill("#settle [name=reason]", "checked");
-    await eventually(() => Date.parse(key.maybe_sent_until) + 1100 < Date.now());
+    await eventually(() => isPastWindow(key));
     await page.click("#settle-no");
     assert.match(await page.textContent("#confirm"), partly);
     await page.click("#yes");
@@ -285,12 +286,14 @@ test("the lookup of a reported booking shows only the warning", async (t) => {
 });
 
 test("the lookup, the preview and the result warn of a key that was parked before a move", async (t) => {
-    const { service, open, a, states } = await twoUnknownKeys(t);
+    const { service, get, open, a, states } = await twoUnknownKeys(t);
     await service.kill();
     service.run("keys", "park", "--reason", "move");
     const moved = await startBookingSystem({ hasLookups: true });
     t.after(moved.stop);
     await service.start(moved.settings);
+    // Parking starts the in-flight window again.
+    await eventually(async () => (await get("/operator/keys?state=outcome_unknown")).every(isPastWindow));
     const [english, japanese] = ["only the old booking system knows", "移行前の予約システムでしか分かりません"];
 
     const desk = await open(DESK);
