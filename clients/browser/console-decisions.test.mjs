@@ -5,14 +5,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { startBookingSystem } from "./booking-system.mjs";
 import { launch } from "./chromium.mjs";
-import { eventually, expectNoViolations, holdNext, startConsole } from "./console-fixture.mjs";
+import { eventually, expectNoViolations, holdNext, isPastWindow, SHORT_WINDOW, startConsole } from "./console-fixture.mjs";
 
 const BODY = { item_code: "ROOM-101", quantity: 1, reserved_by: "Hanako Yamada" };
 const DESK = { locale: "en-GB", viewport: { width: 1280, height: 800 } };
 const PHONE = { locale: "ja-JP", colorScheme: "dark", viewport: { width: 375, height: 667 } };
-/** The server allows "not booked" only after the in-flight window. */
-const SHORT_WINDOW = { BOOKING_TIMEOUT: "1s", BOOKING_CONNECT_TIMEOUT: "900ms", ANSWER_WITHIN: "1s", ABSENT_AFTER: "1ms" };
-const isPastWindow = (key) => Date.parse(key.maybe_sent_until) + 1100 < Date.now();
 
 let browser;
 before(async () => {

@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 
 import { startBookingSystem } from "./booking-system.mjs";
 import { launch } from "./chromium.mjs";
-import { eventually, startConsole } from "./console-fixture.mjs";
+import { eventually, isPastWindow, SHORT_WINDOW, startConsole } from "./console-fixture.mjs";
 
 const BODY = { item_code: "ROOM-101", quantity: 1, reserved_by: "Hanako Yamada" };
 const PHONE = { locale: "ja-JP", colorScheme: "dark", viewport: { width: 375, height: 700 } };
@@ -43,8 +43,7 @@ for (const [options, words] of [
         }
         // The service repeats changes and cancellations, so these keys stay unknown only while its calls fail.
         const restart = async (settings) => (await service.kill(), service.start(settings));
-        const impatient = { BOOKING_TIMEOUT: "1s", BOOKING_CONNECT_TIMEOUT: "900ms", ANSWER_WITHIN: "1s", ABSENT_AFTER: "1ms" };
-        await restart({ ...impatient, SCHEDULER: "off" });
+        await restart({ ...SHORT_WINDOW, SCHEDULER: "off" });
         const bookingOf = ({ id }) => system.bookings.find(({ reference }) => reference === id);
         for (const request of requests) {
             system.fault = request.fault;
@@ -52,13 +51,13 @@ for (const [options, words] of [
                 && (request.fault === "before" || bookingOf(request)?.quantity !== 1));
         }
         const keys = await eventually(async () => {
-            await service.runJob("release", impatient);
+            await service.runJob("release", SHORT_WINDOW);
             const unknown = await get("/operator/keys?state=outcome_unknown");
             return unknown.length === requests.length && unknown;
         });
         system.fault = undefined;
         const referenceOf = ({ id }) => keys.find((key) => key.reservation_id === id).reference;
-        await eventually(() => keys.every((key) => Date.parse(key.maybe_sent_until) + 1100 < Date.now()));
+        await eventually(() => keys.every(isPastWindow));
 
         const page = await open(options);
         for (const request of requests.slice(0, 4)) {
