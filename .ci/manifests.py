@@ -11,11 +11,12 @@ PASSWORD = "a/b+c=@d"
 MAPPING = """
 format = 1
 deduplicates = false
+keeps_cancelled = false
 absent_after = "60s"
 headers.Authorization = "= 'Bearer ' ~ secret.BOOKING_TOKEN"
 items.ROOM-101 = {}
 booking = { reference = "= row.reference", id = "= row.booking_id", state = "booked" }
-find = { method = "GET", path = "/bookings/{reference}", rules = [{ status = 200, is = "found" }, { status = 404, is = "absent" }] }
+find = { method = "GET", path = "/bookings/{reference}", rules = [{ status = 200, is = "found" }, { status = 404, when = "= 'reference' in text", is = "absent" }] }
 cancel = { method = "DELETE", path = "/bookings/{reference}", rules = [{ status = 204, is = "done" }] }
 [create]
 method = "POST"
@@ -220,7 +221,7 @@ def expect_refusal(name: str, services: dict[str, dict], words: str) -> None:
 def compose_goes_live() -> None:
     """Follows the sections on Compose in containers.md and backups.md, beginning with the database of a trial."""
     settings = dict(line.split("=") for line in shlex.split(block("containers.md", "COMPOSE_PROJECT_NAME")))
-    live = compose_services({**settings, "POSTGRES_PASSWORD": PASSWORD, "TOKEN": TOKEN, "BOOKING_URL": f"http://{ADDRESS}:8002", "BOOKING_IDEMPOTENT": "false"})
+    live = compose_services({**settings, "POSTGRES_PASSWORD": PASSWORD, "TOKEN": TOKEN, "BOOKING_URL": f"http://{ADDRESS}:8002", "BOOKING_IDEMPOTENT": "true"})
     run("real", ["api", "sandbox"], {"SANDBOX_LISTEN": f"{ADDRESS}:8002", "DATABASE_URL": "sqlite://real.db"})
     wait("the real system listens", lambda: processes.get(8002, "/bookings")[0])
     expect_refusal("api", live, "new project name")
@@ -230,7 +231,7 @@ def compose_goes_live() -> None:
     run_service("api", live)
     probe("api", 8000, "/health/ready")
     book()
-    assert psql("reservation", "SELECT booking_idempotent FROM server_settings") == "0", "Compose drops a setting of compose.env"
+    assert psql("reservation", "SELECT booking_idempotent FROM server_settings") == "1", "Compose drops a setting of compose.env"
     end("api", 40)
     for name in "api", "jobs":
         expect_refusal(name, compose_services({}), "BOOKING_URL leads to the sandbox")

@@ -13,7 +13,7 @@ export async function startBookingSystem({ hasLookups }) {
         const sent = JSON.parse((await text(request)) || "{}");
         const respond = (status, body) => response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(body));
         let booking = system.bookings.find(({ reference }) => request.url.endsWith(reference));
-        if (request.method === "GET") return hasLookups && booking ? respond(200, booking) : respond(404, {});
+        if (request.method === "GET") return hasLookups && booking ? respond(200, booking) : respond(404, { reference: request.url.split("/").pop() });
         if (typeof system.fault === "number") return respond(system.fault, {});
         if (system.fault === "before") return respond(500, {});
         if (request.method === "POST") system.bookings.push(booking = { ...sent, booking_id: `BK-${lastId += 1}` });

@@ -13,8 +13,11 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::booking::adapter::Adapter;
+use crate::booking::http_advice;
 use crate::booking::identity::{IdentityCheck, IdentityError, Occasion, StartupPace};
-use crate::config::{self, BookingArgs, ExtraArgs, KeyArgs, ScheduleArgs, ServerSettingsReader};
+use crate::config::{
+    self, BookingArgs, BuiltInAdapter, ExtraArgs, KeyArgs, ScheduleArgs, ServerSettingsReader,
+};
 use crate::engine::settle::Settler;
 use crate::engine::settle::journal::CallLog;
 use crate::gate::Priority;
@@ -51,6 +54,26 @@ pub async fn prepare_booking_system(
     let check = identity.run(Occasion::Start, keys, Some(&*system));
     stop_signal.unless("the booking system", check).await?;
     Ok(PreparedSystem { adapter: system, pace })
+}
+
+/// Warns if the booking system's 404 does not name our reference, because no lost response can then
+/// be settled as not booked. It makes one lookup, which needs no slot.
+pub async fn warn_of_bare_404(settings: BookingArgs) {
+    let Some(url) = settings.booking_url.clone() else { return };
+    if !settings.has_own_protocol() || !settings.booking_lookup {
+        return;
+    }
+    let Ok(BuiltInAdapter::Http(system)) = config::built_in_adapter(&settings, url, None) else {
+        return;
+    };
+    if let Some(why) = system.find_bare_404().await {
+        tracing::warn!(
+            %why,
+            advice = http_advice::BARE_404,
+            "a lookup cannot tell that a booking does not exist, so a request whose call has failed \
+             waits until that is repaired"
+        );
+    }
 }
 
 /// The part of a process that works on keys, for its requests and for its scheduled jobs.

@@ -64,8 +64,8 @@ export const CAUSES = {
     "移行前に保留にしたキーのため、結果は移行前の予約システムでしか分かりません。誤って解放すると二重予約になるおそれがあります。移行前の予約システムで確認してください",
   ],
   reported_created: [
-    "an unreadable response may have reported a booking for this key, so “not found” proves nothing; search the booking system by the guest and the item, because each call may have booked, and a wrong release can book twice",
-    "予約システムの応答を読み取れませんでしたが、このキーの予約を作成したという応答だった可能性があります。照会で見つからなくても、予約がないとは限りません。誤って解放すると二重予約になるおそれがあります。予約システムで予約者と商品から探してください。呼び出しのたびに予約されている可能性もあります",
+    "a successful response may have reported a booking for this key, so “not found” proves nothing; search the booking system by the guest and the item, because each call may have booked, and a wrong release can book twice",
+    "予約システムは成功と応答しましたが、確定した予約は確認できませんでした。このキーの予約が作成されている可能性があります。照会で見つからなくても、予約がないとは限りません。誤って解放すると二重予約になるおそれがあります。予約システムで予約者と商品から探してください。呼び出しのたびに予約されている可能性もあります",
   ],
   cancellation_may_miss: [
     "if the booking system does not find this booking by our reference, a cancellation reports success while the booking stays; until “booking check --book ITEM” passes, also make any cancellation there, and cancel this booking there now if its order is cancelled already",

@@ -71,7 +71,7 @@ impl BookingStore {
         let found = self.bookings.iter().find(|b| b.reference == request.reference && !b.cancelled);
         match found.filter(|_| mode.looks_up || request.method != "GET") {
             Some(booking) => (200, to_json(booking)),
-            None => not_found(),
+            None => not_found(request),
         }
     }
 
@@ -88,11 +88,11 @@ impl BookingStore {
         let repeated = !self.changed.insert(request.key.clone()) && mode.deduplicates;
         let Some(booking) = self.bookings.iter_mut().find(|b| b.reference == request.reference)
         else {
-            return (not_found(), None);
+            return (not_found(request), None);
         };
         match request.method.as_str() {
             "DELETE" => booking.cancelled = true,
-            _ if booking.cancelled => return (not_found(), None),
+            _ if booking.cancelled => return (not_found(request), None),
             _ if repeated => {}
             _ => ["quantity", "note"]
                 .iter()
@@ -132,8 +132,8 @@ impl BookingStore {
     }
 }
 
-fn not_found() -> Response {
-    (404, json!({"error": "no such booking"}))
+fn not_found(request: &BookingRequest) -> Response {
+    (404, json!({"error": "no such booking", "reference": request.reference}))
 }
 
 fn to_json(booking: &Booking) -> Value {

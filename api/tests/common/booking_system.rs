@@ -199,10 +199,7 @@ impl System {
     }
 
     pub async fn answer(&self, request: &Message) -> Vec<u8> {
-        let looked_up = request
-            .start_line
-            .strip_prefix("GET /bookings/")
-            .and_then(|rest| rest.split(' ').next());
+        let looked_up = looked_up(request);
         let new = serde_json::from_slice(&request.body).unwrap_or_default();
         if self.state().is_down {
             let mut state = self.state();
@@ -235,7 +232,7 @@ impl System {
                     .filter(|_| self.kind != SystemCapabilities::Neither)
                 {
                     Some(id) => (200, booking(*id, reference)),
-                    None => (404, json!({})),
+                    None => (404, json!({"reference": reference})),
                 }
             }
         };
@@ -274,6 +271,11 @@ impl System {
     }
 }
 
+/// The reference that this request looks up, if it is a lookup.
+fn looked_up(request: &Message) -> Option<&str> {
+    request.start_line.strip_prefix("GET /bookings/")?.split(' ').next()
+}
+
 async fn stateless_answer(request: &Message) -> Vec<u8> {
     let is_for = |item: &str| request.body.windows(item.len()).any(|text| text == item.as_bytes());
     if is_for(HELD_ITEM) {
@@ -282,9 +284,12 @@ async fn stateless_answer(request: &Message) -> Vec<u8> {
     if is_for(SLOW_ITEM) {
         tokio::time::sleep(SLOW_TAKES).await;
     }
-    match request.start_line.starts_with("GET ") {
-        true => response(404, "application/json", &[], b"{}"),
-        false => {
+    match looked_up(request) {
+        Some(reference) => {
+            let body = json!({"reference": reference}).to_string();
+            response(404, "application/json", &[], body.as_bytes())
+        }
+        None => {
             response(201, "application/json", &[], br#"{"booking_id":"BK-8e03978e40d543e8bc"}"#)
         }
     }

@@ -11,7 +11,6 @@ use jobs::booking::{
 };
 use proptest::prelude::*;
 use serde::de::IgnoredAny;
-use serde_json::{Deserializer, json};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -140,21 +139,24 @@ impl Script {
         (named && !blank && length <= 255 && !is_odd).then_some(booking_id)
     }
 
-    /// Whether the response says that it has booked, although its booking is unreadable.
+    /// Whether the response is a success that shows no booking, and is no page of a gateway.
     fn reports_booking(&self) -> bool {
+        let is_success = (200..300).contains(&self.status);
         if !self.whole {
-            return self.status == 201 && !self.body.is_empty();
+            return is_success && self.has_body() && !self.body.is_empty();
         }
-        let text = self.text();
-        let mut embedded = text.split("\"booking_id\"").skip(1).filter_map(|rest| {
-            let (gap, value) = rest.split_once(':')?;
-            let value = serde::Deserialize::deserialize(&mut Deserializer::from_str(value));
-            value.ok().filter(|_| gap.trim_ascii().is_empty())
-        });
-        let json: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
-        let has_id = ["id", "booking_id"].iter().any(|name| !json[name].is_null())
-            || embedded.any(|id| ![json!(null), json!(false), json!("")].contains(&id));
-        self.booking_id(false).is_none() && (self.status == 201 || (self.status == 200 && has_id))
+        let is_page = !self.content_type.to_lowercase().contains("json")
+            && serde_json::from_str::<IgnoredAny>(&self.text()).is_err();
+        match self.status {
+            200 => self.booking_id(false).is_none() && !is_page,
+            201 => self.booking_id(false).is_none(),
+            _ => is_success,
+        }
+    }
+
+    fn names_reference(&self) -> bool {
+        let json: serde_json::Value = serde_json::from_str(&self.text()).unwrap_or_default();
+        json["reference"] == REFERENCE
     }
 
     /// A byte that is not UTF-8 becomes U+FFFD.
@@ -295,16 +297,19 @@ fn every_response_is_classified_as_documented() {
                 let unknown = SendResult::Unknown(Unknown::Unreadable);
                 prop_assert_eq!((&changed, &cancelled), (&unknown, &unknown));
             }
-            (404, true) => {
-                prop_assert_eq!((&changed, &cancelled), (&SendResult::Refused(refused()), &done))
-            }
-            (410, true) => {
-                prop_assert_eq!((&changed, &cancelled), (&SendResult::Refused(refused()), &done))
-            }
-            // The page of a gateway says nothing about the booking.
-            (404 | 410, false) => {
+            (404 | 410, _) => {
+                // The page of a gateway says nothing about the booking, and neither does its JSON.
                 let unknown = SendResult::Unknown(Unknown::Status(status));
-                prop_assert_eq!((&changed, &cancelled), (&unknown, &unknown));
+                let expected = match (script.names_reference(), status, json) {
+                    (true, ..) => &done,
+                    (false, 404, true) => &SendResult::Unknown(Unknown::Unreadable),
+                    _ => &unknown,
+                };
+                prop_assert_eq!(&cancelled, expected);
+                prop_assert_eq!(
+                    changed,
+                    if json { SendResult::Refused(refused()) } else { unknown }
+                );
             }
             (400 | 402 | 409 | 422, _) if status != 409 || script.retry_after.is_empty() => {
                 prop_assert_eq!(
@@ -332,7 +337,8 @@ fn every_response_is_classified_as_documented() {
                 )
             }
             (200, None) => prop_assert_eq!(lookup, LookupResult::Unknown(Unknown::Unreadable)),
-            (404, _) if json => prop_assert_eq!(lookup, LookupResult::NotFound),
+            (404, _) if script.names_reference() => prop_assert_eq!(lookup, LookupResult::NotFound),
+            (404, _) if json => prop_assert_eq!(lookup, LookupResult::Unknown(Unknown::Unreadable)),
             (status, _) => prop_assert_eq!(lookup, LookupResult::Unknown(Unknown::Status(status))),
         }
         Ok(())

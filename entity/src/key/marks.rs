@@ -20,7 +20,7 @@ pub enum Doubt {
     /// system rejects used references, or the call may still take effect. Losing this mark is
     /// harmless: the next worker calls under the same reference again.
     Reference(String),
-    /// An unreadable response may have reported a booking. This counts only while a call is
+    /// A successful response has shown no confirmed booking. This counts only while a call is
     /// in doubt, because an operator's "not booked" in 0.14.0 leaves the mark.
     ReportedCreated,
 }

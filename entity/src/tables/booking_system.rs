@@ -7,7 +7,7 @@ use sea_orm::{ActiveValue::Set, Condition, QuerySelect as _, QueryTrait as _};
 
 use super::operator_action::{AuditSubject, OperatorAction};
 use super::origin_change;
-use super::reservation::{latest_confirmed, row as reservation};
+use super::reservation::row as reservation;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 
@@ -42,13 +42,8 @@ pub async fn note(db: &Database, origin: &str, mapping: Option<String>) -> Resul
     if before.as_ref().is_some_and(|noted| noted.origin == origin && noted.mapping == mapping) {
         return Ok(());
     }
-    let is_move = match before {
-        Some(noted) => noted.origin != origin,
-        // The built-in sandbox stores no origin. Its bookings must not count for the real system.
-        None => has_active_trial(db).await?,
-    };
     // The time comes first. After a crash in between, the next start still sees a change.
-    if is_move {
+    if before.is_some_and(|noted| noted.origin != origin) {
         db.execute_uncounted("note origin change", &origin_change::upsert(db, origin)).await?;
     }
     let insert = Entity::insert(ActiveModel {
@@ -60,11 +55,6 @@ pub async fn note(db: &Database, origin: &str, mapping: Option<String>) -> Resul
         OnConflict::column(Column::Id).update_columns([Column::Origin, Column::Mapping]).to_owned(),
     );
     db.execute_uncounted("note booking system", &upsert.into_query()).await.map(|_| ())
-}
-
-/// Whether a reservation is confirmed, and all booking ids look like those of a sandbox.
-async fn has_active_trial(db: &Database) -> Result<bool, StoreError> {
-    Ok(find_real_booking(db).await?.is_none() && !latest_confirmed(db, 1).await?.is_empty())
 }
 
 statement!(MOVE as Sql, {

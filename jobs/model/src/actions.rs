@@ -1,7 +1,7 @@
 //! The steps of the model, and which of them are possible in a state.
 
 use entity::key::KeyState;
-use jobs::booking::evidence::Evidence;
+use jobs::engine::settle::report_policy::ResponseKind;
 
 use crate::mutations::Mutation;
 use crate::reports::{self, BrokenAssumption};
@@ -14,7 +14,7 @@ use crate::{closing, unsent};
 pub enum Reply {
     Booked,
     /// The call books, but the worker cannot read the booking (`reports.rs`).
-    Unreadable(Evidence),
+    Unreadable(ResponseKind),
     /// `copy_books`: a proxy sent our request twice. The first copy books, and this refusal answers
     /// the second.
     Refused {

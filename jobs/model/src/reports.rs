@@ -5,8 +5,7 @@
 //! which books gets its response, and that its worker neither vanishes nor loses its lease before it
 //! has stored the report. `runs.rs` breaks each assumption.
 
-use jobs::booking::evidence::Evidence;
-use jobs::engine::settle::report_policy::{ReportAction, ReportFacts, next_action};
+use jobs::engine::settle::report_policy::{ReportAction, ReportFacts, ResponseKind, next_action};
 
 use crate::actions::Reply;
 use crate::mutations::Mutation;
@@ -28,9 +27,6 @@ pub enum BrokenAssumption {
     WorkerVanishes,
     /// Another worker takes the key over in that time.
     LeaseExpires,
-    /// The service has read a booking of this system before, so it takes an unclear success for a
-    /// gateway's page.
-    SystemHasProof,
 }
 
 /// Whether the run has an unreadable system, and rules this event out.
@@ -40,19 +36,13 @@ pub fn rules_out(settings: &Settings, event: BrokenAssumption) -> bool {
 
 /// Like `CreationWorker::apply_report_rule`, up to the action. `has_report` is as it was when the
 /// call began.
-pub fn action(settings: &Settings, evidence: Evidence, has_report: bool) -> ReportAction {
+pub fn action(settings: &Settings, response: ResponseKind, has_report: bool) -> ReportAction {
     if settings.has_mutation(Mutation::NoReportRule) {
         return ReportAction::AsUsual;
     }
     let has_lookups = settings.capabilities.lookup;
-    let facts = ReportFacts { has_report, has_lookups, has_proof: None };
-    match next_action(evidence, facts) {
-        ReportAction::ReadProof => {
-            let has_proof = Some(!rules_out(settings, BrokenAssumption::SystemHasProof));
-            next_action(evidence, ReportFacts { has_proof, ..facts })
-        }
-        action => action,
-    }
+    // The model keeps no count. A provisional success covers a worker that goes on instead.
+    next_action(response, ReportFacts { has_report, has_lookups, unreadable_successes: None })
 }
 
 /// The responses with which the system confirms a booking.
@@ -60,15 +50,9 @@ pub fn confirmations(settings: &Settings) -> Vec<Reply> {
     if settings.unreadable.is_none() {
         return vec![Reply::Booked];
     }
-    let mut classes = vec![
-        Evidence::Created,
-        Evidence::CreatedGarbled,
-        Evidence::CreatedCutOff,
-        Evidence::UnclearSuccess,
-    ];
-    // Without lookups, a 202 is no report, and the system must keep what the settings claim.
-    classes.extend(settings.capabilities.lookup.then_some(Evidence::Accepted));
-    classes.into_iter().map(Reply::Unreadable).collect()
+    [ResponseKind::UnreadableSuccess, ResponseKind::ProvisionalSuccess]
+        .map(Reply::Unreadable)
+        .into()
 }
 
 /// Whether the worker's call may book, or has booked, and its report is not stored yet.

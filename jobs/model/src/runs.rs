@@ -320,12 +320,11 @@ fn the_rule_for_reports_needs_each_of_its_assumptions() {
         BrokenAssumption::ResponseIsLost,
         BrokenAssumption::WorkerVanishes,
         BrokenAssumption::LeaseExpires,
-        BrokenAssumption::SystemHasProof,
     ] {
         let reason = format!("{broken:?}");
         assert_guarantee_violated(unreadable(BOTH, Some(broken)), &reason, ONE_BOOKING);
     }
-    // Without lookups, the service repeats the request once.
+    // Without lookups, the service repeats the request.
     let system = UnreadableSystem { deduplicates: false, broken_assumption: None };
     assert_guarantee_violated(
         Settings { unreadable: Some(system), ..DEDUPLICATION },

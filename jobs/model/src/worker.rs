@@ -7,14 +7,13 @@ use entity::key::KeyState;
 use entity::lifecycle::LeaseOrigin;
 use jobs::booking::Refusal;
 use jobs::booking::adapter::{Fault, WriteReply};
-use jobs::booking::evidence::Evidence;
 use jobs::engine::settle::accepted_policy::{
     AfterNoEffect, PossibleEffects, RetryContext, SendConditions, SendVerdict, StopAction,
 };
 use jobs::engine::settle::policy::{
     KeySituation, LeaveAction, ReplyCertainty, Step, Trigger, backoff_ms,
 };
-use jobs::engine::settle::report_policy::ReportAction;
+use jobs::engine::settle::report_policy::{ReportAction, ResponseKind};
 
 use crate::actions::Reply;
 use crate::mutations::{Mutation, Rules};
@@ -113,7 +112,8 @@ fn if_not_found(settings: &Settings, worker: &Worker, state: &State) -> IfNotFou
     let rules = rules(settings);
     let began = situation(settings, worker, state);
     let has_report = worker.has_report && !began.no_call_in_doubt();
-    if reports::action(settings, Evidence::NotFound, has_report) == ReportAction::DistrustLookup {
+    if reports::action(settings, ResponseKind::NotFound, has_report) == ReportAction::DistrustLookup
+    {
         // The worker of a request may first repeat the lookup, which only lets time pass.
         return IfNotFound { certain: false, then: StepAfterNotFound::Stop };
     }
@@ -280,21 +280,19 @@ fn apply_report_rule(
     reply: Reply,
     no_call_in_doubt: bool,
 ) -> Option<Worker> {
-    let evidence = match reply {
-        Reply::Unreadable(evidence) => evidence,
-        Reply::Refused { .. } => Evidence::Refused,
-        Reply::Booked | Reply::NoEffect | Reply::Unknown { .. } => Evidence::None,
+    let response = match reply {
+        Reply::Unreadable(report) => report,
+        Reply::Refused { .. } => ResponseKind::Refusal,
+        Reply::Booked | Reply::NoEffect | Reply::Unknown { .. } => return None,
     };
-    let stage = match reports::action(settings, evidence, worker.has_report && !no_call_in_doubt) {
+    let stage = match reports::action(settings, response, worker.has_report && !no_call_in_doubt) {
         ReportAction::AsUsual => return None,
         ReportAction::LookUp => return Some(enter_step(settings, worker, Step::LookUp, state)),
         ReportAction::StoreReport => WorkerStage::StoringReport,
         ReportAction::LeaveToOperator => {
             WorkerStage::Ending(Outcome::MarkUnknown { next_check: None })
         }
-        ReportAction::ReadProof | ReportAction::DistrustLookup => {
-            unreachable!("the proof has been read, and this is no lookup")
-        }
+        ReportAction::DistrustLookup => unreachable!("this is no lookup"),
     };
     Some(Worker { stage, ..worker })
 }

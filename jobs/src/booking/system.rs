@@ -395,9 +395,10 @@ impl From<Fault> for Unknown {
             | Fault::LoginRefused { status, .. }
             | Fault::Status { status, .. } => Self::Status(status),
             Fault::ContentCoding(name) => Self::ContentCoding(name),
-            Fault::ReportedCreated { why, .. } => (*why).into(),
+            Fault::ReportedCreated(why) => (*why).into(),
             Fault::NotShown => Self::NotShown,
             Fault::Undecided
+            | Fault::UnknownStatus(_)
             | Fault::Exists
             | Fault::Missing
             | Fault::OtherBooking

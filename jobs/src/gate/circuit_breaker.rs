@@ -27,6 +27,9 @@ use super::signal::CallOutcome;
 const FAILURE_THRESHOLD: u32 = 5;
 /// The wait after a failed connection. It is short because such a call has no effect.
 const RECONNECT_AFTER: Duration = Duration::from_millis(250);
+/// In an outage, a booking probes at most this often without a successful lookup. Otherwise a broken
+/// route for lookups would keep the breaker open although bookings work.
+const BOOKING_PROBE_EVERY: Duration = Duration::from_secs(300);
 
 /// The calls that one breaker covers: a circuit of one item, or of all items if that is `None`.
 type BreakerScope = (Option<u64>, Circuit);
@@ -48,6 +51,8 @@ struct OpenBreaker {
     /// The time between two probes. It doubles with each probe.
     gap: Duration,
     cause: OpenCause,
+    /// When a booking may next probe without a successful lookup.
+    booking_probe_at: Duration,
 }
 
 /// Why a circuit breaker has opened.
@@ -147,6 +152,38 @@ impl CircuitBreakers {
         is_probe
     }
 
+    /// Whether a lookup must succeed before a new booking probes the item's outage. Ask once per
+    /// probe.
+    pub(super) fn needs_lookup_first(&mut self, item: u64, now: Duration) -> bool {
+        let (mut is_outage, mut is_overdue) = (false, false);
+        for scope in scopes(item, FirstWrites) {
+            if let Some(pause) = self.open_breakers.get_mut(&scope)
+                && pause.cause == OpenCause::Outage
+            {
+                is_outage = true;
+                if now >= pause.booking_probe_at {
+                    pause.booking_probe_at = now + BOOKING_PROBE_EVERY;
+                    is_overdue = true;
+                }
+            }
+        }
+        is_outage && !is_overdue
+    }
+
+    /// Counts the lookup before a probing booking as a probe of lookups too. An outage then gets no
+    /// more lookups than without it.
+    pub(super) fn first_lookup_ended(&mut self, item: u64, ending: CallOutcome, now: Duration) {
+        if matches!(ending, CallOutcome::LookedUp(_)) {
+            return self.call_ended((item, Lookups), true, ending, now);
+        }
+        for scope in scopes(item, Lookups) {
+            // Two gaps outlast the next probe of a booking, whose lookup comes here again.
+            self.open_breakers
+                .entry(scope)
+                .and_modify(|pause| pause.probe_at = now + pause.gap * 2);
+        }
+    }
+
     pub(super) fn call_ended(
         &mut self,
         (item, circuit): (u64, Circuit),
@@ -195,6 +232,15 @@ impl CircuitBreakers {
                         OpenCause::RateLimit,
                         now,
                     );
+                }
+                // This call may have probed the breakers of all items, which has doubled their gap.
+                let retry_at = now.saturating_add(retry_after.max(RECONNECT_AFTER));
+                for circuit in circuits_opened_by_busy(circuit) {
+                    if let Some(pause) = self.open_breakers.get_mut(&(None, *circuit))
+                        && pause.cause == OpenCause::RateLimit
+                    {
+                        pause.probe_at = pause.probe_at.min(retry_at);
+                    }
                 }
             }
             CallOutcome::Unavailable(retry_after) => {
@@ -259,7 +305,8 @@ impl CircuitBreakers {
         cause: OpenCause,
         now: Duration,
     ) -> &mut OpenBreaker {
-        let new = OpenBreaker { since: now, probe_at: now + gap, gap, cause };
+        let booking_probe_at = now + BOOKING_PROBE_EVERY;
+        let new = OpenBreaker { since: now, probe_at: now + gap, gap, cause, booking_probe_at };
         self.open_breakers.entry(scope).or_insert(new)
     }
 }

@@ -125,6 +125,13 @@ impl ConcurrencyLimiter {
         tokio::time::timeout(within, self.enqueue(lane, priority).slot()).await.ok()?
     }
 
+    /// Makes a call immediately. Only the rate learns of it, so later calls make up for it.
+    pub(crate) async fn call_without_slot<R>(&self, call: impl Future<Output = R>) -> R {
+        let (result, traffic) = crate::booking::traffic::measure(call).await;
+        self.lock().schedule.count_requests(traffic.requests, self.0.started.elapsed());
+        result
+    }
+
     /// Begins the shutdown, and dismisses the waiting calls. Two kinds stay: calls that settle a
     /// key while their circuit breaker lets them through, and places marked by
     /// [`QueuePlace::keep_during_shutdown`].
@@ -365,6 +372,32 @@ impl Slot {
     /// Makes the call, and learns from its result and its duration.
     pub async fn call<R: CallResult>(self, call: impl Future<Output = R>) -> R {
         self.run_call(call, true).await
+    }
+
+    /// Whether a new booking would probe an outage with this slot. Ask only once.
+    pub(crate) fn needs_lookup_first(&self) -> bool {
+        let QueuePlace { limiter, id, .. } = &self.0;
+        limiter.lock().schedule.needs_lookup_first(*id, limiter.0.started.elapsed())
+    }
+
+    /// Makes a lookup before the slot's own call. If the lookup shows an outage, it counts as the
+    /// failed probe, and the slot is gone.
+    pub(crate) async fn look_up_first<R: CallResult>(
+        mut self,
+        lookup: impl Future<Output = R>,
+    ) -> (R, Option<Self>) {
+        let began = Instant::now();
+        let result = self.0.limiter.call_without_slot(lookup).await;
+        let ending = CallOutcome::of(&result, began.elapsed(), false);
+        let item = self.0.id.lane.item;
+        self.0.limiter.update_and_grant_slots(|state, now| {
+            state.schedule.breakers.first_lookup_ended(item, ending, now);
+        });
+        if !ending.is_outage() {
+            return (result, Some(self));
+        }
+        self.0.call = Some(FinishedCall { kind: CallKind::Send, ending, requests: 0 });
+        (result, None)
     }
 
     /// Like [`Slot::call`], for a cancellation.

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use super::circuit_breaker::CircuitBreakers;
 use super::counting::{ClassifiedOutcome, classify_outcome};
-use super::lane::{Lane, LanePurpose};
+use super::lane::{Circuit, Lane, LanePurpose};
 use super::limit::{AdaptiveLimit, LimitDrop, SampleRole};
 use super::pace::RateLimiter;
 use super::queue::{FairQueue, PlaceId, SlotLimit};
@@ -114,6 +114,18 @@ impl<W> SlotScheduler<W> {
 
     pub(super) fn is_probe(&self, id: PlaceId) -> bool {
         matches!(self.slots.get(&id.number), Some(SlotUse::Probe))
+    }
+
+    /// Whether this slot would let a new booking probe an outage, so that a lookup must come first.
+    pub(super) fn needs_lookup_first(&mut self, id: PlaceId, now: Duration) -> bool {
+        self.is_probe(id)
+            && id.lane.circuit(id.priority) == Circuit::FirstWrites
+            && self.breakers.needs_lookup_first(id.lane.item, now)
+    }
+
+    /// Counts requests that no slot accounts for towards the rate.
+    pub(super) fn count_requests(&mut self, requests: u32, now: Duration) {
+        self.pace.consume(requests, now);
     }
 
     /// Removes a waiter from the queue, or frees its slot. `call` is `None` if it made no call.

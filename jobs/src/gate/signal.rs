@@ -78,12 +78,24 @@ impl CallOutcome {
         }
     }
 
+    /// Whether the system, or a gateway in its place, has failed to serve the call.
+    pub(super) const fn is_outage(self) -> bool {
+        matches!(
+            self,
+            Self::TimedOut
+                | Self::GatewayError(_)
+                | Self::NoUsableResponse
+                | Self::Unavailable(_)
+                | Self::NoConnection
+        )
+    }
+
     /// `may_book` is false for a cancellation, whose success proves no capacity for bookings.
     pub(super) fn of<R: CallResult>(result: &R, took: Duration, may_book: bool) -> Self {
         let signal = match result.fault() {
             // "Pending" and "exists" come from a working system, so they reset the count of
             // failures.
-            Some(Fault::Undecided | Fault::Exists) => LoadSignal::Answered(took),
+            Some(why) if why.is_undecided() || *why == Fault::Exists => LoadSignal::Answered(took),
             _ => result.signal(took),
         };
         match (signal, result.fault()) {
@@ -113,7 +125,7 @@ fn indicates_outage(fault: &Fault) -> bool {
         Fault::Disconnected(_)
         | Fault::Status { status: 200 | 300..400 | 500.., .. }
         | Fault::ContentCoding(_) => true,
-        Fault::ReportedCreated { why, .. } => indicates_outage(why),
+        Fault::ReportedCreated(why) => indicates_outage(why),
         Fault::Unreadable(_) => *fault != Fault::SEVERAL_BOOKINGS,
         _ => false,
     }
@@ -135,7 +147,7 @@ impl<T> CallResult for WriteReply<T> {
                 LoadSignal::Busy(Duration::from_secs(*retry_after_s))
             }
             Self::NoEffect(_) => LoadSignal::None,
-            Self::Unknown(Fault::ReportedCreated { why, .. }) => load_signal_for_fault(why),
+            Self::Unknown(Fault::ReportedCreated(why)) => load_signal_for_fault(why),
             Self::Unknown(why) => load_signal_for_fault(why),
         }
     }

@@ -805,6 +805,57 @@ fn a_429_blocks_its_item_and_that_of_a_second_item_blocks_all() {
 }
 
 #[test]
+fn the_gap_never_exceeds_retry_after_although_two_items_are_limited() {
+    let mut schedule = SlotScheduler::new(&settings("auto", "off"));
+    let busy = CallOutcome::Busy(ms(1000));
+    assert!(schedule.book("a", busy, ms(0)) && schedule.book("b", busy, ms(0)));
+    for second in 1..30 {
+        let item = if second % 2 == 0 { "a" } else { "b" };
+        assert!(!schedule.book(item, busy, ms(second * 1000 - 1)), "before second {second}");
+        assert!(schedule.book(item, busy, ms(second * 1000)), "in second {second}");
+    }
+}
+
+#[test]
+fn a_lookup_precedes_the_probe_of_an_outage_except_every_five_minutes() {
+    let booking_probes_s = |ending| {
+        let mut schedule = SlotScheduler::new(&settings("auto", "off"));
+        (0..5).for_each(|_| _ = schedule.book("seat", ending, ms(0)));
+        let is_booking = |second: &u64| {
+            schedule.push(lane("seat"), Priority::New, ());
+            let now = ms(second * 1000);
+            let ((), probe) = schedule.grant_next(now).unwrap();
+            let needs_lookup = schedule.needs_lookup_first(probe, now);
+            schedule.release_place(probe, send(ending), now);
+            !needs_lookup
+        };
+        Vec::from_iter((10..=600).step_by(10).filter(is_booking))
+    };
+    assert_eq!(booking_probes_s(CallOutcome::GatewayError(ms(1))), [300, 600]);
+    assert_eq!(booking_probes_s(CallOutcome::Busy(ms(1000))).len(), 60);
+}
+
+#[test]
+fn the_lookup_before_a_probe_replaces_the_probe_of_lookups() {
+    let mut schedule = SlotScheduler::new(&settings("auto", "off"));
+    let (lookups, failed) = (Lane::new("shop", "seat", CallKind::Lookup), CallOutcome::TimedOut);
+    (0..5).for_each(|_| {
+        schedule.breakers.call_ended((lookups.item, lane::Circuit::Lookups), false, failed, ms(0))
+    });
+    schedule.breakers.first_lookup_ended(lookups.item, failed, ms(900));
+    assert!(!schedule.call(lookups, Priority::Settling, failed, ms(2000)));
+    schedule.breakers.first_lookup_ended(lookups.item, LOOKED_UP, ms(2000));
+    assert!(schedule.call(lookups, Priority::Settling, LOOKED_UP, ms(2000)));
+}
+
+#[tokio::test]
+async fn a_call_without_a_slot_counts_towards_the_rate() {
+    let limiter = ConcurrencyLimiter::new(&settings("off", "1/m"));
+    limiter.call_without_slot(async { crate::booking::traffic::count_request() }).await;
+    assert!(!limiter.enqueue(lane("seat"), Priority::New).has_slot());
+}
+
+#[test]
 fn an_outage_gets_single_probes_until_a_write_is_answered() {
     for (ending, wait) in
         [(CallOutcome::Unavailable(ms(3000)), 3000), (CallOutcome::NoConnection, 250)]
@@ -847,14 +898,14 @@ fn unknown(fault: Fault) -> CallOutcome {
 
 #[test]
 fn a_201_whose_body_times_out_counts_as_a_timeout() {
-    let created = Fault::ReportedCreated { why: Fault::TimedOut.into(), is_garbled: true };
+    let created = Fault::ReportedCreated(Fault::TimedOut.into());
     assert!(matches!(unknown(created), CallOutcome::TimedOut));
 }
 
 #[test]
 fn a_page_in_place_of_a_response_opens_the_breaker_but_no_word_of_a_working_system_does() {
     let status = |status| Fault::Status { status, retry_after: None };
-    let created = Fault::ReportedCreated { why: Fault::Unreadable(None).into(), is_garbled: false };
+    let created = Fault::ReportedCreated(Fault::Unreadable(None).into());
     let of_a_page = [status(200), status(302), status(307), Fault::Unreadable(None), created];
     let of_a_working_system = [
         Fault::Undecided,

@@ -88,9 +88,11 @@ impl History {
             .iter()
             .rfind(|entry| entry.what == EntryKind::Attempt.as_str())
             .filter(|end| end.result == Outcome::UNCLAIMED)?;
-        let Some(call) = self.journal.iter().rfind(|entry| {
+        let calls = self.journal.iter().filter(|entry| {
             entry.attempt == end.attempt && entry.what != EntryKind::Attempt.as_str()
-        }) else {
+        });
+        // A lookup follows a write that was turned down, and does not say why.
+        let Some(call) = calls.max_by_key(|entry| entry.what != EntryKind::LookUp.as_str()) else {
             // It got no slot from the concurrency limiter in time.
             return Some(Cause::new(
                 CauseCode::NotSent,

@@ -65,7 +65,7 @@ impl Operator {
 }
 
 pub(super) fn reported_created() -> Cause {
-    let text = "an unreadable response may have reported a booking for this key, so \"not found\" \
+    let text = "a successful response may have reported a booking for this key, so \"not found\" \
          proves nothing; search the booking system by the guest and the item, because each call may \
          have booked, and a wrong release can book twice";
     Cause::new(CauseCode::ReportedCreated, text)

@@ -15,14 +15,14 @@ use jobs::scheduled::release_stale_leases::{ReleaseReport, ReleaseStaleLeases};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use super::booking::respond;
+use super::booking::{NO_BOOKING, respond};
 use super::world::{
     BOTH, DEDUPLICATION, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json, details,
     is_completed, new_key, start_worker,
 };
 
 const REBOOK: Trigger = Trigger::Recovery { rebook: true };
-const ABSENT: (u16, &str) = (404, "{}");
+const ABSENT: (u16, &str) = (404, NO_BOOKING);
 const BUSY: (u16, &str) = (429, "{}");
 
 fn start_job(settler: &Settler, calls: usize) -> JoinHandle<ReleaseReport> {
@@ -58,7 +58,7 @@ async fn broken(world: &World) -> i64 {
     broken_promise::count(world.keys.db()).await.unwrap()
 }
 
-fn limiter(world: &mut World, concurrency: &str) -> ConcurrencyLimiter {
+pub fn limiter(world: &mut World, concurrency: &str) -> ConcurrencyLimiter {
     let (concurrency, timeout) = (concurrency.parse().unwrap(), Duration::from_secs(10));
     world
         .limiter
@@ -124,7 +124,7 @@ async fn the_job_waits_for_a_rate_limit() {
     let mut world = World::new().await;
     let leased = handed_over(&world).await;
     let job = start_job(&world.settler(BOTH), 8);
-    world.booking.respond(&[BUSY, ABSENT, BUSY, (201, &booked(&leased))]).await;
+    world.booking.respond(&[BUSY, ABSENT, BUSY, BUSY, (201, &booked(&leased))]).await;
     assert_eq!(job.await.unwrap().completed, 1);
     assert_eq!(world.record(&leased).await.unwrap().attempt, 2);
 }
@@ -142,18 +142,18 @@ async fn the_job_waits_for_the_lookup_that_checks_a_refusal() {
 }
 
 #[tokio::test]
-async fn a_recheck_waits_for_a_rate_limit_without_another_lookup() {
+async fn a_recheck_waits_for_a_rate_limit_although_its_lookups_are_refused() {
     let mut world = World::new().await;
     let leased = world.claim_order(false).await;
     world.keys.mark_unknown(&leased.lease, Some(SETTLES_AFTER_MS), Some(0)).await.unwrap();
     let job = start_job(&world.settler(LOOKUP), 8);
-    world.booking.respond(&[ABSENT, BUSY, BUSY, (201, &booked(&leased))]).await;
+    world.booking.respond(&[ABSENT, BUSY, BUSY, BUSY, BUSY, (201, &booked(&leased))]).await;
     assert_eq!(job.await.unwrap().completed, 1);
-    assert_eq!(world.booking.methods(), ["GET", "POST", "POST", "POST"]);
+    assert_eq!(world.booking.methods(), ["GET", "POST", "GET", "POST", "GET", "POST"]);
 }
 
 #[tokio::test]
-async fn a_marked_key_is_looked_up_once() {
+async fn a_marked_key_needs_one_successful_lookup() {
     let mut world = World::new().await;
     let (leased, settler) = (handed_over(&world).await, world.settler(BOTH));
     let keys = world.keys.clone();
@@ -165,9 +165,9 @@ async fn a_marked_key_is_looked_up_once() {
         }
     };
     let made = booked(&leased);
-    let responses = [ABSENT, BUSY, BUSY, (201, &made)];
+    let responses = [ABSENT, BUSY, BUSY, BUSY, BUSY, (201, &made)];
     tokio::join!(runs, world.booking.respond(&responses));
-    assert_eq!(world.booking.methods(), ["GET", "POST", "POST", "POST"]);
+    assert_eq!(world.booking.methods(), ["GET", "POST", "GET", "POST", "GET", "POST"]);
 }
 
 #[tokio::test]

@@ -8,11 +8,21 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 
+/// The body of a 404 that means "no such booking". The response gets the reference of its request.
+pub const NO_BOOKING: &str = r#"{"reference":"REFERENCE"}"#;
+
+/// A request that waits for its response.
+pub struct Request {
+    pub stream: TcpStream,
+    /// The last segment of its path.
+    reference: String,
+}
+
 /// Accepts one request per connection and keeps it open until the test responds.
 pub struct BookingSystem {
     pub url: String,
     seen: Arc<Mutex<Vec<String>>>,
-    requests: mpsc::UnboundedReceiver<TcpStream>,
+    requests: mpsc::UnboundedReceiver<Request>,
 }
 
 impl BookingSystem {
@@ -27,8 +37,10 @@ impl BookingSystem {
                 let (seen, sender) = (Arc::clone(&seen), sender.clone());
                 tokio::spawn(async move {
                     let Some((request, stream)) = read(stream).await else { return };
+                    let path = request.split(' ').nth(1).unwrap_or_default();
+                    let reference = path.rsplit('/').next().unwrap_or_default().to_owned();
                     seen.lock().unwrap().push(request);
-                    let _ = sender.send(stream);
+                    let _ = sender.send(Request { stream, reference });
                 });
             }
         });
@@ -56,7 +68,7 @@ impl BookingSystem {
     }
 
     /// Waits for the next request and leaves it without a response.
-    pub async fn next_request(&mut self) -> TcpStream {
+    pub async fn next_request(&mut self) -> Request {
         // Long enough for a slow machine, and short enough to notice a test that hangs.
         let time_limit = Duration::from_secs(120);
         tokio::time::timeout(time_limit, self.requests.recv())
@@ -66,18 +78,23 @@ impl BookingSystem {
     }
 }
 
-pub async fn respond(request: TcpStream, status: u16, body: &str) {
+pub async fn respond(request: Request, status: u16, body: &str) {
     respond_with_headers(request, status, "", body).await;
 }
 
 /// Each of the `headers` ends with CRLF.
-pub async fn respond_with_headers(mut request: TcpStream, status: u16, headers: &str, body: &str) {
+pub async fn respond_with_headers(mut request: Request, status: u16, headers: &str, body: &str) {
+    let body = match body {
+        NO_BOOKING => &body.replace("REFERENCE", &request.reference),
+        _ => body,
+    };
     let head = format!(
         "HTTP/1.1 {status} Scripted\r\nContent-Type: application/json\r\nContent-Length: {}\r\n",
         body.len()
     );
     // The worker may have closed the connection.
     let _ = request
+        .stream
         .write_all(format!("{head}{headers}Connection: close\r\n\r\n{body}").as_bytes())
         .await;
 }

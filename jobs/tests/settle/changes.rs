@@ -7,7 +7,7 @@ use jobs::booking::{NoEffect, Refusal};
 use jobs::engine::settle::Outcome;
 use jobs::engine::settle::policy::Trigger;
 
-use super::booking::respond;
+use super::booking::{NO_BOOKING, respond};
 use super::world::{
     BOTH, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json, is_completed, start_worker,
 };
@@ -155,7 +155,7 @@ async fn a_change_is_refused_if_there_is_no_booking() {
     let before = world.confirmed_reservation().await;
     let leased = world.claim_change(&before, 7).await;
     let worker = start_worker(world.settler(LOOKUP), leased, Trigger::Request);
-    world.booking.respond(&[(404, "{}"), (404, "{}")]).await;
+    world.booking.respond(&[(404, NO_BOOKING), (404, NO_BOOKING)]).await;
     assert!(is_completed(&worker.await.unwrap(), 422));
     assert_eq!(world.reservation(&before.id).await.unwrap().details.quantity, 1);
 }
@@ -191,7 +191,7 @@ async fn the_release_job_sends_an_unknown_change_once_and_schedules_a_recheck() 
 
 #[tokio::test]
 async fn a_cancellation_succeeds_if_the_booking_is_gone() {
-    for responses in [&[(204, "")][..], &[(404, "{}")], &[(409, "{}"), (404, "{}")]] {
+    for responses in [&[(204, "")][..], &[(404, NO_BOOKING)], &[(409, "{}"), (404, NO_BOOKING)]] {
         let mut world = World::new().await;
         let before = world.confirmed_reservation().await;
         let leased = world.claim_cancellation(&before).await;
@@ -240,7 +240,7 @@ async fn a_change_that_is_refused_with_404_says_why() {
         start_worker(world.settler(LOOKUP), world.claim_change(&before, 7).await, Trigger::Request);
     world
         .booking
-        .respond(&[(404, r#"{"code":"not_available","message":"It is over"}"#), (404, "{}")])
+        .respond(&[(404, r#"{"code":"not_available","message":"It is over"}"#), (404, NO_BOOKING)])
         .await;
     let Outcome::Completed(response) = worker.await.unwrap() else { panic!("it is refused") };
     let body = String::from_utf8(response.body.clone()).unwrap();

@@ -10,7 +10,7 @@ use jobs::engine::settle::policy::{Capabilities, Trigger};
 use jobs::process::metrics::Exposition;
 use sea_orm::ConnectionTrait as _;
 
-use super::booking::respond;
+use super::booking::{NO_BOOKING, respond};
 use super::world::{
     BOTH, DEDUPLICATION, JOB, LEASE_MS, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json,
     is_completed, start_worker,
@@ -72,7 +72,7 @@ async fn a_request_repeats_an_inconclusive_lookup_after_a_refusal() {
     let mut world = World::new().await;
     let leased = world.claim().await;
     let worker = start_worker(world.settler(LOOKUP), leased, Trigger::Request);
-    world.booking.respond(&[(409, "{}"), (500, "{}"), (200, "[]"), (404, "{}")]).await;
+    world.booking.respond(&[(409, "{}"), (500, "{}"), (200, "[]"), (404, NO_BOOKING)]).await;
     assert!(is_completed(&worker.await.unwrap(), 422));
 }
 
@@ -100,7 +100,7 @@ async fn a_first_send_without_effect_unclaims_the_key() {
         let mut world = World::new().await;
         let leased = world.claim().await;
         let worker = start_worker(world.settler(BOTH), leased.clone(), Trigger::Request);
-        world.booking.respond(&[(status, "{}")]).await;
+        world.booking.respond(&[(status, "{}"), (404, NO_BOOKING)]).await;
         assert_eq!(worker.await.unwrap(), Outcome::Unclaimed(no_effect));
         assert_eq!(world.record(&leased).await, None);
     }
@@ -115,7 +115,13 @@ async fn after_an_unknown_call_neither_429_nor_a_refusal_settles_the_key() {
         let booking = booking_json(&leased.record.reference, 1);
         world
             .booking
-            .respond(&[(500, "{}"), (404, "{}"), (status, "{}"), (404, "{}"), (200, &booking)])
+            .respond(&[
+                (500, "{}"),
+                (404, NO_BOOKING),
+                (status, "{}"),
+                (404, NO_BOOKING),
+                (200, &booking),
+            ])
             .await;
         assert!(is_completed(&worker.await.unwrap(), 201));
         assert_eq!(world.booking.methods(), ["POST", "GET", "POST", "GET", "POST"]);
@@ -189,7 +195,7 @@ async fn a_lookup_that_outlasts_answer_within_is_followed_by_no_send() {
     world.booking.respond(&[(500, "{}")]).await;
     let lookup = world.booking.next_request().await;
     jobs::process::boot_clock::skip_for_test(answer_within);
-    respond(lookup, 404, "{}").await;
+    respond(lookup, 404, NO_BOOKING).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), ["POST", "GET"]);
 }
@@ -219,7 +225,7 @@ async fn a_takeover_believes_not_found_only_if_no_second_booking_can_follow() {
         let leased = world.take_over(&leased, sent_ms_ago).await;
         let booking = booking_json(&leased.record.reference, 1);
         let worker = start_worker(world.settler(capabilities), leased.clone(), trigger);
-        world.booking.respond(&[(404, "{}")]).await;
+        world.booking.respond(&[(404, NO_BOOKING)]).await;
         let case = format!("{capabilities:?} {sent_ms_ago:?} {trigger:?}");
         match expected {
             Expected::SentAgain => {

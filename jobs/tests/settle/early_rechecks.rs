@@ -2,10 +2,12 @@
 
 use entity::key::{Doubt, State};
 use entity::lifecycle::LeasedKey;
-use jobs::engine::settle::Outcome;
 use jobs::engine::settle::policy::{Capabilities, Trigger};
+use jobs::engine::settle::{Outcome, Settler};
 
-use super::world::{BOTH, LOOKUP, World, start_worker};
+use super::accepted::limiter;
+use super::booking::NO_BOOKING;
+use super::world::{BOTH, LOOKUP, World, new_key, start_worker};
 
 const WINDOW_MS: i64 = 600_000;
 
@@ -24,12 +26,25 @@ async fn next_recheck(
     capabilities: Capabilities,
     statuses: &[u16],
 ) -> NextRecheck {
-    let settler = world.settler_with(capabilities, |settings| {
+    let settler = settler(world, capabilities);
+    recheck_by(world, settler, leased, statuses).await
+}
+
+fn settler(world: &World, capabilities: Capabilities) -> Settler {
+    world.settler_with(capabilities, |settings| {
         settings.timing.absent_after_ms = WINDOW_MS - settings.timing.booking_timeout_ms;
-    });
+    })
+}
+
+async fn recheck_by(
+    world: &mut World,
+    settler: Settler,
+    leased: LeasedKey,
+    statuses: &[u16],
+) -> NextRecheck {
     let worker = start_worker(settler, leased.clone(), Trigger::Recovery { rebook: true });
     for status in statuses {
-        world.booking.respond(&[(*status, "{}")]).await;
+        world.booking.respond(&[(*status, NO_BOOKING)]).await;
     }
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     let record = world.record(&leased).await.unwrap();
@@ -42,13 +57,12 @@ async fn next_recheck(
 }
 
 #[tokio::test]
-async fn only_an_attempt_that_ends_with_not_found_is_rechecked_early() {
-    let usual = || NextRecheck { is_early: false, count: 1 };
+async fn every_inconclusive_attempt_inside_the_window_is_rechecked_early() {
     for (capabilities, statuses, expected) in [
         (LOOKUP, &[404][..], EARLY),
-        // A system that fails gets no further calls, and neither does one that was just sent to.
-        (LOOKUP, &[500], usual()),
-        (BOTH, &[404, 500], usual()),
+        (LOOKUP, &[500], EARLY),
+        // The next recheck may repeat the call, so this one counts towards the backoff.
+        (BOTH, &[404, 500], NextRecheck { is_early: true, count: 1 }),
     ] {
         let mut world = World::new().await;
         let leased = world.claim_and_take_over(0).await;
@@ -67,11 +81,24 @@ async fn a_reported_booking_that_the_lookup_denies_is_rechecked_early() {
 }
 
 #[tokio::test]
-async fn a_key_that_has_had_a_usual_recheck_gets_no_early_one() {
+async fn a_lost_response_of_the_release_job_is_rechecked_early() {
     let mut world = World::new().await;
     let first = world.claim().await;
     world.execute("UPDATE idempotency_key SET looks = 1").await;
-    let leased = world.take_over(&first, Some(0)).await;
-    let recheck = next_recheck(&mut world, leased, LOOKUP, &[404]).await;
-    assert_eq!(recheck, NextRecheck { is_early: false, count: 2 });
+    let leased = world.take_over(&first, Some(WINDOW_MS + 1000)).await;
+    let recheck = next_recheck(&mut world, leased, LOOKUP, &[404, 500]).await;
+    assert_eq!(recheck, NextRecheck { is_early: true, count: 1 });
+}
+
+#[tokio::test]
+async fn an_outage_of_lookups_gets_no_early_recheck() {
+    let mut world = World::new().await;
+    limiter(&mut world, "auto");
+    let settler = settler(&world, LOOKUP);
+    let mut rechecks = Vec::new();
+    for key in ["a", "b", "c", "d", "e"] {
+        let leased = world.take_over(&world.claim_key(new_key(key)).await, Some(0)).await;
+        rechecks.push(recheck_by(&mut world, settler.clone(), leased, &[502]).await.is_early);
+    }
+    assert_eq!(rechecks, [true, true, true, true, false]);
 }

@@ -263,7 +263,7 @@ async fn repeating_a_spent_reference_does_not_postpone_its_replacement() {
 
 /// Only our own protocol has reports. Here, one would overwrite the mark of a doubted reference.
 #[tokio::test]
-async fn an_unreadable_response_is_no_report_even_before_the_first_booking() {
+async fn an_unreadable_response_of_another_protocol_is_no_report() {
     let world = World::new().await;
     let leased = world.claim().await;
     let script = [

@@ -140,7 +140,8 @@ async fn a_lookup_believes_only_a_clear_response() {
     let mut supplier = Supplier::new().await;
     let other = booking("CONFIRMED", &json!({"uuid": "another"}));
     for (status, body, expected) in [
-        (404, NOTHING, Lookup::NotFound),
+        (404, GONE, Lookup::NotFound),
+        (404, NOTHING, Lookup::Unknown(Fault::Bare404("the code INVALID_BOOKING_UUID"))),
         (400, GONE, Lookup::NotFound),
         (404, "no JSON", Lookup::Unknown(Fault::NotAccepted { status: 404 })),
         (500, NOTHING, Lookup::Unknown(status_fault(500))),
@@ -180,9 +181,9 @@ async fn a_reference_that_was_used_before_is_looked_up() {
         (false, &[(500, NOTHING)], WriteReply::Unknown(status_fault(500))),
         (false, &[(400, GONE), (200, &held.replace(ID, &ID.to_uppercase()))], hold(400)),
         (true, &[(500, NOTHING), (200, &held)], hold(500)),
-        (true, &[(500, NOTHING), (404, NOTHING)], WriteReply::Unknown(status_fault(500))),
+        (true, &[(500, NOTHING), (404, GONE)], WriteReply::Unknown(status_fault(500))),
         (true, &[(504, NOTHING), (200, &expired)], WriteReply::Unknown(status_fault(504))),
-        (true, &[(400, GONE), (404, NOTHING)], WriteReply::Spent),
+        (true, &[(400, GONE), (404, GONE)], WriteReply::Spent),
         (true, &[(429, NOTHING)], WriteReply::NoEffect(Fault::Busy { retry_after_s: 1 })),
     ] {
         assert_eq!(
@@ -276,7 +277,8 @@ async fn opening_hours_may_last_past_midnight() {
 #[tokio::test]
 async fn a_confirmation_of_a_lost_hold_is_spent() {
     let mut supplier = Supplier::new().await;
-    assert_eq!(supplier.confirm(&[(404, NOTHING)]).await, WriteReply::Spent);
+    assert_eq!(supplier.confirm(&[(404, GONE)]).await, WriteReply::Spent);
+    assert_eq!(supplier.confirm(&[(404, NOTHING)]).await, WriteReply::Unknown(status_fault(404)));
     assert_eq!(supplier.confirm(&[(500, NOTHING)]).await, WriteReply::Unknown(status_fault(500)));
 }
 
@@ -293,9 +295,9 @@ async fn a_change_is_done_if_the_booking_shows_its_units() {
         (&[(200, &*after)][..], done(200)),
         (&[(200, &before), (201, &after)], done(201)),
         (&[(200, &before), (200, &before)], WriteReply::Unknown(Fault::NotShown)),
-        (&[(200, &before), (404, NOTHING)], WriteReply::Refused(refused(404))),
+        (&[(200, &before), (404, GONE)], WriteReply::Refused(refused(404))),
         (&[(200, &before), (500, NOTHING)], WriteReply::Unknown(status_fault(500))),
-        (&[(404, NOTHING)], WriteReply::Refused(refused(404))),
+        (&[(404, GONE)], WriteReply::Refused(refused(404))),
     ] {
         assert_eq!(supplier.change(&details(2), responses).await, expected, "{responses:?}");
     }
@@ -565,7 +567,7 @@ async fn a_cancellation_uses_the_older_url_if_the_newer_one_does_not_exist() {
         (&[(200, &*cancelled)][..], done.clone()),
         (&[(404, NOTHING), (200, &cancelled)], done.clone()),
         (&[(405, NOTHING), (200, &cancelled)], done),
-        (&[(404, NOTHING), (404, NOTHING)], WriteReply::Refused(refused(404))),
+        (&[(404, NOTHING), (404, NOTHING)], WriteReply::Unknown(status_fault(404))),
         (&[(404, GONE)], WriteReply::Refused(refused(404))),
         (&[(500, NOTHING)], WriteReply::Unknown(status_fault(500))),
         (&[(200, &confirmed())], WriteReply::Unknown(Fault::Undecided)),

@@ -9,7 +9,7 @@ use jobs::engine::settle::policy::Trigger;
 use jobs::process::boot_clock::skip_for_test;
 use sea_orm::ConnectionTrait as _;
 
-use super::booking::respond;
+use super::booking::{NO_BOOKING, respond};
 use super::world::{
     BOTH, LOOKUP, SETTLES_AFTER_MS, World, booking_json, ends_in, is_completed, new_key,
     start_worker,
@@ -26,7 +26,7 @@ async fn a_lookup_result_is_as_old_as_the_start_of_the_lookup() {
     let worker = start_worker(world.settler(LOOKUP), leased, Trigger::Recovery { rebook: false });
     let lookup = world.booking.next_request().await;
     skip_for_test(SETTLES_AFTER);
-    respond(lookup, 404, "{}").await;
+    respond(lookup, 404, NO_BOOKING).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), ["GET"]);
 }
@@ -43,7 +43,7 @@ async fn an_earlier_send_grows_older_during_the_attempt() {
     let lookup = world.booking.next_request().await;
     skip_for_test(SETTLES_AFTER);
     respond(lookup, 500, "{}").await;
-    world.booking.respond(&[(404, "{}"), (201, &booking_json(&reference, 1))]).await;
+    world.booking.respond(&[(404, NO_BOOKING), (201, &booking_json(&reference, 1))]).await;
     assert!(is_completed(&worker.await.unwrap(), 201));
     assert_eq!(world.booking.methods(), ["GET", "GET", "POST"]);
 }
@@ -59,7 +59,7 @@ async fn nothing_is_sent_if_the_key_is_forgotten_during_the_lookup() {
     let worker = start_worker(settler, leased, Trigger::Recovery { rebook: true });
     let lookup = world.booking.next_request().await;
     skip_for_test(Duration::from_secs(10));
-    respond(lookup, 404, "{}").await;
+    respond(lookup, 404, NO_BOOKING).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), ["GET"]);
 }
@@ -72,7 +72,7 @@ async fn nothing_is_sent_if_the_key_was_forgotten_before_the_lookup() {
     let leased = world.take_over(&leased, Some(100)).await;
     let settler = world.settler_with_key_retention(BOTH, SETTLES_AFTER_MS + 600_000);
     let worker = start_worker(settler, leased, Trigger::Recovery { rebook: true });
-    world.booking.respond(&[(404, "{}")]).await;
+    world.booking.respond(&[(404, NO_BOOKING)]).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), ["GET"]);
 }
@@ -83,7 +83,7 @@ async fn a_booking_is_sent_again_while_the_booking_system_deduplicates() {
     let leased = world.claim_and_take_over(100).await;
     let reference = leased.record.reference.clone();
     let worker = start_worker(world.settler(BOTH), leased, Trigger::Recovery { rebook: true });
-    respond(world.booking.next_request().await, 404, "{}").await;
+    respond(world.booking.next_request().await, 404, NO_BOOKING).await;
     respond(world.booking.next_request().await, 201, &booking_json(&reference, 1)).await;
     assert!(is_completed(&worker.await.unwrap(), 201));
     assert_eq!(world.booking.methods(), ["GET", "POST"]);

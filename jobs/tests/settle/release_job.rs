@@ -9,7 +9,7 @@ use jobs::engine::settle::Settler;
 use jobs::scheduled::release_stale_leases::{ReleaseReport, ReleaseStaleLeases};
 use tokio_util::sync::CancellationToken;
 
-use super::booking::respond;
+use super::booking::{NO_BOOKING, respond};
 use super::world::{LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json, new_key};
 
 fn job(settler: Settler, calls: usize) -> ReleaseStaleLeases {
@@ -39,8 +39,9 @@ async fn a_run_settles_all_due_keys_and_counts_them() {
     // With one call at a time, the order is fixed: takeovers, rechecks, final checks, and in each
     // the longest due first.
     for found in [Some(&booked), None, None, Some(&released)] {
-        let (status, body) = found
-            .map_or((404, "{}".into()), |leased| (200, booking_json(&leased.record.reference, 1)));
+        let (status, body) = found.map_or((404, NO_BOOKING.into()), |leased| {
+            (200, booking_json(&leased.record.reference, 1))
+        });
         respond(world.booking.next_request().await, status, &body).await;
     }
     let report = run.await.unwrap().unwrap();
@@ -96,9 +97,9 @@ async fn a_run_makes_no_more_calls_concurrently_than_configured() {
         tokio::time::timeout(Duration::from_millis(1500), world.booking.next_request()).await;
     assert!(fourth.is_err(), "a fourth call started while three were under way");
     for request in held {
-        respond(request, 404, "{}").await;
+        respond(request, 404, NO_BOOKING).await;
     }
-    world.booking.respond(&[(404, "{}"), (404, "{}")]).await;
+    world.booking.respond(&[(404, NO_BOOKING), (404, NO_BOOKING)]).await;
     let report = run.await.unwrap().unwrap();
     assert_eq!((report.released, report.final_checks), (4, 1));
 }
@@ -113,8 +114,8 @@ async fn a_slow_call_does_not_delay_keys_that_become_due_meanwhile() {
     });
     let slow = world.booking.next_request().await;
     stale_key(&world, "later").await;
-    world.booking.respond(&[(404, "{}")]).await;
-    respond(slow, 404, "{}").await;
+    world.booking.respond(&[(404, NO_BOOKING)]).await;
+    respond(slow, 404, NO_BOOKING).await;
     assert_eq!(run.await.unwrap().unwrap().taken_over, 2);
 }
 
@@ -148,7 +149,7 @@ async fn a_stopped_run_finishes_the_keys_that_it_has_taken() {
     });
     let request = world.booking.next_request().await;
     stop.cancel();
-    respond(request, 404, "{}").await;
+    respond(request, 404, NO_BOOKING).await;
     assert_eq!(
         run.await.unwrap().unwrap(),
         ReleaseReport { taken_over: 1, released: 1, ..ReleaseReport::default() }
@@ -170,7 +171,7 @@ async fn a_final_check_makes_the_release_final_unless_it_is_inconclusive() {
             async move { job.run_once(&CancellationToken::new()).await }
         });
         if let Some(status) = lookup {
-            world.booking.respond(&[(status, "{}")]).await;
+            world.booking.respond(&[(status, NO_BOOKING)]).await;
         }
         let report = run.await.unwrap().unwrap();
         assert_eq!((report.final_checks, report.completed), (1, 0));

@@ -25,6 +25,7 @@ deduplicates = false
 absent_after = "60s"
 headers.X-Key = "= secret.KEY"
 rules = [{ status = 401, is = "misconfigured" }, { status = 429, is = "busy" }]
+keeps_cancelled = false
 [items.A]
 room = 7
 max_quantity = 3
@@ -40,7 +41,7 @@ rules = [
 [find]
 method = "GET"
 path = "/search"
-rules = [{ status = 200, is = "list", rows = "= body.rows", complete = "= body.next is none" }, { status = 404, is = "absent" }]
+rules = [{ status = 200, is = "list", rows = "= body.rows", complete = "= body.next is none" }, { status = 404, when = "= text == '{}'", is = "absent" }]
 [booking]
 reference = "= row.ref"
 id = "= row.id"
@@ -57,6 +58,7 @@ method = "DELETE"
 path = "/bookings/{booking_id}"
 rules = [{ status = 200, is = "done" }]
 "#;
+const ABSENT_RULE: &str = r#"404, when = "= text == '{}'""#;
 const LOGIN: (&str, &str) = (
     "[items.A]",
     r#"[login]
@@ -561,9 +563,14 @@ fn an_error_in_the_file_names_its_line() {
         ("deduplicates = false", "deduplicates = true", "line 2: `deduplicates` must be false"),
         ("format = 1", "format = 2", "line 1: `format` must be 1"),
         (
-            "format = 1",
-            "format = 1\nkeeps_cancelled = \"yes\"",
-            "line 2: `keeps_cancelled` must be true",
+            "keeps_cancelled = false",
+            "keeps_cancelled = \"yes\"",
+            "line 6: `keeps_cancelled` must be true",
+        ),
+        (
+            "keeps_cancelled = false\n",
+            "",
+            "line 1: the file lacks `keeps_cancelled`: above the first table, write `keeps_cancelled = true`",
         ),
         ("format = 1", "format = 1\ndetails = \"= row\"", "line 2: `details` must be a table"),
         (
@@ -576,53 +583,53 @@ fn an_error_in_the_file_names_its_line() {
             "“60s”",
             "line 3: string values must be quoted, expected literal string; the quotation marks here are typographic",
         ),
-        ("[items.A]", &reference("0123456789", 19), "line 6: `reference` has only 63 bits"),
-        ("[items.A]", &reference("abcABC", 40), "line 7: `reference.alphabet` must have"),
-        ("max_quantity", "max_quantiy", "line 8: `items.A.max_quantiy` is used by no expression"),
-        ("room = 7\n", "", "line 6: `items.A` lacks `room`, which line"),
+        ("[items.A]", &reference("0123456789", 19), "line 7: `reference` has only 63 bits"),
+        ("[items.A]", &reference("abcABC", 40), "line 8: `reference.alphabet` must have"),
+        ("max_quantity", "max_quantiy", "line 9: `items.A.max_quantiy` is used by no expression"),
+        ("room = 7\n", "", "line 7: `items.A` lacks `room`, which line"),
         (
             "room = 7",
             "room = 7\nrequires = \"starts_at\"",
-            "line 6: `items.A` requires `starts_at`, but",
+            "line 7: `items.A` requires `starts_at`, but",
         ),
-        (" * quantity", "", "line 6: `items.A` has a `max_quantity`, but"),
+        (" * quantity", "", "line 7: `items.A` has a `max_quantity`, but"),
         (
             "= reserved_by",
             "reserved_by",
-            "line 12: `create.json.name` must be an expression: write \"= reserved_by\"",
+            "line 13: `create.json.name` must be an expression: write \"= reserved_by\"",
         ),
-        ("= reference", "= 'reference'", "line 9: `create` does not send `reference`"),
-        ("= reserved_by", "= contact.mail", "line 12: `create.json.name` uses `contact.mail`"),
-        ("= reserved_by", "= reserved_by |", "line 12: `create.json.name` is no expression"),
-        ("= reserved_by", "Mx {{ reserved_by }}", "line 12: `create.json.name` has a placeholder"),
-        ("= reserved_by", "{item.room}", "line 12: `create.json.name` has a placeholder"),
+        ("= reference", "= 'reference'", "line 10: `create` does not send `reference`"),
+        ("= reserved_by", "= contact.mail", "line 13: `create.json.name` uses `contact.mail`"),
+        ("= reserved_by", "= reserved_by |", "line 13: `create.json.name` is no expression"),
+        ("= reserved_by", "Mx {{ reserved_by }}", "line 13: `create.json.name` has a placeholder"),
+        ("= reserved_by", "{item.room}", "line 13: `create.json.name` has a placeholder"),
         (
             "= reserved_by",
             "=\u{a0}reserved_by",
-            "line 12: `create.json.name` is no expression: unexpected character; a space here is a no-break space",
+            "line 13: `create.json.name` is no expression: unexpected character; a space here is a no-break space",
         ),
-        ("= reserved_by", "= now()", "line 12: `create.json.name` uses `now`"),
+        ("= reserved_by", "= now()", "line 13: `create.json.name` uses `now`"),
         (
             "\"/rooms",
             "\"https://elsewhere.example/rooms",
-            "line 11: `create.path` must begin with /",
+            "line 12: `create.path` must begin with /",
         ),
-        ("{item.room}/", "{secret.KEY}", "line 11: `create.path` uses `secret`"),
+        ("{item.room}/", "{secret.KEY}", "line 12: `create.path` uses `secret`"),
         ("X-Key", "Host", "line 4: `headers.Host` is no header"),
-        ("= body.why", "= secret.KEY", "line 15: `create.rules.text` uses `secret`"),
-        ("[400, 422]", "[400, 409]", "line 16: `create.rules` says that 409 is `refused`"),
-        ("[400, 422]", "500", "line 16: `create.rules` says that 500 is `refused`"),
+        ("= body.why", "= secret.KEY", "line 16: `create.rules.text` uses `secret`"),
+        ("[400, 422]", "[400, 409]", "line 17: `create.rules` says that 409 is `refused`"),
+        ("[400, 422]", "500", "line 17: `create.rules` says that 500 is `refused`"),
         (
             "= body.code == 'full'",
             "= status == 400",
-            "line 15: `create.rules.when` must read `body`",
+            "line 16: `create.rules.when` must read `body`",
         ),
         (
             "\"/search\"",
             "\"/search/{note}\"",
-            "line 28: `change.members` has `note`, by which [find] searches",
+            "line 29: `change.members` has `note`, by which [find] searches",
         ),
-        ("\"/search\"", "\"/search/{reserved_by}\"", "line 20: `find.path` uses `reserved_by`"),
+        ("\"/search\"", "\"/search/{reserved_by}\"", "line 21: `find.path` uses `reserved_by`"),
         ("429", "503", "line 5: `rules` says that 503 is `busy`"),
         (
             "429,",
@@ -632,33 +639,35 @@ fn an_error_in_the_file_names_its_line() {
         (
             "= note or omit",
             "= 'Note: ' ~ note",
-            "line 12: `create.json.note` joins `note`, which may be none",
+            "line 13: `create.json.note` joins `note`, which may be none",
         ),
         (
             "\"DELETE\"",
             "\"DELETE\"\nquery.a = \"= metadata.a\"",
-            "line 35: `cancel.query.a` uses `metadata`",
+            "line 36: `cancel.query.a` uses `metadata`",
         ),
-        ("404, is", "200, is", "line 21: `find.rules` says that 200 is `absent`"),
-        (", complete = \"= body.next is none\"", "", "line 21: `find.rules` lacks `complete`"),
+        (ABSENT_RULE, "200", "line 22: `find.rules` says that 200 is `absent`"),
+        (ABSENT_RULE, "404", "line 22: `find.rules` says that 404 is `absent`"),
+        (ABSENT_RULE, "410", "line 22: `find.rules` says that 410 is `absent`"),
+        (", complete = \"= body.next is none\"", "", "line 22: `find.rules` lacks `complete`"),
         (
             "= body.rows",
             "= body.rows | selectattr('ref')",
-            "line 21: `find.rules.rows` has the unknown filter `selectattr`",
+            "line 22: `find.rules.rows` has the unknown filter `selectattr`",
         ),
-        ("= row.ref", "row.ref", "line 23: `booking.reference` must be an expression"),
-        ("= row.ref", "= reference", "line 23: `booking.reference` uses `reference`"),
+        ("= row.ref", "row.ref", "line 24: `booking.reference` must be an expression"),
+        ("= row.ref", "= reference", "line 24: `booking.reference` uses `reference`"),
         (
             "[\"note\"]",
             "[\"quantity\"]",
-            "line 28: `change.members` has `quantity`, which the request does not send",
+            "line 29: `change.members` has `quantity`, which the request does not send",
         ),
         (
             "note = \"= row.note | default(none)\"\n",
             "",
-            "line 27: `change.members` has `note`, which [booking] does not read",
+            "line 28: `change.members` has `note`, which [booking] does not read",
         ),
-        ("[cancel]", "[cancle]", "line 33: `cancle` is unknown"),
+        ("[cancel]", "[cancle]", "line 34: `cancle` is unknown"),
     ] {
         let error = Mapping::parse(&edited(&[(old, new)]))
             .err()
@@ -687,5 +696,5 @@ fn a_file_saved_on_windows_is_the_same_mapping() {
         clean
     );
     let latin_1: Vec<_> = file.chars().map(|c| u8::try_from(c).unwrap()).collect();
-    assert_eq!(read(&latin_1).unwrap_err(), "line 6 is not UTF-8; save the file as UTF-8");
+    assert_eq!(read(&latin_1).unwrap_err(), "line 7 is not UTF-8; save the file as UTF-8");
 }

@@ -1,4 +1,4 @@
-//! A gateway loses its route and denies every booking. After its repair, an operator runs
+//! The booking system denies every booking, as for another user's token. After the repair, an operator runs
 //! `bookings refresh`, and does what it says.
 
 use super::{active_bookings, between, run};
@@ -30,7 +30,7 @@ tests!(both [
 ]);
 
 const HOUR_MS: i64 = 3_600_000;
-const NO_ROUTE: Step = Refuse(404, "no route");
+const DENIED: Step = Absent(404);
 
 /// The booking system does not deduplicate, and the tests run the release job.
 async fn start(case: &Case) -> (Upstream, Service) {
@@ -89,7 +89,7 @@ async fn release_falsely(
 ) -> (String, String) {
     let key = case.key();
     upstream.on_post(body, [vec![Book, Status(504)], vec![Answer]]);
-    upstream.on_lookup([vec![NO_ROUTE]]);
+    upstream.on_lookup([vec![DENIED]]);
     assert!(!service.post(&key, body).await.is_final());
     settle_all(case, || case.jobs(upstream)).await;
     upstream.on_lookup([vec![Answer]]);
@@ -104,7 +104,7 @@ fn reported(report: &Exit) -> Vec<&str> {
 
 async fn only_a_false_cancellation_is_reported(case: &Case) {
     let (upstream, service) = start(case).await;
-    upstream.on_change([vec![NO_ROUTE], vec![Answer]]);
+    upstream.on_change([vec![DENIED], vec![Answer]]);
     let id = book_and_cancel(case, &service, json!({"reserved_by": "Hanako"})).await;
     book_and_cancel(case, &service, json!({})).await;
     service.kill_9();
@@ -132,7 +132,7 @@ async fn only_a_false_cancellation_is_reported(case: &Case) {
 
 async fn only_recent_cancellations_past_their_window_are_looked_up(case: &Case) {
     let (upstream, service) = start(case).await;
-    upstream.on_change([vec![NO_ROUTE]]);
+    upstream.on_change([vec![DENIED]]);
     let cancel = async |days_ago: i64, fields: Value| {
         let id = book_and_cancel(case, &service, fields).await;
         let ago_ms = days_ago * 24 * HOUR_MS;
@@ -178,7 +178,7 @@ async fn a_falsely_released_key_ends_with_one_booking(case: &Case) {
 
 async fn only_unexpired_final_releases_are_looked_up_and_they_come_first(case: &Case) {
     let (upstream, service) = start(case).await;
-    upstream.on_change([vec![NO_ROUTE]]);
+    upstream.on_change([vec![DENIED]]);
     let cancelled = book_and_cancel(case, &service, json!({})).await;
     let (_, released) = release_falsely(case, &upstream, &service, &case.body()).await;
     let_an_hour_pass(case).await;
@@ -218,7 +218,7 @@ async fn a_key_that_an_operator_released_is_reported_after_its_cancellation(case
     let order = json!({"client_reference": "17"});
     let body = changed(&case.body(), order.clone());
     upstream.on_post(&body, [vec![Book, Status(504)]]);
-    upstream.on_lookup([vec![NO_ROUTE]]);
+    upstream.on_lookup([vec![DENIED]]);
     assert!(!service.request("POST", "/reservations/ensure").json(&body).await.is_final());
     for words in ["keys park", "keys release 17 --force --reason checked"] {
         run(case.jobs(&upstream), words).await.expect_success();
@@ -387,7 +387,7 @@ async fn a_dry_run_asks_the_old_system_after_a_move(case: &Case) {
 }
 
 async fn a_mapping_shows_pending_and_several_bookings_but_not_from_a_cache(case: &Case) {
-    let file = format!("keeps_cancelled = true{MAPPING}");
+    let file = MAPPING.replace("keeps_cancelled = false", "keeps_cancelled = true");
     std::fs::write(case.folder().join("rooms.toml"), file).unwrap();
     let rooms = Rooms::start().await;
     let jobs = || rooms.program(case, "jobs");

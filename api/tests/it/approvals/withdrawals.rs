@@ -284,7 +284,7 @@ async fn a_withdrawal_is_marked_before_it_goes_out(case: &Case) {
 }
 
 async fn an_absence_proves_no_withdrawal_where_cancelled_bookings_stay(case: &Case) {
-    let mapping = format!("keeps_cancelled = true{MAPPING}");
+    let mapping = MAPPING.replace("keeps_cancelled = false", "keeps_cancelled = true");
     std::fs::write(case.folder().join("rooms.toml"), mapping).unwrap();
     let office = Office::open(case).await;
     let id = office.crash_in_withdrawal("before").await;

@@ -21,7 +21,6 @@ tests!("needs openssl": sqlite [
     a_postponed_event_is_still_cancelled,
     garoons_header_names_an_error_without_its_body,
     google_names_its_quota_and_shows_an_all_day_event,
-    the_files_of_the_last_release_work_unchanged,
 ]);
 
 /// One hour of a day of its own.
@@ -424,22 +423,4 @@ async fn google_names_its_quota_and_shows_an_all_day_event(case: &Case) {
     );
     let is_logged = async || office.service.log().contains("quotaExceeded").then_some(());
     eventually("the log names the quota", is_logged).await;
-}
-
-/// Users keep their copies. The files for other systems need those, so they are only read here.
-async fn the_files_of_the_last_release_work_unchanged(case: &Case) {
-    let files = "tests/it/released/mappings-0.7.0";
-    for name in ["indico", "json-server", "pretix"] {
-        let file = format!("{}/{files}/{name}.toml", env!("CARGO_MANIFEST_DIR"));
-        jobs::booking::rest::Mapping::read(file.as_ref()).unwrap();
-    }
-    for vendor in [Vendor::Microsoft, Vendor::Google, Vendor::Garoon] {
-        let case = Case::new(case.engine).await;
-        let calendar = Calendar::with_file_in(files, &case, vendor, false).await;
-        let words = ["booking", "check", "--book", "ROOM-1", "--clash"];
-        calendar.program(&case, "reservation-ctl").arguments(words).run().await.expect_success();
-        let office = Office::open(&case, vendor, calendar).await;
-        office.books_and_refuses_a_clash().await;
-        office.books_once_through_troubles().await;
-    }
 }

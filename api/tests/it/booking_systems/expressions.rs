@@ -22,6 +22,7 @@ tests!(sqlite [
 
 const FILE: &str = r#"format = 1
 deduplicates = false
+keeps_cancelled = false
 absent_after = "0s"
 items.A = {}
 [create]

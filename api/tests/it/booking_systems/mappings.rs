@@ -43,7 +43,7 @@ tests!("needs json-server": both [
 
 const PERIOD: &str = r#"{"starts_at":"2031-07-01T10:00:00Z","ends_at":"2031-07-01T11:00:00Z"}"#;
 
-const KEEPS: (&str, &str) = ("format = 1", "format = 1\nkeeps_cancelled = true");
+const KEEPS: (&str, &str) = ("keeps_cancelled = false", "keeps_cancelled = true");
 const STATES: (&str, &str) = ("state = \"booked\"", "state = \"= row.state | default('booked')\"");
 
 fn request(guest: &str) -> Value {
@@ -584,7 +584,7 @@ async fn the_check_fails_if_the_file_claims_too_much(case: &Case) {
             true,
         ),
         (("query.reference", "query.refrence"), "the system ignores the filter", true),
-        (KEEPS, "remove `keeps_cancelled`", true),
+        (KEEPS, "write `keeps_cancelled = false`", true),
         (
             ("row.reference | default(none)", "row.refrence | default(none)"),
             "does not give our reference",

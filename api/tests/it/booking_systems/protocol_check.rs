@@ -9,7 +9,6 @@ tests!(sqlite [
     a_404_in_the_cleanup_fails,
     a_system_that_deletes_its_rows_or_answers_410_passes,
     without_lookups_the_ids_to_verify_are_listed,
-    a_first_cancellation_that_finds_nothing_is_logged_without_lookups,
     a_404_passes_if_lookups_show_the_cancellation,
     every_booking_of_one_reference_is_named,
     a_repetition_with_an_unknown_outcome_may_leave_a_booking,
@@ -52,7 +51,7 @@ fn expect_named_as_left(exit: &Exit, id: &str) {
 
 async fn a_404_to_the_first_cancellation_fails(case: &Case) {
     let upstream = case.upstream_with(true, false).await;
-    on_delete(&upstream, [vec![Status(404)]]);
+    on_delete(&upstream, [vec![Absent(404)]]);
     let exit = check(case.jobs(&upstream)).await;
     expect_failure(&exit, &["route of DELETE", "not the system's own id"]);
     expect_named_as_left(&exit, &upstream.bookings()[0].booking_id);
@@ -60,14 +59,14 @@ async fn a_404_to_the_first_cancellation_fails(case: &Case) {
 
 async fn a_404_in_the_cleanup_fails(case: &Case) {
     let upstream = case.upstream_with(true, false).await;
-    on_delete(&upstream, [vec![Answer], vec![Status(404)]]);
+    on_delete(&upstream, [vec![Answer], vec![Absent(404)]]);
     let exit = check(case.jobs(&upstream)).await;
     expect_named_as_left(&exit, &upstream.bookings()[1].booking_id);
     assert_eq!(exit.stderr.matches("may be left").count(), 1, "{exit:?}");
 }
 
 async fn a_system_that_deletes_its_rows_or_answers_410_passes(case: &Case) {
-    for script in [vec![Answer], vec![Book, Status(410)]] {
+    for script in [vec![Answer], vec![Book, Absent(410)]] {
         let upstream = case.upstream_with(true, false).await;
         on_delete(&upstream, [script]);
         let exit = check(case.jobs(&upstream)).await;
@@ -77,7 +76,7 @@ async fn a_system_that_deletes_its_rows_or_answers_410_passes(case: &Case) {
 }
 
 async fn without_lookups_the_ids_to_verify_are_listed(case: &Case) {
-    for miss in [Raw(204, "text/plain", &[], String::new()), Status(410)] {
+    for miss in [Raw(204, "text/plain", &[], String::new()), Absent(410)] {
         let upstream = case.upstream_with(true, false).await;
         on_delete(&upstream, [vec![miss]]);
         let exit = check(case.jobs(&upstream)).await;
@@ -88,31 +87,9 @@ async fn without_lookups_the_ids_to_verify_are_listed(case: &Case) {
     }
 }
 
-async fn a_first_cancellation_that_finds_nothing_is_logged_without_lookups(case: &Case) {
-    for (has_lookups, responses, is_logged) in [
-        (false, vec![Status(404)], true),
-        (false, vec![Status(410)], true),
-        (false, vec![Answer], false),
-        (false, vec![Status(500), Status(404)], false),
-        (true, vec![Status(404)], false),
-    ] {
-        let upstream = case.upstream_with(true, has_lookups).await;
-        let service = case.api(&upstream).start().await;
-        let id = service.post(&case.key(), &case.body()).await.id();
-        upstream.on_change(responses.into_iter().map(|response| vec![response]));
-        assert_eq!(service.delete(&id).await.status, 204);
-        service.terminate();
-        service.wait_for_exit().await;
-        let is_warning = |line: &str| {
-            ["may have missed", "booking check", &id].iter().all(|text| line.contains(text))
-        };
-        assert_eq!(service.log().lines().any(is_warning), is_logged, "{}", service.log());
-    }
-}
-
 async fn a_404_passes_if_lookups_show_the_cancellation(case: &Case) {
     let upstream = case.upstream().await;
-    on_delete(&upstream, [vec![Book, Status(404)]]);
+    on_delete(&upstream, [vec![Book, Absent(404)]]);
     check(case.jobs(&upstream)).await.expect_success();
 }
 
@@ -150,9 +127,9 @@ async fn a_concurrent_copy_with_an_unknown_outcome_is_not_proven(case: &Case) {
 }
 
 async fn a_cancellation_by_the_systems_own_id_gets_advice(case: &Case) {
-    for status in [404, 422] {
+    for response in [Absent(404), Status(422)] {
         let upstream = case.upstream().await;
-        on_delete(&upstream, [vec![Status(status)]]);
+        on_delete(&upstream, [vec![response]]);
         expect_failure(&check(case.jobs(&upstream)).await, &["not the system's own id"]);
     }
 }
@@ -166,7 +143,7 @@ async fn a_refused_repetition_gets_advice(case: &Case) {
 
 async fn a_lookup_that_never_finds_gets_advice(case: &Case) {
     let upstream = case.upstream_with(true, false).await;
-    upstream.on_change([vec![Status(404)]]);
+    upstream.on_change([vec![Absent(404)]]);
     let exit = check(case.jobs(&upstream).set("BOOKING_LOOKUP", true)).await;
     expect_failure(&exit, &["not the system's own id", "BOOKING_LOOKUP=false, and check again"]);
     expect_named_as_left(&exit, &upstream.bookings()[0].booking_id);
@@ -179,7 +156,7 @@ async fn a_lookup_that_never_finds_gets_advice(case: &Case) {
 async fn without_lookups_only_a_unique_constraint_may_claim_deduplication(case: &Case) {
     for deduplicates in [true, false] {
         let upstream = case.upstream_with(deduplicates, false).await;
-        upstream.on_change([vec![Status(404)]]);
+        upstream.on_change([vec![Absent(404)]]);
         let exit = check(case.jobs(&upstream).set("BOOKING_LOOKUP", true)).await;
         expect_failure(&exit, &["not the system's own id", "BOOKING_LOOKUP=false"]);
         for advice in ["BOOKING_IDEMPOTENT=false", "unique constraint"] {
@@ -192,16 +169,13 @@ async fn the_verdict_says_what_each_setting_leaves_open(case: &Case) {
     for deduplicates in [true, false] {
         let upstream = case.upstream_with(deduplicates, true).await;
         let exit = check(case.jobs(&upstream)).await;
-        let (verdict, not_verified) =
-            exit.expect_success().stdout.split_once("Not verified:").unwrap();
+        let (_, not_verified) = exit.expect_success().stdout.split_once("Not verified:").unwrap();
         assert_eq!(not_verified.contains("searches and then inserts"), deduplicates, "{exit:?}");
-        let reminder = "Every start of the server needs BOOKING_IDEMPOTENT=false too";
-        assert_eq!(verdict.contains(reminder), !deduplicates, "{exit:?}");
     }
 }
 
 async fn a_404_without_json_names_both_causes(case: &Case) {
-    let causes = ["status 404", "the route is wrong", "Content-Type"];
+    let causes = ["status 404", "/bookings/{reference} is wrong", "BOOKING_LOOKUP=false"];
     let (upstream, service) = case.start_service().await;
     upstream.on_lookup([vec![Page(404)]]);
     expect_failure(&check(case.jobs(&upstream)).await, &causes);

@@ -44,6 +44,7 @@ async fn a_proxy_that_refuses_has_booked_nothing(case: &Case) {
         let setup = case
             .api(&upstream)
             .set("BOOKING_URL", upstream.url().replace("http:", scheme))
+            .set("BOOKING_LOOKUP", false)
             .set("SSL_CERT_FILE", UNUSED_CA);
         let (service, key) = (
             setup.set("BOOKING_PROXY", proxy.url().replace("/hook", "")).start().await,

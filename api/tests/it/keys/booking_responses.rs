@@ -20,7 +20,7 @@ async fn a_conflict_with_retry_after_is_no_refusal(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let body = case.body();
     upstream.on_post(&body, [vec![Book, Busy(409, "5")], vec![Answer]]);
-    upstream.on_lookup([vec![Status(404)], vec![Answer]]);
+    upstream.on_lookup([vec![Absent(404)], vec![Answer]]);
     service.settle(&case.key(), &body).await.expect_reserved();
     case.expect_no_orphans(&upstream, &service).await;
 }

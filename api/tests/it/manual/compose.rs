@@ -1,5 +1,5 @@
 //! Compose drops each variable that `compose.yaml` does not list. A setting then keeps its default,
-//! and that of `BOOKING_IDEMPOTENT` can book twice.
+//! and that of `ABSENT_AFTER` can book twice.
 
 use crate::support::prelude::*;
 use std::collections::BTreeSet;

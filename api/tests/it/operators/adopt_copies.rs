@@ -14,7 +14,7 @@ tests!(sqlite [
 ]);
 
 const STABLE_IDS: (&str, &str) = ("format = 1", "format = 1\nstable_ids = true");
-const KEEPS_CANCELLED: (&str, &str) = ("format = 1", "format = 1\nkeeps_cancelled = true");
+const KEEPS_CANCELLED: (&str, &str) = ("keeps_cancelled = false", "keeps_cancelled = true");
 
 /// Returns a lost booking with the id 1. Its copy has the id 0.
 async fn lose_and_copy<'a>(case: &'a Case, edits: &[(&str, &str)]) -> Booked<'a> {

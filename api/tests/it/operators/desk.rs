@@ -285,7 +285,7 @@ async fn only_a_booking_that_is_gone_is_cancelled_here_only(case: &Case) {
     upstream.on_lookup([vec![Packed("identity", Arc::new(replaced.into_bytes()))]]);
     assert_eq!(desk.refusal(&id, json!({"here_only": true})).await, "booking_stands");
 
-    upstream.on_lookup([vec![Status(404)]]);
+    upstream.on_lookup([vec![Absent(404)]]);
     assert_eq!(ask().await["result"], "not_found");
     assert_eq!(desk.cancel(&id, json!({"here_only": true})).await.json()["state"], "cancelled");
     assert_eq!(service.reservation(&id).await.json()["status"], "cancelled");

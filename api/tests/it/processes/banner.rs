@@ -8,7 +8,6 @@ tests!(both [
     a_start_that_creates_its_tables_says_so,
 ] sqlite [
     a_start_that_creates_its_file_says_so,
-    the_banner_names_what_it_assumes_of_a_system_with_our_protocol,
 ]);
 
 fn line(service: &Service, label: &str) -> String {
@@ -59,24 +58,5 @@ async fn a_start_that_creates_its_tables_says_so(case: &Case) {
         let service = case.api(&upstream).set("DATABASE_URL", url).start().await;
         let database = line(&service, "Database");
         assert_eq!(database.ends_with(" (new: it knows no earlier keys)"), is_new, "{database}");
-    }
-}
-
-async fn the_banner_names_what_it_assumes_of_a_system_with_our_protocol(case: &Case) {
-    let upstream = case.upstream().await;
-    let api = |deduplicates, looks_up| {
-        case.api(&upstream).set("BOOKING_IDEMPOTENT", deduplicates).set("BOOKING_LOOKUP", looks_up)
-    };
-    let sandbox = case.program("api").set("SANDBOX_LISTEN", format!("127.0.0.1:{}", free_port()));
-    for setup in [sandbox.unset("DATABASE_URL"), api(false, false)] {
-        assert!(!setup.start().await.output().contains("Assumes"));
-    }
-    for claims in [(true, true), (true, false), (false, true)] {
-        let text = line(&api(claims.0, claims.1).start().await, "Assumes");
-        assert_eq!((text.contains("BOOKING_IDEMPOTENT"), text.contains("BOOKING_LOOKUP")), claims);
-        assert!(
-            text.contains("book many times") && text.contains("booking check --book ITEM"),
-            "{text}"
-        );
     }
 }

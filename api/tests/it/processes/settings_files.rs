@@ -98,7 +98,7 @@ async fn a_full_width_space_is_named_after_the_parsers_error(case: &Case) {
     let rooms = Rooms::start().await;
     let api = || rooms.program(case, "api");
     for (program, text, error) in [
-        (api(), MAPPING.replace("\"10m\"", "\"10m\"\u{3000}"), "line 4: unexpected key or value"),
+        (api(), MAPPING.replace("\"10m\"", "\"10m\"\u{3000}"), "line 5: unexpected key or value"),
         (api(), MAPPING.replace("= quantity", "=\u{3000}quantity"), "unexpected character"),
         (with_items(api(), "rooms.toml"), "[items.A]\u{3000}".into(), "line 1: unexpected key"),
     ] {

@@ -29,10 +29,11 @@ async fn server(case: &Case, upstream: &Upstream) -> Service {
 async fn killed_before_the_call(case: &Case, upstream: &Upstream) -> KilledServer {
     let service = server(case, upstream).await;
     let (key, body) = (case.key(), case.body());
+    upstream.wait_for_start_check().await;
     upstream.stop_reading();
     let _connection = service.post(&key, &body).send().await.unwrap();
     eventually("the service connects to the booking system", async || {
-        (upstream.connections() > 0).then_some(())
+        (upstream.connections() > 1).then_some(())
     })
     .await;
     service.kill_9();

@@ -99,7 +99,7 @@ async fn a_deleted_booking_since_the_renaming_is_named(case: &Case) {
     let (url, _proxy) = second_name(case).await;
     let renamed = start(case.api(&ours).set("BOOKING_URL", url)).await;
     let id = renamed.settle(&case.key(), &case.body()).await.expect_reserved().id();
-    ours.on_lookup([vec![Status(404)], vec![Answer]]);
+    ours.on_lookup([vec![Absent(404)], vec![Answer]]);
     let refused = run(case.jobs(&ours), RELEASE).await;
     for part in ["only those since BOOKING_URL last changed", &id, "after the next booking"] {
         assert!(refused.expect_refusal().stderr.contains(part), "{refused:?}");

@@ -1,12 +1,15 @@
 //! Crashes, leases and unknown outcomes, and the jobs that settle them.
 
+mod bare_404;
 mod crash;
 mod crash_points;
 mod early_rechecks;
 mod failed_move;
 pub(crate) mod jobs;
 mod leases;
+mod no_effect;
 mod old_system;
+mod ordinary_systems;
 mod other_origin;
 mod paced_start;
 mod reported_created;
@@ -17,4 +20,4 @@ mod server_settings;
 mod sweeps;
 mod unknown_outcome;
 mod unknown_retried;
-mod unproven_system;
+mod unknown_status;

@@ -39,7 +39,7 @@ async fn a_key_that_was_parked_without_a_move_is_still_called_not_booked(case: &
     let upstream = case.upstream().await;
     crash_after_one_booking(case, &upstream).await;
     run(case.jobs(&upstream), "keys park").await.expect_success();
-    upstream.on_lookup([vec![Status(404)]]);
+    upstream.on_lookup([vec![Absent(404)]]);
     let lookup = format!("keys lookup {}", upstream.bookings()[2].reference);
     assert_eq!(run(case.jobs(&upstream), &lookup).await.stdout, "not booked\n");
 }

@@ -1,25 +1,26 @@
-//! The booking system says "created" in a response that the service cannot read. That is evidence
-//! of a booking, whatever its lookup or the settings say.
+//! The booking system answers with a success that shows no confirmed booking. That is evidence of
+//! a booking, whatever its lookup or the settings say.
 
 use std::sync::Arc;
 
 use crate::support::prelude::*;
-use crate::support::service::{Exit, Setup};
+use crate::support::service::Exit;
 
 tests!(both [
     the_report_survives_a_crash_and_a_repaired_lookup_completes_the_key,
     an_operators_release_clears_only_the_report,
 ] sqlite [
-    a_denied_booking_is_sent_once_with_default_settings: "slow",
     an_operator_is_warned_and_can_enter_the_denied_booking,
     a_list_with_the_denied_booking_warns_about_its_cancellation,
     the_attention_list_names_the_report_after_ten_minutes,
     a_report_without_a_call_in_doubt_does_not_count,
     an_inherited_refusal_does_not_outweigh_the_report,
-    a_201_whose_body_is_lost_is_a_report,
-    a_page_of_a_gateway_is_no_report,
+    no_success_is_repeated_after_a_denial,
+    a_failed_job_that_shows_as_rejected_refuses_the_request,
+    other_unknown_outcomes_are_no_reports,
     without_lookups_a_second_report_ends_the_repetitions,
-    without_lookups_a_garbled_report_of_a_proven_system_is_repeated,
+    without_lookups_the_third_unreadable_success_needs_a_person,
+    without_lookups_a_202_or_an_unknown_status_is_repeated,
     without_lookups_a_4xx_after_the_report_is_not_stored,
     without_lookups_an_ended_booking_is_still_refused,
 ]);
@@ -30,11 +31,6 @@ const MAY_MISS: &str = "cancel this booking there now if its order is cancelled 
 /// Books, and responds with 201 and this body.
 fn created(body: &str) -> Vec<Step> {
     vec![Packed("identity", Arc::new(body.into()))]
-}
-
-/// Claims deduplication and lookups, as the defaults do.
-fn trusting(setup: Setup) -> Setup {
-    setup.unset("BOOKING_IDEMPOTENT").unset("BOOKING_LOOKUP")
 }
 
 async fn count_keys(case: &Case, condition: &str) -> i64 {
@@ -55,7 +51,7 @@ impl<'a> Reported<'a> {
     /// Lookups deny the booking.
     async fn with_lookups(case: &'a Case) -> Self {
         let upstream = case.upstream().await;
-        upstream.on_lookup([vec![Status(404)]]);
+        upstream.on_lookup([vec![Absent(404)]]);
         let request = Self::send(case, upstream).await;
         eventually("the worker goes on after a lookup", async || {
             (request.upstream.request_count() >= 4).then_some(())
@@ -105,33 +101,6 @@ impl<'a> Reported<'a> {
     async fn retry(&self) -> Reply {
         self.service.restart().await;
         self.service.post(&self.key, &self.body).await
-    }
-}
-
-/// The system neither deduplicates nor finds its bookings, and nobody has said so.
-async fn a_denied_booking_is_sent_once_with_default_settings(case: &Case) {
-    let upstream = case.upstream_with(false, false).await;
-    let service = trusting(case.api(&upstream).with_default_settings()).start().await;
-    let requests = [(); 2].map(|()| (case.key(), case.body()));
-    for (_, body) in &requests {
-        upstream.on_post(body, [created(r#"{"id":1}"#)]);
-    }
-    let post = |index: usize| service.post(&requests[index].0, &requests[index].1);
-    assert_eq!(post(0).prefer("respond-async").await.status, 202);
-    post(1).await.expect_problem(503, "outcome-pending");
-    assert!(!post(1).await.is_final());
-    for (key, _) in &requests {
-        service.wait_for_state(key, "outcome_unknown").await;
-    }
-    service.kill_9();
-    service.restart().await;
-    eventually("both keys are rechecked after the in-flight window", async || {
-        (count_keys(case, "looks > 1").await == 2).then_some(())
-    })
-    .await;
-    for (key, body) in &requests {
-        service.post(key, body).await.expect_problem(409, "outcome-unknown");
-        assert_eq!(upstream.posts(body).len(), 1);
     }
 }
 
@@ -246,23 +215,57 @@ async fn an_inherited_refusal_does_not_outweigh_the_report(case: &Case) {
     assert_eq!(count_keys(case, "state = 'outcome_unknown' AND next_look_at_ms > 1").await, 1);
 }
 
-async fn a_201_whose_body_is_lost_is_a_report(case: &Case) {
+fn json_response(status: u16, body: &str) -> Step {
+    Raw(status, "application/json", &[], body.into())
+}
+
+/// Whether a system that claims deduplication gets a second call, after this response and a lookup
+/// that denies the booking. A readable booking comes first, which must change nothing.
+async fn is_repeated(case: &Case, upstream: &Upstream, service: &Service, response: Step) -> bool {
+    service.settle(&case.key(), &case.body()).await.expect_reserved();
+    let body = case.body();
+    upstream.on_post(&body, [vec![Book, response], vec![Answer]]);
+    upstream.on_lookup([vec![Absent(404)], vec![Answer]]);
+    service.settle(&case.key(), &body).await.expect_reserved();
+    upstream.posts(&body).len() > 1
+}
+
+async fn no_success_is_repeated_after_a_denial(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    for fault in [Half, Packed("gzip", Arc::new("{}".into()))] {
-        let body = case.body();
-        upstream.on_post(&body, [vec![fault]]);
-        upstream.on_lookup([vec![Status(404)], vec![Answer]]);
-        service.settle(&case.key(), &body).await.expect_reserved();
-        assert_eq!(upstream.posts(&body).len(), 1);
+    for response in [
+        json_response(200, r#"{"bookingId":1}"#),
+        json_response(200, r#"{"ok":true}"#),
+        json_response(201, r#"{"booking_id":1,"status":"pending"}"#),
+        json_response(202, "{}"),
+        json_response(204, ""),
+        Raw(200, "text/plain", &[("Content-Encoding", "UTF-8")], "OK".into()),
+        Page(201),
+        Page(299),
+        Half,
+        Packed("gzip", Arc::new("{}".into())),
+    ] {
+        assert!(!is_repeated(case, &upstream, &service, response.clone()).await, "{response:?}");
     }
 }
 
-async fn a_page_of_a_gateway_is_no_report(case: &Case) {
+async fn other_unknown_outcomes_are_no_reports(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    service.post(&case.key(), &case.body()).await.expect_created();
-    let body = case.body();
-    upstream.on_post(&body, [vec![Page(200)], vec![Status(200)], vec![Answer]]);
-    service.settle(&case.key(), &body).await.expect_reserved();
+    for response in [Page(200), Status(500), Close, Redirect(302, "/login".into())] {
+        assert!(is_repeated(case, &upstream, &service, response.clone()).await, "{response:?}");
+    }
+}
+
+async fn a_failed_job_that_shows_as_rejected_refuses_the_request(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let (key, body) = (case.key(), case.body());
+    upstream.on_post(&body, [vec![Status(202)]]);
+    let id = service.post(&key, &body).prefer("respond-async").await.id();
+    upstream.wait_for_post(&body).await;
+    let job = json!({"booking_id": "job-1", "reference": id, "status": "rejected"});
+    upstream.on_lookup([vec![json_response(200, &job.to_string())]]);
+    case.complete_after_the_window(&service, &key).await;
+    service.post(&key, &body).await.expect_problem(422, "booking-rejected");
+    assert_eq!(upstream.posts(&body).len(), 1);
 }
 
 async fn without_lookups_a_second_report_ends_the_repetitions(case: &Case) {
@@ -279,14 +282,29 @@ async fn without_lookups_a_second_report_ends_the_repetitions(case: &Case) {
     request.retry().await.expect_reserved();
 }
 
-async fn without_lookups_a_garbled_report_of_a_proven_system_is_repeated(case: &Case) {
+async fn without_lookups_the_third_unreadable_success_needs_a_person(case: &Case) {
     let upstream = case.upstream_with(true, false).await;
     let service = case.api(&upstream).start().await;
-    service.post(&case.key(), &case.body()).await.expect_created();
     let body = case.body();
     upstream.on_post(&body, [created("garbage"), created("garbage"), vec![Answer]]);
-    service.settle(&case.key(), &body).await.expect_reserved();
+    service.post(&case.key(), &body).await.expect_created();
+
+    let body = case.body();
+    upstream.on_post(&body, std::iter::repeat_n(created("garbage"), 3).chain([vec![Answer]]));
+    assert!(!service.post(&case.key(), &body).await.is_final());
     assert_eq!(upstream.posts(&body).len(), 3);
+    assert_eq!(count_keys(case, "state = 'outcome_unknown' AND next_look_at_ms IS NULL").await, 1);
+}
+
+async fn without_lookups_a_202_or_an_unknown_status_is_repeated(case: &Case) {
+    let upstream = case.upstream_with(true, false).await;
+    let service = case.api(&upstream).start().await;
+    for response in [Status(202), json_response(201, r#"{"booking_id":1,"status":"queued"}"#)] {
+        let body = case.body();
+        upstream.on_post(&body, std::iter::repeat_n(vec![response], 3).chain([vec![Answer]]));
+        service.settle(&case.key(), &body).await.expect_reserved();
+        assert_eq!(upstream.posts(&body).len(), 4);
+    }
 }
 
 /// The caller would believe that nothing is booked, and book again.

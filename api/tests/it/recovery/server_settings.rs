@@ -9,6 +9,7 @@ tests!(both [
 ] sqlite [
     cron_waits_as_long_as_the_server_and_warns_only_of_its_own_values,
     cron_forgets_a_key_as_early_as_the_server,
+    cron_trusts_deduplication_only_if_the_server_does_and_nobody_objects,
     a_scheduler_reads_the_note_before_each_run,
     another_protocol_calls_no_booking_system_and_stops_no_other_job,
     without_a_note_the_release_job_warns_and_goes_on,
@@ -91,6 +92,24 @@ async fn cron_forgets_a_key_as_early_as_the_server(case: &Case) {
         .await;
     cron(case, &upstream).run().await;
     assert_eq!((upstream.request_count(), &*state(case).await), (1, "outcome_unknown"));
+}
+
+async fn cron_trusts_deduplication_only_if_the_server_does_and_nobody_objects(case: &Case) {
+    for (of_server, of_cron, expected) in [
+        (true, None, "completed"),
+        (true, Some(false), "outcome_unknown"),
+        (false, Some(true), "outcome_unknown"),
+    ] {
+        let upstream = case.upstream_with(true, false).await;
+        let server = case.api(&upstream).set("BOOKING_IDEMPOTENT", of_server);
+        crash_during_a_send(case, &upstream, server, Book).await;
+        let own = of_cron.into_iter();
+        own.fold(cron(case, &upstream), |cron, own| cron.set("BOOKING_IDEMPOTENT", own))
+            .run()
+            .await;
+        assert_eq!(state(case).await, expected, "{of_server} {of_cron:?}");
+        case.database.execute("DELETE FROM idempotency_key; DELETE FROM reservation").await;
+    }
 }
 
 async fn a_scheduler_reads_the_note_before_each_run(case: &Case) {

@@ -27,8 +27,9 @@ async fn retries_find_the_booking_with_lookup_only(case: &Case) {
 
 async fn retry_until_booked(case: &Case, upstream: &Upstream) {
     let service = case.api(upstream).set("ANSWER_WITHIN", "1s").start().await;
-    let requests: Vec<_> =
-        FAULTS.into_iter().map(|fault| (fault, case.key(), case.body())).collect();
+    // Without lookups, a 201 that is cut off again and again needs a person.
+    let faults = FAULTS.into_iter().filter(|it| upstream.looks_up() || !matches!(it, Half));
+    let requests: Vec<_> = faults.map(|fault| (fault, case.key(), case.body())).collect();
     for (fault, key, body) in &requests {
         upstream.on_post(body, [vec![Book, fault.clone()]]);
         let first = service.post(key, body).await;

@@ -404,7 +404,7 @@ async fn a_repeated_cancellation_has_the_same_result(case: &Case) {
     // A booking that no longer exists in the booking system counts as cancelled.
     for status in [404, 410] {
         let other = reserve(case, &service).await;
-        upstream.on_change([vec![Status(status)]]);
+        upstream.on_change([vec![Book, Absent(status)]]);
         service.delete(&other.id()).await.expect_no_content();
         assert_eq!(service.reservation(&other.id()).await.json()["status"], "cancelled");
     }

@@ -106,7 +106,7 @@ async fn only_our_booking_shown_as_cancelled_or_expired_cancels(case: &Case) {
         refresh(&service, &created.id()).await
     };
     for (step, result, differences) in [
-        (Status(404), "not_found", json!([])),
+        (Absent(404), "not_found", json!([])),
         (
             showing(&created, json!({"quantity": 7, "note": "moved"})),
             "differs",

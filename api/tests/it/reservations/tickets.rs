@@ -78,7 +78,7 @@ async fn no_clear_answer_is_an_error(case: &Case) {
         (vec![Status(500)], 503, "booking-system-unavailable"),
         (showing(&created, theirs), 503, "booking-system-unavailable"),
         (vec![Status(401)], 502, "booking-system-misconfigured"),
-        (vec![Status(404)], 502, "booking-system-misconfigured"),
+        (vec![Absent(404)], 502, "booking-system-misconfigured"),
         (showing(&created, huge), 502, "booking-system-misconfigured"),
         (vec![Busy(429, "1")], 503, "booking-system-busy"),
     ] {

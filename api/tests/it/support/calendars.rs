@@ -115,10 +115,6 @@ async fn with_tls(folder: &Path, plain: u16) -> u16 {
 
 impl Calendar {
     pub async fn start(case: &Case, vendor: Vendor, is_awkward: bool) -> Self {
-        Self::with_file_in("../mappings", case, vendor, is_awkward).await
-    }
-
-    pub async fn with_file_in(files: &str, case: &Case, vendor: Vendor, is_awkward: bool) -> Self {
         let state = Arc::new(Mutex::new(State {
             vendor,
             is_awkward,
@@ -141,7 +137,7 @@ impl Calendar {
             "token_uri": format!("{origin}/token")
         });
         std::fs::write(folder.join("google.json"), key.to_string()).unwrap();
-        let shipped = format!("{}/{files}/{name}.toml", env!("CARGO_MANIFEST_DIR"));
+        let shipped = format!("{}/../mappings/{name}.toml", env!("CARGO_MANIFEST_DIR"));
         let file = std::fs::read_to_string(shipped).unwrap();
         let file = file.replace("https://login.microsoftonline.com", &origin);
         std::fs::write(folder.join("calendar.toml"), file).unwrap();

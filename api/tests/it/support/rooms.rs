@@ -12,6 +12,7 @@ use crate::common::wire::{HttpConnection, UnframedBody, response};
 pub const MAPPING: &str = r#"
 format = 1
 deduplicates = false
+keeps_cancelled = false
 absent_after = "10m"
 
 [items.ROOM]

@@ -30,7 +30,10 @@ pub enum Step {
     Packed(&'static str, Arc<Vec<u8>>),
     /// Responds with the booking. Of the fields that a PATCH can change, it shows only these.
     Showing(Value),
+    /// Responds with this status, and with JSON that says nothing. So a 404 is bare.
     Status(u16),
+    /// Says with this status that there is no such booking, and names the reference.
+    Absent(u16),
     /// Responds with this status and these words.
     Refuse(u16, &'static str),
     /// Responds with this status and `Retry-After`.
@@ -58,6 +61,9 @@ pub enum Step {
     /// Books and responds with headers that our callers must not see.
     Chatty,
 }
+
+/// A server looks this up once after its start, at a moment that no test controls.
+pub const START_CHECK: &str = "/bookings/00000000-0000-7000-8000-000000000000";
 
 /// One script per request, in turn. The last one is used for all further requests.
 type Scripts = VecDeque<Vec<Step>>;
@@ -87,6 +93,8 @@ pub(super) struct UpstreamState {
     posts: HashMap<String, Scripts>,
     lookups: Scripts,
     changes: Scripts,
+    start_check: Vec<Step>,
+    start_checks: usize,
     barriers: HashMap<&'static str, watch::Sender<bool>>,
 }
 
@@ -143,6 +151,11 @@ impl Upstream {
         self.memory().lookups = scripts.into_iter().collect();
     }
 
+    /// Sets the script for the lookup after a server's start, which counts as no request.
+    pub fn on_start_check(&self, script: Vec<Step>) {
+        self.memory().start_check = script;
+    }
+
     /// Sets the scripts for successive PATCH and DELETE requests.
     pub fn on_change(&self, scripts: impl IntoIterator<Item = Vec<Step>>) {
         self.memory().changes = scripts.into_iter().collect();
@@ -150,6 +163,14 @@ impl Upstream {
 
     pub fn open_barrier(&self, name: &'static str) {
         self.barrier(name).send_replace(true);
+    }
+
+    /// Waits for the lookup after a server's start, which has a connection of its own.
+    pub async fn wait_for_start_check(&self) {
+        eventually("the server checks the 404", async || {
+            (self.memory().start_checks > 0).then_some(())
+        })
+        .await;
     }
 
     /// Accepts connections but reads nothing from them.
@@ -256,6 +277,10 @@ impl Upstream {
 impl UpstreamState {
     /// Records the request and returns its script.
     fn arrived(&mut self, request: &Request) -> Vec<Step> {
+        if request.path.ends_with(START_CHECK) {
+            self.start_checks += 1;
+            return self.start_check.clone();
+        }
         self.requests.push(request.clone());
         let scripts = match request.method.as_str() {
             "POST" => self.posts.get_mut(request.body["item_code"].as_str().unwrap_or_default()),

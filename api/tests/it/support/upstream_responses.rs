@@ -71,6 +71,9 @@ pub(super) async fn play(
             Step::Status(status) => {
                 return send_json(wire, status, &json!({"error": "scripted"}), &[]).await;
             }
+            Step::Absent(status) => {
+                return send_json(wire, status, &no_such_booking(request), &[]).await;
+            }
             Step::Refuse(status, words) => {
                 return send_json(wire, status, &json!({"message": words}), &[]).await;
             }
@@ -180,10 +183,11 @@ fn carry_out(
         "DELETE" => at_arrival.filter(|b| !b.cancelled),
         _ => find(upstream, request),
     };
-    found.map_or_else(
-        || (404, json!({"error": "no such booking"})),
-        |booking| (200, to_json(&booking)),
-    )
+    found.map_or_else(|| (404, no_such_booking(request)), |booking| (200, to_json(&booking)))
+}
+
+fn no_such_booking(request: &Request) -> Value {
+    json!({"error": "no such booking", "reference": request.path.rsplit('/').next()})
 }
 
 /// Creates a booking, or returns the earlier one if keys are deduplicated and this key was used.

@@ -116,6 +116,9 @@ impl OctoBookingSystem {
         match Self::parse_booking(&reply, reference) {
             Some(booking) => booking.map(Some),
             None if is_gone(&reply) => Ok(None),
+            None if reply.status == 404 && reply.json && code(&reply).is_none() => {
+                Err(Fault::Bare404("the code INVALID_BOOKING_UUID"))
+            }
             None => Err(read_fault(&reply)),
         }
     }

@@ -93,7 +93,7 @@ mod tests {
             [find]
             method = "GET"
             path = "/{{reference}}"
-            rules = [{{ status = 200, {find_rule} }}, {{ status = 410, is = "absent" }}]"#
+            rules = [{{ status = 200, {find_rule} }}, {{ status = 204, is = "absent" }}]"#
         );
         Mapping::parse(&text).unwrap()
     }

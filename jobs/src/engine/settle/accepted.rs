@@ -181,7 +181,7 @@ impl AcceptedRequest {
     /// Whether an attempt without an outcome counts towards `RETRY_ACCEPTED_FOR`. It does not while
     /// the booking system is still deciding.
     pub(super) fn counts_toward_give_up(&self) -> bool {
-        self.acceptance.is_accepted() && self.last_fault != Some(Fault::Undecided)
+        self.acceptance.is_accepted() && !self.last_fault.as_ref().is_some_and(Fault::is_undecided)
     }
 
     /// Returns how often to double the pause before the next recheck. The number is capped while

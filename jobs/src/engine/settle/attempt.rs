@@ -58,8 +58,6 @@ pub(super) struct Attempt<'a> {
     /// The last lookup failed. The release job then counts the key as unknown, even if it waits for
     /// approval.
     pub(super) lookup_failed: bool,
-    /// The attempt stops because it may not believe "not found" yet, so an early recheck may follow.
-    pub(super) stops_at_not_found: bool,
     pub(super) pauses: u32,
 }
 
@@ -95,7 +93,6 @@ impl<'a> Attempt<'a> {
             waiting: None,
             unclaimed_for: None,
             lookup_failed: false,
-            stops_at_not_found: false,
             pauses: 0,
         }
     }

@@ -1,10 +1,11 @@
 //! Finds a late booking soon (`docs/reference/recovery.md`).
 //!
 //! Inside the in-flight window, "not found" proves nothing, but "found" settles the key. So the
-//! release job keeps looking. These *early rechecks* leave the key's count of rechecks at 0, so they
-//! do not lengthen later pauses. They only decide when to look, and never what to believe.
+//! release job keeps looking. These *early rechecks* leave the key's count of rechecks as it is, so
+//! they do not lengthen later pauses. They only decide when to look, and never what to believe.
 
 use entity::key::Record;
+use entity::lifecycle::NextRecheck;
 
 use super::policy::{KeySituation, Timing};
 
@@ -16,18 +17,42 @@ const AGE_PER_PAUSE: i64 = 10;
 /// schedule of the release job.
 const RETRY_AFTER_WINDOW_MS: i64 = 8000;
 
-/// Returns the pause before an early recheck, after an attempt that ended with "not found". `None`
-/// means that the usual recheck follows.
-pub(super) fn pause_ms(
+/// What an inconclusive attempt of a creation knows at its end.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct RecheckFacts {
+    pub(super) recheck_count: i64,
+    /// This attempt has made a call with an unknown outcome.
+    pub(super) has_sent: bool,
+    /// The circuit breaker for lookups is open.
+    pub(super) lookups_are_down: bool,
+}
+
+/// Returns the early recheck after an inconclusive attempt. `None` means that the usual one follows.
+pub(super) fn next(
     situation: &KeySituation,
     timing: &Timing,
-    recheck_count: i64,
-) -> Option<i64> {
-    let call_age_ms = situation.unknown_send_age_ms?;
+    facts: RecheckFacts,
+    add_jitter: fn(i64) -> i64,
+) -> Option<NextRecheck> {
+    if !situation.capabilities.lookup || facts.lookups_are_down {
+        return None;
+    }
+    let pause_ms = add_jitter(pause_ms(situation.unknown_send_age_ms?, timing)?);
+    match (situation.capabilities.idempotent, facts.recheck_count) {
+        (false, _) => Some(NextRecheck::Early(pause_ms)),
+        // With deduplication, a recheck may repeat the call, which starts a new window. So this one
+        // counts, or a call that always fails would never back off.
+        (true, 0) if facts.has_sent => Some(NextRecheck::Counted(Some(pause_ms))),
+        (true, 0) => Some(NextRecheck::Early(pause_ms)),
+        (true, _) => None,
+    }
+}
+
+fn pause_ms(call_age_ms: i64, timing: &Timing) -> Option<i64> {
     let pause_ms = MIN_PAUSE_MS.max(call_age_ms / AGE_PER_PAUSE);
     let window_left_ms = timing.in_flight_window_ms() - call_age_ms;
     // Allow for the jitter. A later recheck would delay the one at the end of the window.
-    (recheck_count == 0 && window_left_ms > pause_ms + pause_ms / 4).then_some(pause_ms)
+    (window_left_ms > pause_ms + pause_ms / 4).then_some(pause_ms)
 }
 
 /// Returns when the caller of an unknown key should retry, if the key has had only early rechecks.
@@ -61,24 +86,40 @@ mod tests {
 
     #[test]
     fn an_early_recheck_never_falls_after_the_end_of_the_window() {
-        let pause = |call_age_ms, count| {
-            let lookups = Capabilities { idempotent: false, lookup: true };
-            pause_ms(&KeySituation::new(lookups, &DEFAULTS, 0, call_age_ms), &DEFAULTS, count)
-        };
-        assert_eq!(pause(Some(0), 0), Some(10_000));
-        assert_eq!(pause(Some(57_499), 0), Some(10_000));
-        assert_eq!(pause(Some(57_500), 0), None);
-        assert_eq!(pause(Some(0), 1), None);
-        assert_eq!(pause(None, 0), None);
+        let pauses = [0, 57_499, 57_500].map(|call_age_ms| pause_ms(call_age_ms, &DEFAULTS));
+        assert_eq!(pauses, [Some(10_000), Some(10_000), None]);
+    }
+
+    #[test]
+    fn an_early_recheck_needs_working_lookups_and_never_defeats_the_backoff() {
+        let first = RecheckFacts::default();
+        let sent = RecheckFacts { has_sent: true, ..first };
+        let early = Some(NextRecheck::Early(10_000));
+        for (idempotent, lookup, call_age_ms, facts, expected) in [
+            (false, true, Some(0), first, early),
+            (false, true, Some(0), RecheckFacts { recheck_count: 1, ..sent }, early),
+            (false, true, Some(0), RecheckFacts { lookups_are_down: true, ..first }, None),
+            (false, true, None, first, None),
+            (false, false, Some(0), first, None),
+            (true, false, Some(0), first, None),
+            (true, true, Some(0), first, early),
+            (true, true, Some(0), sent, Some(NextRecheck::Counted(Some(10_000)))),
+            (true, true, Some(0), RecheckFacts { recheck_count: 1, ..sent }, None),
+        ] {
+            let situation =
+                KeySituation::new(Capabilities { idempotent, lookup }, &DEFAULTS, 0, call_age_ms);
+            assert_eq!(
+                next(&situation, &DEFAULTS, facts, |ms| ms),
+                expected,
+                "{situation:?} {facts:?}"
+            );
+        }
     }
 
     #[test]
     fn a_long_window_gets_few_lookups() {
         let timing = Timing { absent_after_ms: 7_200_000, ..DEFAULTS };
-        let pause = |call_age_ms| {
-            let lookups = Capabilities { idempotent: false, lookup: true };
-            pause_ms(&KeySituation::new(lookups, &timing, 0, Some(call_age_ms)), &timing, 0)
-        };
+        let pause = |call_age_ms| pause_ms(call_age_ms, &timing);
         assert_eq!([100_000, 600_000, 6_500_000].map(pause), [Some(10_000), Some(60_000), None]);
         let ages = std::iter::successors(Some(0), |age_ms| Some(age_ms + pause(*age_ms)?));
         assert_eq!(ages.count(), 55);

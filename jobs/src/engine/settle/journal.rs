@@ -210,7 +210,7 @@ impl CallEntry {
     fn unknown(why: &Fault) -> Self {
         let words = match (why, Unknown::from(why.clone())) {
             (_, Unknown::Status(status)) => return Self::new("unknown", Some(status)),
-            (Fault::ReportedCreated { why, .. }, _) => return Self::unknown(why),
+            (Fault::ReportedCreated(why), _) => return Self::unknown(why),
             (Fault::Unreadable(_) | Fault::ContentCoding(_), _) => why.to_string(),
             (Fault::Disconnected(_), _) => why.stored_words(),
             (_, class) if Fault::from(class.clone()) == *why => class.to_string(),

@@ -10,12 +10,15 @@ use entity::key::{Doubt, Operation, StoredResponse};
 use entity::lifecycle::{LeaseOrigin, NextRecheck, ReservationEffect, Transition};
 
 use super::attempt::Attempt;
+use super::early_recheck::RecheckFacts;
 use super::outcome::Outcome;
+use super::policy::KeySituation;
 use super::{approval_policy, counts, early_recheck, policy};
 use crate::booking::Refusal;
 use crate::booking::adapter::Fault;
 use crate::engine::representation;
 use crate::engine::retry::add_jitter_ms;
+use crate::gate::CallKind;
 use crate::process::boot_clock::millis;
 
 /// A statement has failed, and was not retried any further. The error is in the log.
@@ -80,11 +83,8 @@ impl Attempt<'_> {
     /// `least_pause_ms` at the earliest.
     pub(super) async fn mark_unknown(&mut self, least_pause_ms: i64) -> Outcome {
         let situation = self.situation();
-        if self.stops_at_not_found
-            && let Some(pause_ms) =
-                early_recheck::pause_ms(&situation, self.timing(), self.record.recheck_count)
-        {
-            return self.store_recheck(NextRecheck::Early(add_jitter_ms(pause_ms))).await;
+        if let Some(next) = self.early_recheck(&situation) {
+            return self.store_recheck(next).await;
         }
         let now_ms = self.now_ms();
         let next_check = match (&self.waiting, self.record.operation) {
@@ -104,6 +104,19 @@ impl Attempt<'_> {
             }
         };
         self.store_unknown(next_check.map(add_jitter_ms)).await
+    }
+
+    fn early_recheck(&self, situation: &KeySituation) -> Option<NextRecheck> {
+        if self.record.operation != Operation::Create || self.waiting.is_some() {
+            return None;
+        }
+        let limiter = self.settler.limiter();
+        let facts = RecheckFacts {
+            recheck_count: self.record.recheck_count,
+            has_sent: self.last_sent_ms_ago().is_some(),
+            lookups_are_down: limiter.breaker_open_for(self.lane(CallKind::Lookup)).is_some(),
+        };
+        early_recheck::next(situation, self.timing(), facts, add_jitter_ms)
     }
 
     /// Marks the key `outcome_unknown`, with a recheck in `next_check` milliseconds. Without one,

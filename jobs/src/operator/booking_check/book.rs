@@ -20,7 +20,10 @@ impl BookingCheck<'_> {
                 describe_result(&result)
             ));
         }
-        if !was_received(&result) {
+        // The service keeps looking after a 202 or an unknown `status`, and so does the check.
+        let is_followed_up = self.settings.capabilities.lookup
+            && result.fault().is_some_and(Fault::is_provisional_success);
+        if !was_received(&result) && !is_followed_up {
             let advice =
                 self.advice_if_own_protocol(result.fault().and_then(http_advice::for_creation));
             return Err(format!("the booking gave {}{advice}", describe_result(&result)));

@@ -49,18 +49,14 @@ impl BookingCheck<'_> {
         match (self.mapping.map(|mapping| mapping.keeps_cancelled), is_kept) {
             (Some(true), false) => {
                 return Err(
-                    "[find] does not show the cancelled booking; remove `keeps_cancelled`".into()
+                    "[find] does not show the cancelled booking; write `keeps_cancelled = false`"
+                        .into(),
                 );
             }
-            (Some(false), true) if self.mapping.is_some_and(|it| it.forgets_cancelled) => {}
-            (Some(false), true) => print_step(
-                "    The system keeps cancelled bookings: write `keeps_cancelled = true`, or \
-                 `false` if it forgets them later, as Google Calendar does",
-            ),
             (Some(false), false) => print_step(
                 "    The system hides cancelled bookings, so an absent one counts as cancelled",
             ),
-            (Some(true), true) | (None, _) => {}
+            (Some(_), true) | (None, _) => {}
         }
         match self.system.cancel(&trial.context(), &key).await {
             WriteReply::Done { .. } => Ok(()),

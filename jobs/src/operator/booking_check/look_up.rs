@@ -50,7 +50,10 @@ impl BookingCheck<'_> {
 
     /// Like [`Self::look_up`], whatever `BOOKING_RATE` says.
     pub(super) async fn look_up_immediately(&self, trial: &TrialBooking) -> Lookup {
-        let context = Context { is_recent: false, booking_id: None, ..trial.context() };
+        // In our protocol, a booking that was found confirmed may have any `status` afterwards.
+        let has_reservation = trial.was_found && self.has_own_protocol();
+        let context =
+            Context { is_recent: false, booking_id: None, has_reservation, ..trial.context() };
         self.look_up_rejecting_cached(&Context { awaits_decision: true, ..context }).await
     }
 
@@ -82,12 +85,15 @@ impl BookingCheck<'_> {
             }
             if wanted(&found)
                 || left_ms <= 0
-                || matches!(&found, Lookup::Unknown(why) if !matches!(why, Fault::Undecided | Fault::ListIncomplete))
+                || matches!(&found, Lookup::Unknown(why) if !why.is_undecided() && *why != Fault::ListIncomplete)
             {
                 return found;
             }
             let why = match waits {
                 true => "It waits for approval. The check waits".into(),
+                false if let Lookup::Unknown(why @ Fault::UnknownStatus(_)) = &found => {
+                    format!("So far, {why}. The check waits")
+                }
                 false => format!("This does not show that {what}. The system may lag"),
             };
             print_step(format_args!(

@@ -6,7 +6,7 @@ use tokio::io::AsyncWriteExt as _;
 
 use super::*;
 
-const KEEPS: (&str, &str) = ("format = 1", "format = 1\nkeeps_cancelled = true");
+const KEEPS: (&str, &str) = ("keeps_cancelled = false", "keeps_cancelled = true");
 /// The mapping also sends and reads a start.
 const TIMED: [(&str, &str); 4] = [
     ("name = ", "at = \"= starts_at\", name = "),
@@ -30,8 +30,8 @@ impl MappedSystem {
     async fn look_up_raw(&mut self, head: &str, body: &[u8]) -> Lookup {
         let respond = async {
             let head = format!("HTTP/1.1 200 OK\r\n{head}Content-Length: {}\r\n\r\n", body.len());
-            let mut stream = self.server.next_request().await;
-            stream.write_all(&[head.as_bytes(), body].concat()).await.unwrap();
+            let mut request = self.server.next_request().await;
+            request.stream.write_all(&[head.as_bytes(), body].concat()).await.unwrap();
         };
         let context = worker_context(ID);
         tokio::join!(self.system.look_up(&context), respond).0

@@ -17,7 +17,8 @@ async fn a_result_that_the_trait_cannot_express_is_unknown() {
         ("", r#"{"rows": [], "next": "page 2"}"#.into(), unknown(Unknown::Undecided)),
     ] {
         let response = format!("HTTP/1.1 200 OK\r\nConnection: close\r\n{header}\r\n{body}");
-        let serve = async { server.next_request().await.write_all(response.as_bytes()).await };
+        let serve =
+            async { server.next_request().await.stream.write_all(response.as_bytes()).await };
         let (found, served) = tokio::join!(system.look_up(ID), serve);
         served.unwrap();
         assert_eq!(found, expected, "{header}{body}");

@@ -13,7 +13,7 @@ async fn ask(mapped: &mut MappedSystem, status: u16, header: &str, body: &str) -
     let response = format!("HTTP/1.1 {status} Scripted\r\nConnection: close\r\n{header}\r\n{body}");
     let serve = async {
         loop {
-            mapped.server.next_request().await.write_all(response.as_bytes()).await.unwrap();
+            mapped.server.next_request().await.stream.write_all(response.as_bytes()).await.unwrap();
         }
     };
     let found = tokio::select! {

@@ -12,6 +12,7 @@ use super::profile::SearchBehaviour;
 use super::protocols;
 use super::system::{Call, Fault, Outcome, System};
 use crate::common::wire::{HttpConnection, UnframedBody, response};
+use crate::support::upstream::START_CHECK;
 
 const LOST: (Outcome, Option<u64>) = (Outcome::Failed(504), None);
 
@@ -26,9 +27,12 @@ pub async fn serve(system: Arc<Mutex<System>>, mut wire: HttpConnection) {
             Some(body) => ((200, body), None),
             // `booking check` asks for a path that no system has.
             None if request.start_line.contains("no-such-path") => return,
+            None if request.start_line.contains(START_CHECK) => return,
             None => {
-                let (outcome, age) = deliver(&system, protocols::read(&request), deadline).await;
-                (protocols::write(&outcome, &profile), age)
+                let call = protocols::read(&request);
+                let target = call.target.clone();
+                let (outcome, age) = deliver(&system, call, deadline).await;
+                (protocols::write(&outcome, &target, &profile), age)
             }
         };
         if let SearchBehaviour::ConstantAge(constant) = profile.search {

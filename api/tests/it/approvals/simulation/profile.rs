@@ -183,7 +183,7 @@ impl Profile {
         };
         MAPPING
             .replace("is = \"booked\"", &format!("is = 'booked'{id}"))
-            .replace("deduplicates = false", &head)
+            .replace("deduplicates = false\nkeeps_cancelled = false", &head)
             .replace("10m", &in_ms(self.absent_after))
             .replace("row.state", state)
             .replace("[items.ROOM]", "[items.ROOM]\nrequires = ['starts_at', 'ends_at']")

@@ -53,7 +53,7 @@ pub fn read(request: &Message) -> Call {
     }
 }
 
-pub fn write(outcome: &Outcome, profile: &Profile) -> (u16, Value) {
+pub fn write(outcome: &Outcome, target: &str, profile: &Profile) -> (u16, Value) {
     match (outcome, profile.protocol) {
         (Outcome::Failed(status), _) => (*status, json!({})),
         (Outcome::Done(booking), _) => (200, show(booking, profile)),
@@ -61,10 +61,10 @@ pub fn write(outcome: &Outcome, profile: &Profile) -> (u16, Value) {
             (200, all.iter().map(|booking| show(booking, profile)).collect())
         }
         (Outcome::Found(all), _) => {
-            write(&all.last().cloned().map_or(Outcome::Gone, Outcome::Done), profile)
+            write(&all.last().cloned().map_or(Outcome::Gone, Outcome::Done), target, profile)
         }
         (Outcome::Gone, Protocol::Octo) => (400, json!({"error": "INVALID_BOOKING_UUID"})),
-        (Outcome::Gone, Protocol::Own) => (404, json!({})),
+        (Outcome::Gone, Protocol::Own) => (404, json!({"reference": target})),
         (Outcome::Refused, Protocol::Octo) => (400, json!({"error": "UNPROCESSABLE_ENTITY"})),
         (Outcome::Refused | Outcome::Gone, _) => (409, json!({"error": true})),
     }
@@ -88,7 +88,8 @@ fn show(booking: &Booking, profile: &Profile) -> Value {
             "from": start, "until": end, "note": note
         }),
         Protocol::Own => json!({
-            "booking_id": id, "reference": reference, "status": status,
+            "booking_id": id, "reference": reference,
+            "status": if status == "accepted" { "confirmed" } else { status },
             "quantity": values.quantity, "starts_at": start, "ends_at": end, "note": note
         }),
         Protocol::Octo => {

@@ -200,18 +200,18 @@ impl State {
         match (method, &Vec::from_iter(path.split('/'))[1..]) {
             (_, ["products"]) => (200, json!([product])),
             (_, ["availability"]) => (200, json!(STARTS.map(slot))),
-            ("GET", _) if self.protocol == Protocol::WithoutLookups => self.gone(),
+            ("GET", _) if self.protocol == Protocol::WithoutLookups => self.gone(""),
             ("GET", ["bookings"]) => self.search(query),
             ("GET", ["bookings", uuid]) if self.fails_lookup(uuid) => (500, json!({})),
             ("GET", ["bookings", uuid]) => match self.position(uuid) {
                 Some(at) => (200, self.show(&self.bookings[at])),
-                None => self.gone(),
+                None => self.gone(uuid),
             },
             ("POST", ["bookings"]) => self.create(body),
             ("PATCH", ["bookings", target]) => self.write(target, "change", body),
             ("DELETE", ["bookings", target]) => self.write(target, "cancel", body),
             ("POST", ["bookings", target, action]) => self.write(target, action, body),
-            _ => self.gone(),
+            _ => self.gone(""),
         }
     }
 
@@ -260,7 +260,7 @@ impl State {
     }
 
     fn write(&mut self, target: &str, action: &str, body: &Value) -> (u16, Value) {
-        let Some(at) = self.position(target) else { return self.gone() };
+        let Some(at) = self.position(target) else { return self.gone(target) };
         let mut booking = self.bookings[at].clone();
         let guest = booking.guest.clone();
         if let Some(failure) = self.fault_before(&guest) {
@@ -292,7 +292,7 @@ impl State {
             Fault::LostRequest => (500, json!({})),
             Fault::SpentReference => {
                 self.faults.remove(guest);
-                self.gone()
+                self.gone("")
             }
         };
         self.faulted.insert(guest.to_owned());
@@ -307,9 +307,9 @@ impl State {
         (200, self.show(booking))
     }
 
-    fn gone(&self) -> (u16, Value) {
+    fn gone(&self, reference: &str) -> (u16, Value) {
         let status = if self.protocol == Protocol::Octo { 400 } else { 404 };
-        (status, json!({"error": "INVALID_BOOKING_UUID"}))
+        (status, json!({"error": "INVALID_BOOKING_UUID", "reference": reference}))
     }
 
     fn show(&self, booking: &Booking) -> Value {
