@@ -325,6 +325,19 @@ def test_sqlite_syncs_each_commit_and_keeps_the_journal_mode(tmp_path: Path, jou
         assert connection.execute("PRAGMA synchronous").fetchone() == (3,)  # EXTRA
 
 
+def test_only_the_owner_may_read_a_new_sqlite_file(tmp_path: Path) -> None:
+    (tmp_path / "link.db").symlink_to("linked.db")
+    (tmp_path / "old.db").touch()
+    (tmp_path / "old.db").chmod(0o640)
+    umask = os.umask(0o022)
+    try:
+        for name in ["new.db", "link.db", "old.db"]:
+            SqliteStore(tmp_path / name).begin("order-1", record("order-1", "1"))
+    finally:
+        os.umask(umask)
+    assert [(tmp_path / name).stat().st_mode & 0o777 for name in ["new.db", "linked.db", "old.db"]] == [0o600, 0o600, 0o640]
+
+
 def test_no_write_uses_returning_which_sqlite_3_34_lacks(tmp_path: Path) -> None:
     statements: list[str] = []
 

@@ -1,4 +1,5 @@
 /** Keeps intents in the table `reservation_intents` of an SQLite file (Node.js). Install `better-sqlite3`. */
+import { closeSync, existsSync, openSync } from "node:fs";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -20,6 +21,9 @@ export class SqliteStore implements Store {
 
   constructor(path: string) {
     if (path === "" || path === ":memory:") throw new TypeError("path must name a file; MemoryStore keeps intents in memory");
+    // Only the owner may read a new file, because it holds names and notes. An existing file is not opened here, because closing it
+    // would release the locks of this process.
+    if (!existsSync(path)) closeSync(openSync(path, "a", 0o600));
     this.#database = new Database(resolve(path)); // the program may change its working directory
     // SQLite commits by deleting its rollback journal. FULL does not sync that, so a power cut could lose the key.
     this.#database.pragma("synchronous = EXTRA");

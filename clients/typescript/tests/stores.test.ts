@@ -1,11 +1,11 @@
 /** What every store must do. The test of PostgreSQL needs TEST_DATABASE_URL; `.ci/with-postgres` sets it. */
 import assert from "node:assert/strict";
 import { promises } from "node:fs";
-import { mkdir, readdir, readFile, stat, utimes, writeFile } from "node:fs/promises";
+import { chmod, mkdir, readdir, readFile, stat, symlink, utimes, writeFile } from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { join } from "node:path";
-import { chdir, cwd, env } from "node:process";
+import { chdir, cwd, env, umask } from "node:process";
 import { after, test } from "node:test";
 
 import Database from "better-sqlite3";
@@ -149,6 +149,19 @@ test("SqliteStore syncs each commit and keeps the journal mode", async (t) => {
     const connection = exec.mock.calls.at(-1)?.this as Database.Database;
     assert.equal(connection.pragma("journal_mode", { simple: true }), mode);
     assert.equal(connection.pragma("synchronous", { simple: true }), 3); // EXTRA
+  }
+});
+
+test("only the owner may read a new file of SqliteStore", async (t) => {
+  const before = umask(0o022);
+  t.after(() => umask(before));
+  const folder = await newFolder();
+  await symlink("linked.db", join(folder, "link.db"));
+  await writeFile(join(folder, "old.db"), "");
+  await chmod(join(folder, "old.db"), 0o640);
+  for (const [name, mode] of [["new.db", 0o600], ["link.db", 0o600], ["old.db", 0o640]] as const) {
+    await new SqliteStore(join(folder, name)).begin("order", OPEN);
+    assert.equal((await stat(join(folder, name))).mode & 0o777, mode, name);
   }
 });
 

@@ -92,6 +92,10 @@ class SqliteStore(_TableStore):
 
     @contextmanager
     def _transaction(self) -> Iterator[sqlite3.Connection]:
+        # Only the owner may read a new file, because it holds names and notes. An existing file is never opened here, because closing
+        # it would release the locks of this process. SQLite reports any other obstacle.
+        with suppress(OSError):
+            os.close(os.open(os.path.realpath(self._path), os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
         # A new connection takes a fraction of the time of a commit, and is safe in any thread and after a fork.
         with closing(sqlite3.connect(self._path, timeout=_LONGEST_WAIT, isolation_level=None)) as connection:
             # SQLite commits by deleting its rollback journal. FULL does not sync that, so a power cut could lose the key.
