@@ -134,7 +134,7 @@ for (const [name, options] of [["a desk", { locale: "en-GB", viewport: { width: 
     context.after(() => receiver.close());
     service.run("webhook", "create", "--account", "acme", `http://127.0.0.1:${receiver.address().port}/`);
     const number = service.run("webhook", "list").split("\n").at(-1).split(" ")[0];
-    context.after(() => service.run("webhook", "delete", number));
+    context.after(() => service.run("webhook", "delete", "--force", number));
     const order = `<b>${Math.random()}</b>`;
     assert.equal((await book(order, "ROOM-101", { client_reference: order })).status, 201);
 

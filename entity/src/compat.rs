@@ -2,43 +2,14 @@
 
 use std::sync::Arc;
 
-use sea_orm::sea_query::{Expr, ExprTrait as _};
-use sea_orm::{
-    EntityTrait as _, QueryFilter as _, QueryOrder as _, QuerySelect as _, QueryTrait as _,
-};
-
-use crate::database::sql::{Sql, statement};
-use crate::database::{Database, StoreError};
+use crate::database::StoreError;
 use crate::lifecycle::{ClaimMode, ClaimResult, CommitDecision, Keys, Lease, NewKey, Transition};
-use crate::tables::webhook::event::{self, chosen_ids_cte, clamp_limit, is_chosen};
 pub use crate::tables::{
     api_token, api_token_use, attempt_journal, booking_reference, daily_count, idempotency_key,
     job_run, operator_action, reservation, webhook,
 };
 
 pub type Verdict = CommitDecision;
-
-statement!(
-    ANY_OLD_EVENT = "find an old event",
-    "SELECT 1 FROM (SELECT created_at_ms FROM webhook_event ORDER BY id LIMIT $2) AS oldest \
-     WHERE created_at_ms < {{now}} - $1 LIMIT 1"
-);
-
-/// Deletes at most `limit` events that are older than `keep_ms`, and returns their number. Unlike
-/// the cleanup job, it spares no event that waits for its delivery.
-pub async fn delete_old(db: &Database, keep_ms: i64, limit: u64) -> Result<u64, StoreError> {
-    if db.can_skip_write(&ANY_OLD_EVENT, vec![keep_ms.into(), clamp_limit(limit).into()]).await? {
-        return Ok(0);
-    }
-    // The oldest rows come first, so this never reads more than it may delete.
-    let oldest = chosen_ids_cte(
-        event::Entity::find().order_by_asc(event::Column::Id).limit(clamp_limit(limit)),
-    );
-    let delete = event::Entity::delete_many()
-        .filter(is_chosen())
-        .filter(Expr::col(event::Column::CreatedAtMs).lt(db.ago(keep_ms)));
-    db.execute_uncounted("delete old events", &delete.into_query().with(oldest)).await
-}
 
 impl Keys {
     /// Takes the key if it is new or released, or has a stale lease. Otherwise returns what it is,

@@ -15,7 +15,7 @@ use crate::postgres_environment::{check_ssl_mode, check_tls_files, password_file
 use crate::retired::notice_text;
 use crate::session::Sessions;
 pub use crate::sqlite_files::{Identity as FileIdentity, identity};
-use crate::sqlite_files::{OpenedFile, find_unusable_file, with_temporary_folder};
+use crate::sqlite_files::{OpenedFile, create_private, find_unusable_file, with_temporary_folder};
 use crate::sqlite_path::refuse_new_unexpanded;
 use crate::{postgres_advice, postgres_url, server};
 
@@ -198,12 +198,18 @@ pub async fn open(
         if let Some((file, reason)) = find_unusable_file(file) {
             return Err(ConnectError::Unreachable { place: file.display().to_string(), reason });
         }
+        create_private(file).map_err(|error| ConnectError::Unreachable {
+            place: file.display().to_string(),
+            reason: error.to_string(),
+        })?;
         // Before the first connection: somebody may replace the file while it is opened.
         opened.set(identity(file));
         let file = file.clone();
         let opened = Arc::clone(&opened);
         options.map_sqlx_sqlite_opts(move |o| {
             with_temporary_folder(o)
+                // If somebody moves the file away, a later connection must not create a public one.
+                .create_if_missing(false)
                 .pragma("journal_mode", "WAL")
                 .pragma("synchronous", "FULL")
                 // On macOS, the data is on the disk only with these two. Elsewhere they change

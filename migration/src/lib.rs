@@ -22,8 +22,6 @@ use crate::session::Sessions;
 pub mod backup;
 pub mod command;
 pub mod connect;
-#[doc(hidden)]
-pub mod durability;
 mod event_trigger;
 #[doc(hidden)]
 pub mod late_indexes;
@@ -34,12 +32,15 @@ mod migrations;
 pub mod move_to_postgres;
 #[doc(hidden)]
 pub mod other_writers;
+mod own_tables;
 #[doc(hidden)]
 pub mod postgres_advice;
 mod postgres_environment;
 mod postgres_url;
+mod rest_api_roles;
 #[doc(hidden)]
 pub mod retired;
+mod row_security;
 mod server;
 pub mod session;
 mod sqlite_files;
@@ -98,6 +99,12 @@ pub enum MigrateError {
          DELETE on all of them"
     )]
     MayNotUse(String),
+    #[error(
+        "row level security applies to the database role, and a hidden row would let a retry book \
+         again: as the owner, run `ALTER TABLE NAME DISABLE ROW LEVEL SECURITY` for {}",
+        .0.join(", ")
+    )]
+    RowSecurity(Vec<String>),
     #[error("the schema cannot be brought up to date: {0}{advice}", advice = connect::free_space_advice(.0))]
     Database(#[from] DbErr),
 }
@@ -190,6 +197,10 @@ async fn check_and_repair_schema(
     sessions: Sessions,
 ) -> Result<bool, MigrateError> {
     let tx = begin_check(db, sessions).await?;
+    let restricted = row_security::restricted_tables(&tx).await?;
+    if !restricted.is_empty() {
+        return Err(MigrateError::RowSecurity(restricted));
+    }
     let complete = is_complete(&tx).await.map_err(|error| classify_access_error(db, error))?;
     if complete {
         check_writable(&tx, "UPDATE idempotency_key SET attempt = attempt WHERE false")
@@ -248,6 +259,7 @@ async fn apply(
     Migrator::up(&tx, steps).await?;
     if steps.is_none() {
         event_trigger::repair(&tx).await?;
+        rest_api_roles::revoke_rights(&tx).await?;
     }
     check_writable(&tx, "UPDATE seaql_migrations SET version = version WHERE false").await?;
     tx.commit().await

@@ -12,8 +12,7 @@ use crate::tls_advice;
 pub fn unchecked_certificate_warning(url: &str) -> Option<&'static str> {
     let has_ca =
         parameter(url, &ROOT_CERTIFICATE).is_some() || non_empty_env_var("PGSSLROOTCERT").is_some();
-    let is_unchecked =
-        matches!(ssl_mode(url)?, PgSslMode::Allow | PgSslMode::Prefer | PgSslMode::Require);
+    let is_unchecked = matches!(ssl_mode(url)?, PgSslMode::Allow | PgSslMode::Prefer);
     (has_ca && is_unchecked).then_some(
         "the certificate of the database is not checked, because this sslmode ignores \
          sslrootcert; set sslmode=verify-full in DATABASE_URL",

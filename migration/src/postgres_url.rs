@@ -126,7 +126,14 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
                      SSL_CERT_FILE",
             )?)
         }
+        // As in libpq, a named CA makes `require` check the certificate.
+        Some(file) if !file.is_empty() && mode.as_deref() == Some("require") => {
+            parameters.push(("sslmode", "verify-ca"));
+            None
+        }
         Some(_) => None,
+        // The result is read again, and `SSL_CERT_FILE` must not look like a named CA then.
+        None if mode.as_deref() == Some("require") => None,
         None => non_empty_env_var("SSL_CERT_FILE").map(PathBuf::from),
     };
     let roots: Option<String> = roots

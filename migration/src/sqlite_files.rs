@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, Read as _};
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -46,6 +46,18 @@ impl OpenedFile {
             *seen = ObservedFile { file: now, replaced_at: Some(Instant::now()) };
         }
         seen.replaced_at.is_none_or(|at| age < at.elapsed())
+    }
+}
+
+/// Creates a missing database as an empty file that only its owner may read. SQLite would let
+/// everybody read it. The files beside a database get its mode.
+///
+/// It never opens an existing file, because closing that would release the locks of this process.
+pub(crate) fn create_private(database: &Path) -> io::Result<()> {
+    let file = resolve_symlinks(database);
+    match File::options().write(true).create_new(true).mode(0o600).open(file) {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
+        created => created.map(drop),
     }
 }
 

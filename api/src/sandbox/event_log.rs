@@ -8,7 +8,7 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
@@ -64,7 +64,13 @@ impl<S: EventState> EventLog<S> {
                 if let Some(folder) = path.parent() {
                     std::fs::create_dir_all(folder)?;
                 }
-                let file = OpenOptions::new().read(true).append(true).create(true).open(path)?;
+                // Only the owner may read a new file, because bookings have names and notes.
+                let file = OpenOptions::new()
+                    .read(true)
+                    .append(true)
+                    .create(true)
+                    .mode(0o600)
+                    .open(path)?;
                 // The lock ends when the file is closed, at the end of this call or of the process.
                 file.lock()?;
                 Some(file)

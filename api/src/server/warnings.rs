@@ -19,11 +19,6 @@ pub(crate) async fn log(
     for warning in settings_warnings(settings, extra).into_iter().chain(protocol_warning()) {
         tracing::warn!("{warning}");
     }
-    match db.durability_warning().await {
-        Ok(None) => {}
-        Ok(Some(warning)) => tracing::warn!("{warning}"),
-        Err(error) => tracing::warn!(%error, "cannot check synchronous_commit"),
-    }
     match db.other_token_writers().await {
         Ok(roles) if roles.is_empty() => {}
         Ok(roles) => tracing::warn!(

@@ -49,6 +49,7 @@ pub enum Reads {
 pub enum EventState {
     Due,
     Delivered,
+    GivenUp,
 }
 
 impl Database {
@@ -131,12 +132,14 @@ impl Database {
         self.add_events(numbers, "next_attempt_at_ms", FUTURE_MS).await;
     }
 
-    /// Adds events that are so many `days` old, and either due or delivered.
+    /// Adds events that are so many `days` old.
     pub async fn add_old_events(&self, numbers: Range<usize>, days: i64, state: EventState) {
         let now_ms = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
         let time_column = match state {
             EventState::Due => "next_attempt_at_ms",
             EventState::Delivered => "delivered_at_ms",
+            // Such an event has neither time, so its number goes into a column without an effect.
+            EventState::GivenUp => "attempts",
         };
         self.add_events(numbers, time_column, now_ms - days * 86_400_000).await;
     }

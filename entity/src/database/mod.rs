@@ -166,12 +166,6 @@ impl Database {
         Ok(migration::other_writers::find(&self.0.pool, self.0.sessions).await?)
     }
 
-    /// Returns a warning if the server may lose commits that it has acknowledged.
-    #[doc(hidden)]
-    pub async fn durability_warning(&self) -> Result<Option<String>, StoreError> {
-        Ok(migration::durability::warning(&self.0.pool, self.0.sessions).await?)
-    }
-
     /// Names this database in a message, without its password.
     #[doc(hidden)]
     #[must_use]
@@ -236,6 +230,19 @@ impl Database {
                 let (open, idle) = writer.connections();
                 (pool.size() + open, pool.num_idle() + idle)
             }
+        }
+    }
+
+    /// Copies SQLite's write-ahead log into the file, as far as readers allow, and waits for no
+    /// other process. SQLite itself does that only after 4 MiB, which a quiet service may not write
+    /// for weeks. On PostgreSQL it does nothing.
+    ///
+    /// # Errors
+    /// [`StoreError`]: the log still has every commit.
+    pub async fn checkpoint(&self) -> Result<(), StoreError> {
+        match &self.0.backend {
+            Backend::Postgres(_) => Ok(()),
+            Backend::Sqlite(writer) => Ok(writer.checkpoint().await?),
         }
     }
 

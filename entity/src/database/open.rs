@@ -1,6 +1,6 @@
 //! Opens a pool, and says how its sessions work.
 
-use migration::session::Sessions;
+use migration::session::{Sessions, SettingScope, safety_sql};
 use sea_orm::DatabaseConnection;
 use sea_orm::sqlx::{AssertSqlSafe, Connection as _, Executor as _};
 use tokio::time::timeout;
@@ -10,7 +10,7 @@ use super::outdated::LostSessionTracker;
 use super::session::PING_TIMEOUT;
 use super::{ConnectError, DatabaseSettings};
 
-/// Settings of every session of PostgreSQL.
+/// Settings of every session of PostgreSQL, beside those of [`safety_sql`].
 ///
 /// The first two are for machines that vanish while they hold a row: their transaction ends after
 /// ten seconds, and whoever needs the row gives up earlier and tries again, instead of keeping a
@@ -52,13 +52,14 @@ fn set_statements(how: &str, settings: &[(&str, &str)]) -> String {
 }
 
 /// What a transaction begins with. In a shared session it must not touch the settings of other
-/// clients, and it first drops all prepared statements:
+/// clients, and it drops all prepared statements:
 /// sqlx uses the same names in every connection, so they would clash.
 pub(super) fn transaction_setup_sql(sessions: Sessions) -> String {
     match sessions {
         Sessions::Own => String::new(),
         Sessions::Shared => {
-            format!("DEALLOCATE ALL;{}", set_statements("SET LOCAL", &SESSION_SETTINGS))
+            let safety = safety_sql(SettingScope::Transaction);
+            format!("{safety}DEALLOCATE ALL;{}", set_statements("SET LOCAL", &SESSION_SETTINGS))
         }
     }
 }
@@ -77,8 +78,9 @@ pub(super) async fn pool(
     if Sessions::of(&settings.url) == Sessions::Own {
         options.map_sqlx_postgres_pool_opts(|pool| {
             pool.after_connect(|session, _| {
-                let settings =
-                    set_statements("SET", &SESSION_SETTINGS) + &set_statements("SET", &KEEPALIVE);
+                let settings = safety_sql(SettingScope::Session)
+                    + &set_statements("SET", &SESSION_SETTINGS)
+                    + &set_statements("SET", &KEEPALIVE);
                 Box::pin(async move { session.execute(AssertSqlSafe(settings)).await.map(|_| ()) })
             })
         });

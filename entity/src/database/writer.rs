@@ -94,6 +94,13 @@ impl SqliteWriter {
         Ok(WriterGuard { connection, in_transaction: false })
     }
 
+    /// Like [`super::Database::checkpoint`]. It uses the connection that writes, as SQLite's own
+    /// checkpoints do: if somebody has deleted the log, a new connection would not find its pages.
+    pub(super) async fn checkpoint(&self) -> Result<(), DbErr> {
+        let passive = "PRAGMA wal_checkpoint(PASSIVE)".into();
+        self.lock().await?.send(passive, Values(Vec::new())).await.map(drop)
+    }
+
     /// Like [`super::Database::truncate_wal`].
     pub(super) async fn truncate_wal(&self) -> Result<bool, DbErr> {
         let truncate = async {

@@ -481,7 +481,10 @@ async fn the_order_of_an_index_is_forced_for_one_statement_only() {
              EXECUTE FUNCTION record()";
         fresh.raw.execute_unprepared(record).await.unwrap();
         webhook::take(&fresh.db, 1, 1, LONG_MS).await.unwrap();
-        webhook::delete_old(&fresh.db, 0, 1).await.unwrap();
+        let orphan = "INSERT INTO webhook_event (webhook_id, event_type, operation, \
+             reservation_id, key_id, created_at_ms) VALUES (1, '', '', '', '', 1)";
+        fresh.raw.execute_unprepared(orphan).await.unwrap();
+        webhook::delete_obsolete_events(&fresh.db, 1).await.unwrap();
         let seen = value::<String>(&fresh.raw, "SELECT string_agg(setting, ' ') FROM seen").await;
         assert_eq!(seen, "off on");
     }

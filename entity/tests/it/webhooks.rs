@@ -3,9 +3,7 @@
 use entity::lifecycle::{NewKey, Precondition, ReservationEffect, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Details;
-use entity::tables::webhook::{
-    self, DeliveryOutcome, Event, EventFilter, EventSweep, ResendSelection,
-};
+use entity::tables::webhook::{self, DeliveryOutcome, Event, EventFilter, ResendSelection};
 use entity::tables::withdrawal;
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
@@ -25,7 +23,8 @@ crate::on_both_databases![
     a_webhook_that_is_off_or_paused_gets_nothing,
     nothing_holds_back_an_event_that_is_sent_again,
     an_answer_that_comes_late_changes_nothing_that_was_decided_since,
-    spared_events_fill_no_batch,
+    undelivered_events_fill_no_batch_of_the_cleanup,
+    the_cleanup_finishes_an_interrupted_deletion,
     an_event_that_is_resent_during_a_sweep_stays,
 ];
 
@@ -417,8 +416,6 @@ async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: TestDatab
         3
     );
     assert_eq!(take().await.len(), 2, "in order again");
-    assert_eq!(webhook::delete_old(&fresh.db, LONG_MS, 10).await.unwrap(), 0);
-    assert_eq!(webhook::delete_old(&fresh.db, -LONG_MS, 2).await.unwrap(), 2);
 }
 
 /// Each try of an order has its own reservation id.
@@ -662,27 +659,46 @@ async fn add_aged_events(fresh: &TestDatabase, ages: &[i64]) {
     }
 }
 
-async fn spared_events_fill_no_batch(fresh: TestDatabase) {
-    add_aged_events(&fresh, &[9, 9, 29, 9, 29, 29, 1]).await;
-    let sweep = EventSweep::default();
+const DELIVER: &str = "UPDATE webhook_event SET next_attempt_at_ms = NULL, delivered_at_ms = 1";
+
+async fn undelivered_events_fill_no_batch_of_the_cleanup(fresh: TestDatabase) {
+    add_aged_events(&fresh, &[400, 400, 9, 400, 9, 9, 1]).await;
+    let settle = format!(
+        "{DELIVER} WHERE id IN (3, 5, 6, 7); \
+         UPDATE webhook_event SET next_attempt_at_ms = NULL WHERE id = 2"
+    );
+    fresh.raw.execute_unprepared(&settle).await.unwrap();
     for deleted in [2, 1, 0] {
-        assert_eq!(sweep.delete_next(&fresh.db, 2).await.unwrap(), deleted);
+        assert_eq!(webhook::delete_obsolete_events(&fresh.db, 2).await.unwrap(), deleted);
     }
-    assert_eq!((sweep.deleted_waiting(), events(&fresh).await.len()), (3, 4));
+    assert_eq!(Vec::from_iter(events(&fresh).await.iter().map(|event| event.id)), [1, 2, 4, 7]);
+}
+
+async fn the_cleanup_finishes_an_interrupted_deletion(fresh: TestDatabase) {
+    for _ in 0..3 {
+        hook(&fresh, "local").await;
+    }
+    add_aged_events(&fresh, &[0, 0, 0]).await;
+    let interrupt = "UPDATE webhook_event SET next_attempt_at_ms = NULL WHERE id <= 4; \
+         DELETE FROM webhook WHERE id IN (2, 4)";
+    fresh.raw.execute_unprepared(interrupt).await.unwrap();
+    for deleted in [2, 2, 1, 1, 0] {
+        assert_eq!(webhook::delete_obsolete_events(&fresh.db, 2).await.unwrap(), deleted);
+    }
+    assert_eq!(events(&fresh).await.len(), 6, "the other webhooks keep theirs");
 }
 
 async fn an_event_that_is_resent_during_a_sweep_stays(fresh: TestDatabase) {
     add_aged_events(&fresh, &[9]).await;
-    let give_up = "UPDATE webhook_event SET next_attempt_at_ms = NULL";
-    fresh.raw.execute_unprepared(give_up).await.unwrap();
+    fresh.raw.execute_unprepared(DELIVER).await.unwrap();
     let resend = fresh.raw.begin().await.unwrap();
-    resend.execute_unprepared("UPDATE webhook_event SET next_attempt_at_ms = 1").await.unwrap();
+    let make_due = "UPDATE webhook_event SET next_attempt_at_ms = 1, delivered_at_ms = NULL";
+    resend.execute_unprepared(make_due).await.unwrap();
     if fresh.raw.get_database_backend() == sea_orm::DatabaseBackend::Postgres {
         // This lets the read pass and holds the delete back, as SQLite's write lock does.
         resend.execute_unprepared("LOCK webhook_event IN EXCLUSIVE MODE").await.unwrap();
     }
-    let sweep = EventSweep::default();
-    let (deleted, ()) = tokio::join!(sweep.delete_next(&fresh.db, 10), async {
+    let (deleted, ()) = tokio::join!(webhook::delete_obsolete_events(&fresh.db, 10), async {
         until_one_waits(&fresh).await;
         resend.commit().await.unwrap();
     });

@@ -270,7 +270,10 @@ CREATE TABLE webhook_event (
         delivered_at_ms    integer,
         last_answer        text
     ) STRICT;
+CREATE INDEX webhook_event_age_idx ON webhook_event (webhook_id, created_at_ms) WHERE next_attempt_at_ms IS NOT NULL;
+CREATE INDEX webhook_event_delivered_idx ON webhook_event (created_at_ms) WHERE delivered_at_ms IS NOT NULL;
 CREATE INDEX webhook_event_due_idx ON webhook_event (webhook_id, next_attempt_at_ms) WHERE next_attempt_at_ms IS NOT NULL;
+CREATE INDEX webhook_event_given_up_idx ON webhook_event (webhook_id) WHERE next_attempt_at_ms IS NULL AND delivered_at_ms IS NULL;
 CREATE INDEX webhook_event_order_idx ON webhook_event (webhook_id, reservation_id , id) WHERE next_attempt_at_ms IS NOT NULL;
 CREATE INDEX webhook_event_reference_idx ON webhook_event (webhook_id, client_reference , id) WHERE next_attempt_at_ms IS NOT NULL AND client_reference IS NOT NULL;
 CREATE INDEX webhook_event_waiting_idx ON webhook_event (id) WHERE next_attempt_at_ms IS NOT NULL;

@@ -1,5 +1,6 @@
 //! The cleanup job: deletes expired keys in small batches with pauses, until none is left or the
-//! time is up. It also shortens long call logs, and looks for active bookings of closed orders.
+//! time is up. It also shortens long call logs, looks for active bookings of closed orders, and
+//! copies SQLite's write-ahead log into the main file.
 
 use std::time::Duration;
 
@@ -9,7 +10,7 @@ use entity::tables::booking_reference;
 use entity::tables::broken_promise;
 use entity::tables::call_log_cleanup::{self, OrphanSweep};
 use entity::tables::standing_booking;
-use entity::tables::webhook::EventSweep;
+use entity::tables::webhook;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -109,8 +110,8 @@ impl DeleteExpiredKeys {
             .in_batches(rows, || booking_reference::delete_orphaned(db, retention_ms, rows))
             .await
             .inspect_err(log_failure("delete old booking references"));
-        let events = self
-            .delete_old_events(rows, &mut pace)
+        let events = pace
+            .in_batches(rows, || webhook::delete_obsolete_events(db, rows))
             .await
             .inspect_err(log_failure("delete old webhook events"));
         let notes = pace
@@ -130,23 +131,10 @@ impl DeleteExpiredKeys {
         if may_have_more_keys && pace.has_time() {
             keys += pace.in_batches(self.batch, expire).await?;
         }
+        db.checkpoint().await.inspect_err(log_failure("checkpoint"))?;
         let (orphaned, references, events, notes) = (orphaned?, references?, events?, notes?);
         reviewed?;
         Ok(CleanupReport { keys, log_entries: orphaned + surplus?, references, events, notes })
-    }
-
-    /// Warns of the waiting events that it has deleted, also if a later batch fails.
-    async fn delete_old_events(&self, rows: u64, pace: &mut Pace<'_>) -> Result<u64, StoreError> {
-        let sweep = EventSweep::default();
-        let deleted = pace.in_batches(rows, || sweep.delete_next(self.keys.db(), rows)).await;
-        if sweep.deleted_waiting() > 0 {
-            tracing::warn!(
-                events = sweep.deleted_waiting(),
-                "deleted webhook events that were four weeks old and still waited for delivery; \
-                 check that the webhook job runs, and let the receivers read their reservations again"
-            );
-        }
-        deleted
     }
 
     async fn shorten_call_logs(&self, rows: u64, pace: &Pace<'_>) -> Result<u64, StoreError> {

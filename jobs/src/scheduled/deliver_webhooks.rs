@@ -228,7 +228,7 @@ impl DeliverWebhooks {
             tracing::warn!(
                 webhook = id,
                 "a webhook answered 410 and is switched off; its events wait for `reservation-ctl \
-                 webhook enable`, until they are a week old"
+                 webhook enable`"
             );
         }
         webhook::answered(&self.db, &noted).await

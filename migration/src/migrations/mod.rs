@@ -43,12 +43,17 @@ mod m20261228_000052_create_waiting_key;
 mod m20261229_000053_add_retry_accepted_for;
 mod m20261229_000054_add_responses_to_check;
 mod m20261230_000058_create_origin_change;
+mod m20270104_000063_keep_guests_out_of_statistics;
+mod m20270104_000064_index_events_by_state;
 
 /// The indexes that their migrations may leave to [`crate::late_indexes::build`].
 pub(crate) const LATE_INDEXES: &[LateIndex] = &[
     m20261226_000035_index_events_of_orders::INDEX,
     m20261226_000036_index_starts::INDEX,
     m20261226_000046_index_orders_to_review::INDEX,
+    m20270104_000064_index_events_by_state::DELIVERED,
+    m20270104_000064_index_events_by_state::WAITING,
+    m20270104_000064_index_events_by_state::GIVEN_UP,
 ];
 
 /// Oldest first.
@@ -93,5 +98,7 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20261229_000053_add_retry_accepted_for::Migration),
         Box::new(m20261229_000054_add_responses_to_check::Migration),
         Box::new(m20261230_000058_create_origin_change::Migration),
+        Box::new(m20270104_000063_keep_guests_out_of_statistics::Migration),
+        Box::new(m20270104_000064_index_events_by_state::Migration),
     ]
 }

@@ -12,20 +12,17 @@ use super::MoveError;
 use super::table::Table;
 use crate::locks::LockWait;
 use crate::retired::Notice;
-use crate::session::Sessions;
+use crate::session::{Sessions, SettingScope, safety_sql};
 use crate::{connect, server};
 
-/// The check after the lock must see the latest commits. The limits of a host suit requests, and
-/// not a copy. If this machine vanishes, the keepalives free the tables for the next run. And the
-/// commit must reach the disk, because the operator will delete the retired file.
-const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED; DEALLOCATE ALL;
+/// The limits of a host suit requests, and not a copy. If this machine vanishes, the keepalives free
+/// the tables for the next run.
+const SETTINGS: &str = "DEALLOCATE ALL;
     SELECT set_config(name, '0', true) FROM pg_settings
         WHERE name IN ('statement_timeout', 'transaction_timeout');
     SET LOCAL lock_timeout = '60s'; SET LOCAL idle_in_transaction_session_timeout = '5min';
     SET LOCAL tcp_keepalives_idle = 10; SET LOCAL tcp_keepalives_interval = 5;
-    SET LOCAL tcp_keepalives_count = 3;
-    SELECT set_config('synchronous_commit', 'on', true)
-        WHERE current_setting('synchronous_commit') = 'off'";
+    SET LOCAL tcp_keepalives_count = 3";
 
 /// The column `said` of the move's row in the audit log.
 const MOVED: &str = "moved from SQLite";
@@ -116,9 +113,15 @@ impl Target {
         Box::pin(up).await.map_err(|error| MoveError::Target(error.to_string()))
     }
 
+    /// The check after the lock must see the latest commits. And the commit must reach the disk,
+    /// because the operator will delete the retired file.
+    async fn begin(&mut self) -> Result<(), MoveError> {
+        self.execute(&format!("BEGIN; {} {SETTINGS}", safety_sql(SettingScope::Transaction))).await
+    }
+
     /// Readers wait too, because a server that starts now must not conclude that a key is new.
     pub(super) async fn begin_and_lock(&mut self, tables: &[Table]) -> Result<(), MoveError> {
-        self.execute(BEGIN).await?;
+        self.begin().await?;
         self.execute(&format!("LOCK TABLE {} IN ACCESS EXCLUSIVE MODE", list(tables))).await
     }
 
@@ -144,7 +147,7 @@ impl Target {
         &mut self,
         tables: &[Table],
     ) -> Result<Vec<(String, i64)>, MoveError> {
-        self.execute(BEGIN).await?;
+        self.begin().await?;
         self.execute(&format!("ANALYZE {}", list(tables))).await?;
         let mut counts = Vec::new();
         for Table { name, .. } in tables {

@@ -133,7 +133,7 @@ impl<'a> AgedService<'a> {
         aged.long_call_logs(&api, operator).await;
         aged.search_for_proof(&api).await;
         aged.order_whose_key_has_expired().await;
-        aged.events_after_a_long_stop().await;
+        aged.undelivered_events(&api, operator).await;
         aged.counts
     }
 
@@ -292,20 +292,37 @@ impl<'a> AgedService<'a> {
         self.count_command("show an order", "reservations show order-7").await;
     }
 
-    /// The cleanup passes the spared events once for all its batches, and stops at young ones.
-    async fn events_after_a_long_stop(&mut self) {
-        let empty = if self.case.engine == Engine::Postgres { "TRUNCATE" } else { "DELETE FROM" };
+    /// A disabled webhook has old events in both states, and a new webhook has one that waits.
+    async fn undelivered_events(&mut self, api: &Service, operator: &str) {
         let events = 0..self.backlog * 50;
-        self.database.execute(&format!("{empty} webhook_event")).await;
-        self.database.add_old_events(events.clone(), 1, EventState::Due).await;
-        self.count_command("a cleanup beside young waiting events", "--once --job cleanup").await;
+        self.database.add_old_events(events.clone(), 400, EventState::GivenUp).await;
+        self.database.add_old_events(events.clone(), 300, EventState::Due).await;
+        let add_another = format!(
+            "UPDATE webhook SET disabled_at_ms = 1; INSERT INTO webhook (account, url, secret, \
+             allows_private, created_at_ms) SELECT 'new', url, secret, 1, 1 FROM webhook; \
+             INSERT INTO webhook_event (webhook_id, event_type, operation, reservation_id, key_id, \
+             created_at_ms, next_attempt_at_ms) VALUES (2, '', '', '', '', 1, {FUTURE_MS})"
+        );
+        self.database.execute(&add_another).await;
+        for job in ["cleanup", "webhooks"] {
+            let step = format!("{job} beside undelivered events");
+            self.count_command(&step, &format!("--once --job {job}")).await;
+        }
+        for path in ["/metrics", "/operator/deliveries?undelivered=true&limit=10"] {
+            let step = format!("{path} beside undelivered events");
+            self.count_request(&step, api, api.get(path).token(operator), 200).await;
+        }
+        self.database.execute("UPDATE webhook SET disabled_at_ms = NULL").await;
+        let last = "SELECT max(id) - 1 AS n FROM webhook_event";
+        let path = format!("/operator/deliveries/{}/send-again", self.database.number(last).await);
+        let again = api.request("POST", &path).token(operator);
+        self.count_request("send the last of a backlog again", api, again, 200).await;
 
-        self.database.execute(&format!("{empty} webhook_event")).await;
-        self.database.add_old_events(events.clone(), 9, EventState::Due).await;
-        self.database.add_old_events(events.clone(), 8, EventState::Delivered).await;
-        self.count_job("old events behind spared ones", "cleanup").await;
-        let left = self.database.number("SELECT count(*) AS n FROM webhook_event").await;
-        assert_eq!(left, events.len() as i64);
+        let all = "SELECT count(*) AS n FROM webhook_event";
+        let kept = self.database.number(all).await;
+        self.database.add_old_events(events, 8, EventState::Delivered).await;
+        self.count_job("old events behind undelivered ones", "cleanup").await;
+        assert_eq!(self.database.number(all).await, kept);
     }
 
     /// No call times out and no lease is renewed, because those reads would follow the time.

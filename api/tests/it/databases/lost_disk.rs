@@ -13,7 +13,6 @@ tests!(postgres [
     the_printed_steps_survive_a_lost_disk,
     the_same_steps_book_twice_with_an_asynchronous_standby,
     a_returning_standby_is_named_only_if_it_streams,
-    the_last_step_checks_the_role_of_the_service,
 ]);
 
 const PAGE: &str = include_str!("../../../../docs/operate/postgresql.md");
@@ -106,11 +105,6 @@ impl Machine {
         .await;
     }
 
-    async fn passes_the_last_step(&self, url: &str) -> bool {
-        let (check, output) = printed("SHOW synchronous_commit");
-        self.shell(&check.replace("postgres://USER@HOST/NAME", url)).await == output
-    }
-
     /// Stops the standby, and writes until only `wal_keep_size` keeps the WAL that it needs.
     async fn go_on_without(&self, standby: &Self) {
         standby.server.stop("fast").await;
@@ -143,7 +137,6 @@ async fn lose_the_primary_under_traffic(case: &Case, replication: Replication) -
     let (upstream, services) = start_services(case, &url).await;
 
     let (mut standby, mut link) = primary.add_standby(replication).await;
-    assert!(primary.passes_the_last_step(&url).await);
     if replication == Replication::Synchronous {
         // Only a replacement inherits `synchronous_standby_names`, which the promotion must clear.
         standby.lose_disk().await;
@@ -215,13 +208,4 @@ async fn a_returning_standby_is_named_only_if_it_streams(_: &Case) {
 
     standby.lose_disk().await;
     primary.add_standby(Replication::Synchronous).await;
-}
-
-async fn the_last_step_checks_the_role_of_the_service(_: &Case) {
-    let primary = Machine::primary().await;
-    let url = format!("postgres://app@{}/postgres", primary.server.address());
-    primary.shell("psql -c 'CREATE ROLE app LOGIN'").await;
-    assert!(primary.passes_the_last_step(&url).await);
-    primary.shell("psql -c 'ALTER ROLE app SET synchronous_commit = local'").await;
-    assert!(!primary.passes_the_last_step(&url).await);
 }

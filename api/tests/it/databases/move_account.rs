@@ -179,6 +179,16 @@ async fn an_account_moves_whole_into_a_cell_that_is_in_use(case: &Case) {
         rows(case, "new", "resident").await,
     ];
     assert_eq!(before[0].len(), 11);
+    // A commit that a crash can undo would leave the account in both cells, or in neither.
+    let demand_durable_commits = format!(
+        "ALTER DATABASE {} SET synchronous_commit = off; CREATE FUNCTION durable() RETURNS trigger \
+         LANGUAGE plpgsql AS $$ BEGIN ASSERT current_setting('synchronous_commit') = 'on'; \
+         RETURN NULL; END $$; \
+         CREATE TRIGGER durable AFTER DELETE ON reservation EXECUTE FUNCTION durable(); \
+         CREATE TRIGGER durable AFTER INSERT ON new.reservation EXECUTE FUNCTION durable()",
+        case.database.name()
+    );
+    case.database.execute(&demand_durable_commits).await;
     // The first run ends after the new cell has committed and before the old one has.
     let refuse = "CREATE FUNCTION refuse() RETURNS trigger \
          LANGUAGE plpgsql AS $$ BEGIN RAISE 'no commit'; END $$; CREATE CONSTRAINT TRIGGER refuse \

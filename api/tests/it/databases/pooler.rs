@@ -164,7 +164,9 @@ async fn other_client(case: &Case, pooler: &PgBouncer) -> sea_orm::DatabaseConne
 
 async fn expect_default_settings(case: &Case, pooler: &PgBouncer) {
     let other = other_client(case, pooler).await;
-    for (setting, value) in [("lock_timeout", "0"), ("enable_seqscan", "on")] {
+    for (setting, value) in
+        [("lock_timeout", "0"), ("enable_seqscan", "on"), ("row_security", "on")]
+    {
         let check = format!("DO $$ BEGIN ASSERT current_setting('{setting}') = '{value}'; END $$");
         other.execute_unprepared(&check).await.unwrap_or_else(|error| panic!("{setting}: {error}"));
     }

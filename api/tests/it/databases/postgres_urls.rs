@@ -13,6 +13,7 @@ use tempfile::TempDir;
 tests!(both [the_database_of_another_application_is_explained] postgres [
     what_only_psql_accepts_is_explained,
     a_ca_that_nothing_uses_is_warned_about,
+    require_checks_the_certificate_against_a_named_ca,
     every_form_of_a_socket_is_taken,
     a_password_that_is_rotated_in_its_file_needs_no_restart,
     the_certificate_is_checked_against_those_of_the_system,
@@ -264,7 +265,7 @@ async fn what_only_psql_accepts_is_explained(case: &Case) {
 async fn a_ca_that_nothing_uses_is_warned_about(case: &Case) {
     let ((server, _folder), upstream) = (server_with_tls(case, false).await, case.upstream().await);
     for (parameters, warns) in [
-        ("sslmode=require&sslrootcert=root.crt", true),
+        ("sslmode=require&sslrootcert=root.crt", false),
         ("sslrootcert=root.crt", true),
         ("sslmode=require", false),
         ("sslmode=verify-full&sslrootcert=root.crt", false),
@@ -274,6 +275,27 @@ async fn a_ca_that_nothing_uses_is_warned_about(case: &Case) {
         service.terminate();
         service.wait_for_exit().await;
         assert_eq!(service.log().contains("set sslmode=verify-full"), warns, "{parameters}");
+    }
+}
+
+async fn require_checks_the_certificate_against_a_named_ca(case: &Case) {
+    let (server, _folder) = server_with_tls(case, false).await;
+    let other = include_str!("../../common/unused_ca.crt");
+    std::fs::write(case.folder().join("other.crt"), other).unwrap();
+    for (parameters, variable, connects) in [
+        ("sslmode=require&sslrootcert=other.crt", None, false),
+        ("sslmode=require", Some(("PGSSLROOTCERT", "other.crt")), false),
+        ("sslrootcert=other.crt", Some(("PGSSLMODE", "require")), false),
+        // The certificate does not name this address.
+        ("sslmode=require&sslrootcert=root.crt&host=127.0.0.1", None, true),
+        ("sslmode=require", Some(("SSL_CERT_FILE", "other.crt")), true),
+        ("sslmode=require&sslrootcert=", None, true),
+    ] {
+        let status = case.program("migration").set("DATABASE_URL", url_of(&server, parameters));
+        let status = variable.into_iter().fold(status, |it, (name, value)| it.set(name, value));
+        let ended = status.arguments(["status"]).run().await;
+        assert_eq!(ended.status == Some(0), connects, "{parameters}: {ended:?}");
+        assert!(connects || ended.stderr.contains("UnknownIssuer"), "{parameters}: {ended:?}");
     }
 }
 

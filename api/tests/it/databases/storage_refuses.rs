@@ -163,6 +163,7 @@ async fn a_database_file_can_be_replaced_while_the_service_runs(case: &Case) {
     let (key, body) = (case.key(), case.body());
     expect_no_booking(&service, &upstream, &key, &body).await;
     service.wait_for_readiness(503).await;
+    assert!(!file("").exists(), "a running server creates no database, which others could read");
 
     std::fs::rename(file(".backup"), file("")).unwrap();
     expect_normal_booking(&service, &upstream, &key, &body).await;

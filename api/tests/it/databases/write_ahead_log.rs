@@ -4,10 +4,27 @@ use crate::support::prelude::*;
 use sea_orm::ConnectionTrait;
 
 tests!(sqlite [
+    a_cleanup_copies_the_log_into_the_main_file,
     the_write_ahead_log_shrinks_after_a_long_read: "slow",
 ]);
 
 const MIB: u64 = 1 << 20;
+
+async fn a_cleanup_copies_the_log_into_the_main_file(case: &Case) {
+    let (upstream, service) = case.start_without_scheduler().await;
+    let (key, body) = (case.key(), case.body());
+    let booked = service.post(&key, &body).await;
+    // A long read, such as a backup, neither fails the cleanup nor keeps earlier commits back.
+    let reader = case.database.connect().await;
+    reader.execute_unprepared("BEGIN; SELECT count(*) FROM idempotency_key").await.unwrap();
+    case.program("jobs").arguments(["--once", "--job", "cleanup"]).run().await.expect_success();
+    reader.execute_unprepared("ROLLBACK").await.unwrap();
+    reader.close().await.unwrap();
+
+    std::fs::copy(case.folder().join("reservations.db"), case.folder().join("copy.db")).unwrap();
+    let copy = case.api(&upstream).set("DATABASE_URL", "sqlite://copy.db").start().await;
+    copy.post(&key, &body).await.expect_replay_of(&booked);
+}
 
 /// SQLite cannot shrink the log during a long read transaction.
 async fn the_write_ahead_log_shrinks_after_a_long_read(case: &Case) {

@@ -91,7 +91,7 @@ async fn a_cancellation_by_staff_is_followed_with_one_event(case: &Case) {
             );
         }
         case.program("api")
-            .arguments(["webhook", "delete", &(number + 1).to_string()])
+            .arguments(["webhook", "delete", "--force", &(number + 1).to_string()])
             .run()
             .await
             .expect_success();

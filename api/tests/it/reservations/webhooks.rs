@@ -12,7 +12,6 @@ tests!(both [
     every_event_arrives_in_order_although_everything_fails: "slow",
     a_202_is_followed_by_an_event_if_nothing_was_sent,
     the_events_of_an_order_arrive_in_order,
-    after_a_410_the_week_counts_from_the_creation_of_each_event,
 ] sqlite [
     an_answer_decides_what_follows,
     a_webhook_that_answered_410_loses_no_event,
@@ -381,7 +380,10 @@ async fn operators_manage_webhooks_on_the_command_line(case: &Case) {
     let unknown = service.request("POST", "/operator/deliveries/99/send-again").unchecked().await;
     assert_eq!(unknown.status, 404);
 
-    webhook(case, &["delete", "1"]).await.expect_success();
+    eventually("the last event is delivered", async || {
+        (webhook(case, &["delete", "1"]).await.status == Some(0)).then_some(())
+    })
+    .await;
     for command in ["delete", "rotate", "enable", "test", "send-again"] {
         webhook(case, &[command, "1"]).await.expect_refusal();
     }
@@ -484,36 +486,6 @@ async fn an_event_that_always_fails_is_given_up_and_can_be_sent_again(case: &Cas
     assert_eq!(receiver.accepted().len(), 1);
 }
 
-/// Both events waited through a long stop, and the receiver answers 410 when the service starts.
-async fn after_a_410_the_week_counts_from_the_creation_of_each_event(case: &Case) {
-    let receiver =
-        Receiver::start(|n| ReceiverAction::Say(if n < 2 { "410 Gone" } else { "204 Fine" })).await;
-    let (upstream, service) = case.start_without_scheduler().await;
-    create(case, &receiver).await;
-    let mut ids = Vec::new();
-    for days in [8_i64, 6] {
-        let id = service.post(&case.key(), &case.body()).await.id();
-        let age = format!(
-            "UPDATE webhook_event SET created_at_ms = created_at_ms - {} \
-             WHERE reservation_id = '{id}'",
-            days * 86_400_000
-        );
-        case.database.execute(&age).await;
-        ids.push(id);
-    }
-    let kept = "SELECT reservation_id AS name FROM webhook_event ORDER BY id";
-    run_job(case, &upstream, "cleanup").await;
-    assert_eq!(case.database.texts(kept).await, ids, "an enabled webhook keeps both");
-
-    run_job(case, &upstream, "webhooks").await;
-    run_job(case, &upstream, "cleanup").await;
-    assert_eq!(case.database.texts(kept).await, ids[1..]);
-    webhook(case, &["enable", "1"]).await.expect_success();
-    run_job(case, &upstream, "webhooks").await;
-    let accepted = receiver.accepted();
-    assert!(matches!(&accepted[..], [(_, event)] if event["data"]["reservation_id"] == ids[1]));
-}
-
 /// Following the warning leaves one webhook, which has lost no event.
 async fn a_second_webhook_for_an_account_and_url_gets_a_warning(case: &Case) {
     let receiver = Receiver::start(|_| ReceiverAction::Say("204 Fine")).await;
@@ -526,13 +498,13 @@ async fn a_second_webhook_for_an_account_and_url_gets_a_warning(case: &Case) {
     let second = create(&in_capitals).await;
     let secret = &second.expect_success().stdout;
     assert!(secret.starts_with("whsec_") && secret.lines().count() == 1, "{second:?}");
-    for words in ["warning: webhook 1 ", "rotate 1`", "delete 2`", "loses its waiting events"] {
+    for words in ["warning: webhook 1 ", "rotate 1`", "delete 2 --force`"] {
         assert!(second.stderr.contains(words), "{second:?}");
     }
     assert!(!second.stderr.contains("enable"), "{second:?}");
     service.post(&case.key(), &case.body()).await.expect_created();
     receiver.verify_with(webhook(case, &["rotate", "1"]).await.expect_success().stdout.trim());
-    webhook(case, &["delete", "2"]).await.expect_success();
+    webhook(case, &["delete", "2", "--force"]).await.expect_success();
     run_job(case, &upstream, "webhooks").await;
     assert_eq!((receiver.requests().len(), receiver.accepted().len()), (2, 2));
 

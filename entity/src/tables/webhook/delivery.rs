@@ -1,7 +1,7 @@
 //! Which event is sent when: a sender takes events that are due and records the answers, and an
 //! operator can make events due again.
 //!
-//! Four partial indexes hold the waiting events. So each statement that searches them names its index
+//! Five partial indexes hold the waiting events. So each statement that searches them names its index
 //! with an `ORDER BY`, and runs [`Database::in_index_order_unprepared`]. It takes only integers, so
 //! it needs one round trip.
 
@@ -9,8 +9,10 @@ use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::ExprTrait as _;
 use sea_orm::{FromQueryResult as _, QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
-use super::event::{Column, Entity, Event, Model, is_chosen, is_pending, lock_in_order};
+use super::bulk::{change_listed_sql, in_batches};
+use super::event::{Column, Entity, Event, Model, clock_ms, is_pending};
 use crate::database::batch::{BatchSql, ColumnType, WriteBatches as _};
+use crate::database::cleanup::id_list;
 use crate::database::sql::{Sql, column_list, guard, id_in_sql, statement};
 use crate::database::{Database, StoreError};
 use crate::tables::webhook::{self, Webhook};
@@ -86,17 +88,22 @@ pub async fn take(
     rows.iter().map(|row| Ok(Event::from_query_result(row, "")?)).collect()
 }
 
-/// Returns a subquery for a `column` of the first waiting event that meets `condition` and has
-/// `value` in the column `group`.
+/// Returns a query for a `column` of the waiting events that meet `condition` and have `value` in
+/// the column `group`, oldest first.
 ///
 /// With `=` instead of the range, PostgreSQL would drop `group` from the order, and could read all
 /// waiting events by their ids.
-fn first_of_group_sql(column: &str, condition: &str, group: &str, value: &str) -> String {
+fn group_sql(column: &str, condition: &str, group: &str, value: &str) -> String {
     format!(
-        "(SELECT {column} FROM webhook_event WHERE {condition} AND next_attempt_at_ms IS NOT NULL \
+        "SELECT {column} FROM webhook_event WHERE {condition} AND next_attempt_at_ms IS NOT NULL \
          AND {group} IS NOT NULL AND {group}{{by_bytes}} BETWEEN {value} AND {value} \
-         ORDER BY {group}{{by_bytes}}, id LIMIT 1)"
+         ORDER BY {group}{{by_bytes}}, id"
     )
+}
+
+/// Returns a subquery for the first row of [`group_sql`].
+fn first_of_group_sql(column: &str, condition: &str, group: &str, value: &str) -> String {
+    format!("({} LIMIT 1)", group_sql(column, condition, group, value))
 }
 
 /// Like [`first_of_group_sql`], for the events of an order, or else for those of a reservation.
@@ -172,7 +179,7 @@ pub async fn answered(
             is_delivered.into(),
         ]
     };
-    // Sorted, as `lock_in_order` locks them.
+    // Sorted, as `change_listed_sql` locks them.
     let mut answers: Vec<_> = answers.iter().collect();
     answers.sort_by_key(|(event, ..)| event.id);
     let done = answers.iter().filter(|(.., next)| !matches!(next, DeliveryOutcome::Again { .. }));
@@ -223,51 +230,73 @@ statement!(RESUME as BatchSql<1>, {
     BatchSql::new("resume events", columns, &postgres, &sqlite)
 });
 
+statement!(FIND_EARLIER as Sql, {
+    let [of_reservation, of_order] = [("reservation_id", "$3"), ("client_reference", "$4")]
+        .map(|(group, value)| group_sql("id", "webhook_id = $1 AND id < $2", group, value));
+    let template = format!(
+        "SELECT id FROM ({of_reservation}) AS of_reservation \
+         UNION ALL SELECT id FROM ({of_order}) AS of_order"
+    );
+    Sql::new("find earlier events", &template)
+});
+
+statement!(MAKE_DUE as Sql, {
+    let update = "UPDATE webhook_event SET attempts = 0, next_attempt_at_ms = {now}, \
+         delivered_at_ms = NULL";
+    change_listed_sql("send events again", update)
+});
+
 /// Makes events due now, also delivered ones, and returns their number. A webhook that is switched
 /// off gets none.
 ///
 /// Nothing may hold them back: the pause of the webhook ends, and earlier events that wait become
 /// due as well.
+///
+/// # Errors
+/// [`StoreError`]: the oldest of the events may be due. Repeating the call is safe.
 pub async fn send_again(db: &Database, which: ResendSelection) -> Result<u64, StoreError> {
-    let (webhook_id, events) = match which {
+    match which {
         ResendSelection::Since { webhook_id, ms_ago } => {
-            (webhook_id, Column::CreatedAtMs.into_expr().gte(db.ago(ms_ago)).or(is_pending()))
+            if !is_enabled(db, webhook_id).await? {
+                return Ok(0);
+            }
+            // The time is read once, because the batches may take minutes.
+            let since_ms = clock_ms(db).await?.saturating_sub(ms_ago);
+            let events = Column::CreatedAtMs.gte(since_ms).or(is_pending());
+            let events = events.and(Column::WebhookId.eq(webhook_id));
+            in_batches(db, events, |ids| make_due(db, webhook_id, ids)).await
         }
         ResendSelection::One { id } => {
-            let Some(event) = db
-                .select_as::<Model>("find event", &Entity::find_by_id(id).into_query())
-                .await?
-                .pop()
-            else {
+            let find = Entity::find_by_id(id).into_query();
+            let Some(event) = db.select_as::<Model>("find event", &find).await?.pop() else {
                 return Ok(0);
             };
-            let related = (db.bytewise(Column::ReservationId).eq(event.reservation_id))
-                .or(db.bytewise(Column::ClientReference).eq(event.client_reference));
-            let earlier = is_pending().and(Column::Id.lt(id)).and(related);
-            (event.webhook_id, Column::Id.eq(id).or(earlier))
+            let Model { webhook_id, reservation_id, client_reference, .. } = event;
+            if !is_enabled(db, webhook_id).await? {
+                return Ok(0);
+            }
+            let values =
+                vec![webhook_id.into(), id.into(), reservation_id.into(), client_reference.into()];
+            let mut ids = vec![id];
+            for earlier in db.in_index_order().read(&FIND_EARLIER, values).await? {
+                ids.push(earlier.try_get_by_index(0)?);
+            }
+            make_due(db, webhook_id, ids).await
         }
-    };
-    let events = events
-        .and(Column::WebhookId.eq(webhook_id))
-        .and(Column::WebhookId.in_subquery(webhook::enabled_ids_query()));
-    let make_due = Entity::update_many()
-        .col_expr(Column::Attempts, 0_i64.into())
-        .col_expr(Column::NextAttemptAtMs, db.now())
-        .col_expr(Column::DeliveredAtMs, Expr::null())
-        .filter(is_chosen());
-    let tx = db.begin().await?;
-    let count = tx
-        .execute_built("send events again", &make_due.into_query().with(lock_in_order(events)))
-        .await?;
-    if count > 0 {
-        tx.execute_built(
-            "end pause",
-            &webhook::update(webhook_id)
-                .col_expr(webhook::Column::PausedUntilMs, Expr::null())
-                .into_query(),
-        )
-        .await?;
     }
+}
+
+async fn is_enabled(db: &Database, webhook_id: i64) -> Result<bool, StoreError> {
+    let find = webhook::enabled_ids_query().and_where(webhook::Column::Id.eq(webhook_id)).take();
+    Ok(!db.select("find enabled webhook", &find).await?.is_empty())
+}
+
+async fn make_due(db: &Database, webhook_id: i64, ids: Vec<i64>) -> Result<u64, StoreError> {
+    let end_pause =
+        webhook::update(webhook_id).col_expr(webhook::Column::PausedUntilMs, Expr::null());
+    let tx = db.begin().await?;
+    let count = tx.execute(&MAKE_DUE, vec![id_list(&ids)]).await?;
+    tx.execute_built("end pause", &end_pause.into_query()).await?;
     tx.commit().await?;
     Ok(count)
 }

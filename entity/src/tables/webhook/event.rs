@@ -2,13 +2,11 @@
 //! that settles a key. Only a refresh has no key, and writes its events itself.
 
 use sea_orm::entity::prelude::*;
-use sea_orm::sea_query::{
-    CommonTableExpression, ExprTrait as _, InsertStatement, Query, WithClause,
-};
-use sea_orm::{FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _, Select};
+use sea_orm::sea_query::{InsertStatement, Query};
+use sea_orm::{FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
 use super::Webhook;
-pub use crate::compat::delete_old;
+use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::tables::reservation::Reservation;
 
@@ -92,35 +90,19 @@ pub struct EventFilter {
     pub limit: u64,
 }
 
+/// The conditions of a waiting event and of one that was given up. Each has an index that begins
+/// with `webhook_id`.
+pub(super) const UNDELIVERED_STATES: [&str; 2] =
+    ["next_attempt_at_ms IS NOT NULL", "next_attempt_at_ms IS NULL AND delivered_at_ms IS NULL"];
+
 /// The event is neither delivered nor given up.
 pub(super) fn is_pending() -> Expr {
     Column::NextAttemptAtMs.is_not_null()
 }
 
 /// The databases take a signed `LIMIT`.
-pub(crate) fn clamp_limit(limit: u64) -> u64 {
+fn clamp_limit(limit: u64) -> u64 {
     Ord::min(limit, i64::MAX.unsigned_abs())
-}
-
-/// Chooses the events for a statement that changes those for which [`is_chosen`] holds.
-pub(crate) fn chosen_ids_cte(events: Select<Entity>) -> WithClause {
-    let mut chosen = CommonTableExpression::new();
-    // PostgreSQL may run a plain subquery once per row, and so exceed its `LIMIT`.
-    chosen
-        .table_name("chosen")
-        .materialized(true)
-        .query(events.select_only().column(Column::Id).into_query());
-    WithClause::new().cte(chosen).to_owned()
-}
-
-pub(crate) fn is_chosen() -> Expr {
-    Column::Id.in_subquery(Query::select().column(Column::Id).from("chosen").take())
-}
-
-/// Chooses events and locks them in the order of their ids. Otherwise two statements that change
-/// several could wait for each other.
-pub(super) fn lock_in_order(which: Expr) -> WithClause {
-    chosen_ids_cte(Entity::find().filter(which).order_by_asc(Column::Id).lock_exclusive())
 }
 
 /// Builds the statement that adds one event per webhook of the reservation's account. The trigger
@@ -157,10 +139,15 @@ pub(crate) fn insert_for_reservation(
     Ok(insert)
 }
 
+/// Reads the database's clock.
+pub(super) async fn clock_ms(db: &Database) -> Result<i64, StoreError> {
+    let rows = db.select("read clock", Query::select().expr(db.now())).await?;
+    Ok(rows.first().ok_or_else(StoreError::timed_out)?.try_get_by_index(0)?)
+}
+
 /// Returns an event that only tests the webhook. It is not stored.
 pub async fn test_event(db: &Database, webhook: &Webhook) -> Result<Event, StoreError> {
-    let rows = db.select("read clock", Query::select().expr(db.now())).await?;
-    let now_ms = rows.first().ok_or_else(StoreError::timed_out)?.try_get_by_index(0)?;
+    let now_ms = clock_ms(db).await?;
     let nothing = uuid::Uuid::nil().to_string();
     Ok(Event {
         id: 0,
@@ -194,20 +181,30 @@ pub async fn events(db: &Database, filter: &EventFilter) -> Result<Vec<Event>, S
     db.select_as("list events", &query.into_query()).await
 }
 
+statement!(COUNT_UNDELIVERED as Sql, {
+    let counts = UNDELIVERED_STATES.map(|state| {
+        format!("(SELECT count(*) FROM webhook_event WHERE webhook_id = $1 AND {state})")
+    });
+    let template = format!("SELECT {} FROM webhook WHERE id = $1", counts.join(" + "));
+    Sql::new("count undelivered events", &template)
+});
+
+/// Returns how many events of the webhook wait or were given up, and 0 if there is no such webhook.
+pub async fn count_undelivered(db: &Database, webhook_id: i64) -> Result<i64, StoreError> {
+    let rows = db.read(&COUNT_UNDELIVERED, vec![webhook_id.into()]).await?;
+    Ok(rows.first().map_or(Ok(0), |row| row.try_get_by_index(0))?)
+}
+
+// It reads one event per webhook, so the backlog of a disabled one costs nothing.
+statement!(
+    OLDEST_WAITING = "oldest waiting event",
+    "SELECT {{now}} - min((SELECT event.created_at_ms FROM webhook_event AS event \
+     WHERE webhook_id = webhook.id AND next_attempt_at_ms IS NOT NULL \
+     ORDER BY event.created_at_ms LIMIT 1)) FROM webhook WHERE disabled_at_ms IS NULL"
+);
+
 /// Returns the age of the oldest event that waits for a webhook that is switched on.
 pub async fn oldest_waiting_ms(db: &Database) -> Result<Option<i64>, StoreError> {
-    let query = Entity::find()
-        .select_only()
-        .expr(db.now().sub(Expr::col(Column::CreatedAtMs)))
-        .filter(is_pending())
-        .filter(Column::WebhookId.in_subquery(super::enabled_ids_query()))
-        .order_by_asc(Column::Id)
-        .limit(1);
-    Ok(db
-        .in_index_order()
-        .select("oldest waiting event", &query.into_query())
-        .await?
-        .first()
-        .map(|row| row.try_get_by_index(0))
-        .transpose()?)
+    let rows = db.in_index_order().read(&OLDEST_WAITING, Vec::new()).await?;
+    Ok(rows.first().map_or(Ok(None), |row| row.try_get_by_index(0))?)
 }

@@ -1,6 +1,7 @@
 //! The table `webhook`: who is told about the keys of an account. [`event`] has what it is told,
 //! and `delivery` says which event is sent when.
 
+mod bulk;
 mod cleanup;
 mod delivery;
 pub mod event;
@@ -12,13 +13,14 @@ use sea_orm::{
     UpdateMany,
 };
 
-#[doc(hidden)]
-pub use cleanup::EventSweep;
+pub use cleanup::delete_obsolete_events;
 #[doc(hidden)]
 pub use delivery::postpone_blocked_events;
 pub use delivery::{DeliveryOutcome, ResendSelection, answered, due, send_again, take};
-pub use event::{Event, EventFilter, delete_old, events, oldest_waiting_ms, test_event};
+pub use event::{Event, EventFilter, count_undelivered, events, oldest_waiting_ms, test_event};
 
+use crate::database::cleanup::id_list;
+use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 
 // Programs written for earlier releases use these names.
@@ -200,10 +202,16 @@ pub async fn pause(db: &Database, id: i64, ms: i64) -> Result<(), StoreError> {
     .map(drop)
 }
 
-/// Deletes the webhook and its events. Returns false if there is no such webhook.
+statement!(
+    DELETE_EVENTS as Sql,
+    bulk::change_listed_sql("delete events", "DELETE FROM webhook_event")
+);
+
+/// Deletes the webhook and its events, also the undelivered ones. Returns false if there is no such
+/// webhook.
 ///
-/// These are two commits: on PostgreSQL no key can be settled during the first, and there may be
-/// many events. After a crash in between, they are deleted when they are old.
+/// The webhook has a commit of its own: on PostgreSQL no key can be settled during it, and there
+/// may be many events. After a crash, the cleanup deletes the remaining ones.
 pub async fn delete(db: &Database, id: i64) -> Result<bool, StoreError> {
     let deleted = db
         .execute_uncounted(
@@ -212,11 +220,7 @@ pub async fn delete(db: &Database, id: i64) -> Result<bool, StoreError> {
         )
         .await?
         > 0;
-    let events = event::Entity::delete_many().filter(event::is_chosen()).into_query();
-    db.execute_uncounted(
-        "delete events",
-        &events.with(event::lock_in_order(event::Column::WebhookId.eq(id))),
-    )
-    .await?;
+    let delete = |ids: Vec<i64>| db.execute(&DELETE_EVENTS, vec![id_list(&ids)]);
+    bulk::in_batches(db, event::Column::WebhookId.eq(id), delete).await?;
     Ok(deleted)
 }

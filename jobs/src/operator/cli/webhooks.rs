@@ -33,6 +33,9 @@ pub enum WebhookCommand {
     Delete {
         /// Number of the webhook, from `list`
         id: i64,
+        /// Delete it even if it has undelivered events, which are then lost
+        #[arg(long)]
+        force: bool,
     },
     /// Print a new secret; for one more day, events are signed with both
     Rotate {
@@ -108,7 +111,10 @@ pub async fn run(
             (format!("{secret}\n"), Some(made + hint))
         }
         WebhookCommand::List => (webhook::all(db).await?.iter().map(webhook_line).collect(), None),
-        WebhookCommand::Delete { id } => {
+        WebhookCommand::Delete { id, force } => {
+            if !force {
+                refuse_to_lose_events(db, *id).await?;
+            }
             changed(webhook::delete(db, *id).await?)?;
             (String::new(), Some("deleted".into()))
         }
@@ -177,6 +183,19 @@ pub async fn run(
     })
 }
 
+/// An event that is written after this check is lost, like every event after the deletion.
+async fn refuse_to_lose_events(db: &Database, id: i64) -> Result<(), Box<dyn std::error::Error>> {
+    match webhook::count_undelivered(db, id).await? {
+        0 => Ok(()),
+        count => Err(format!(
+            "webhook {id} is not deleted, because it has undelivered events ({count}). List them \
+             with `reservation-ctl webhook deliveries --webhook {id} --undelivered`, and deliver \
+             them first. With --force, its receiver never gets them"
+        )
+        .into()),
+    }
+}
+
 /// A receiver recognises a repeated event by its `webhook-id`, which differs between webhooks.
 fn warn_of_duplicate(other: &Webhook, new_id: i64) {
     let id = other.id;
@@ -187,8 +206,8 @@ fn warn_of_duplicate(other: &Webhook, new_id: i64) {
     print_warning(format_args!(
         "warning: webhook {id} has the same account and URL, so every event is sent under two \
          `webhook-id`s{when}. To keep only webhook {id}{enable}, get a new secret with `webhook \
-         rotate {id}` if you need one, and run `webhook delete {new_id}`. Deleting a webhook loses \
-         its waiting events"
+         rotate {id}` if you need one, and run `webhook delete {new_id} --force`, whose events \
+         webhook {id} has too"
     ));
 }
 
