@@ -4,7 +4,7 @@ SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
 # The commit of the last version, 0.16.0.
-RELEASED := c9c0232a
+RELEASED := 3926a52c
 
 CARGO_DENY_VERSION := 0.19.0
 

@@ -3767,6 +3767,6 @@ components:
       type: "string"
   securitySchemes:
     bearerToken:
-      description: "A token made by `reservation-ctl token create`. A server without tokens asks for none, takes any, and listens on loopback only."
+      description: "A token made by `reservation-ctl token create`. A server without tokens asks for none, refuses any but the word `TOKEN`, and listens on loopback only."
       scheme: "bearer"
       type: "http"

@@ -1,6 +1,7 @@
-//! Finds the account of a caller by its bearer token. An open server takes callers without a valid
-//! token for the account `local`.
+//! Finds the account of a caller by its bearer token. An open server takes callers without a token
+//! for the account `local`.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use entity::database::Database;
@@ -22,6 +23,9 @@ use crate::storage;
 pub(crate) const CREATE_TOKEN_ADVICE: &str = "`reservation-ctl token create --account NAME` (in the \
      repository: `cargo run --bin api token create --account NAME`)";
 
+/// The manual's examples send this word, so an open server treats it like no token.
+const PLACEHOLDER: &str = "TOKEN";
+
 pub const LOCAL_ACCOUNT: &str = api_token::LOCAL_ACCOUNT;
 /// A token stays valid for this long after the beginning of its last check, however long the check
 /// took. So every process refuses a revoked token within 5 s.
@@ -33,7 +37,7 @@ const RECORD_USE_EVERY: Duration = Duration::from_secs(60);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Caller {
     pub principal: Principal,
-    /// The SHA-256 of its token. `None` if an open server took it without a valid one.
+    /// The SHA-256 of its token. `None` if an open server took it without one.
     token: Option<[u8; 32]>,
 }
 
@@ -75,6 +79,8 @@ impl Caller {
 pub struct Authenticator {
     /// The server was started for its own machine, without a token.
     open: bool,
+    /// The SHA-256 of each token in the `API_TOKENS` of this process.
+    listed: HashSet<[u8; 32]>,
     db: Database,
     storage_timeout: Duration,
     /// A graceful stop waits for these.
@@ -107,12 +113,20 @@ impl TokenCache {
 }
 
 impl Authenticator {
-    /// `open`: the server takes callers without a token.
+    /// `open`: the server takes callers without a token. `listed`: the accounts and tokens of its
+    /// `API_TOKENS`.
     #[must_use]
-    pub fn new(open: bool, db: Database, storage_timeout: Duration, tasks: TaskTracker) -> Self {
+    pub fn new(
+        open: bool,
+        listed: &[(String, String)],
+        db: Database,
+        storage_timeout: Duration,
+        tasks: TaskTracker,
+    ) -> Self {
         let noted = Cache::builder().max_capacity(10_000).time_to_live(RECORD_USE_EVERY).build();
         Self {
             open,
+            listed: listed.iter().map(|(_, token)| Sha256::digest(token).into()).collect(),
             db,
             storage_timeout,
             tasks,
@@ -131,12 +145,18 @@ impl Authenticator {
             Some(token) => self.find(token).await?,
             None => None,
         };
-        let anyone = || Caller {
-            principal: Principal { account: LOCAL_ACCOUNT.into(), role: Role::Operator },
-            token: None,
+        let caller = match known {
+            Some(caller) => caller,
+            None if !self.open => return Err(unauthenticated(request)),
+            // This caller expects another server, and would take a sandbox's booking for a real one.
+            None if token.is_some_and(|token| token != PLACEHOLDER) => {
+                return Err(unknown_to_open_server());
+            }
+            None => Caller {
+                principal: Principal { account: LOCAL_ACCOUNT.into(), role: Role::Operator },
+                token: None,
+            },
         };
-        let caller =
-            known.or_else(|| self.open.then(anyone)).ok_or_else(|| unauthenticated(request))?;
         // Every log line about the request then names its caller.
         let span = Span::current();
         span.record("account", caller.account());
@@ -146,7 +166,7 @@ impl Authenticator {
         Ok(caller)
     }
 
-    /// `None` if there is no such token, or it was revoked.
+    /// `None` if there is no such token, it was revoked, or our `API_TOKENS` no longer has it.
     async fn find(&self, token: &str) -> Result<Option<Caller>, Problem> {
         let digest: [u8; 32] = Sha256::digest(token).into();
         let caller = |principal| Caller { principal, token: Some(digest) };
@@ -156,8 +176,9 @@ impl Authenticator {
         let db = self.db.clone();
         let checked_at = BootInstant::now();
         let token = token.to_owned();
+        let is_listed = self.listed.contains(&digest);
         let found = storage::run(self.storage_timeout, async move {
-            api_token::authenticate(&db, &token).await
+            api_token::authenticate(&db, &token, is_listed).await
         })
         .await?;
         if let Some(principal) = &found {
@@ -190,6 +211,15 @@ fn bearer_token(request: &Request) -> Option<String> {
     let token = token.trim();
     (scheme.eq_ignore_ascii_case("bearer") && (1..=4096).contains(&token.len()))
         .then(|| token.to_owned())
+}
+
+fn unknown_to_open_server() -> Problem {
+    Problem::new(
+        Code::Unauthenticated,
+        "This token is not valid here, and this server has started without tokens. It may have \
+         lost its settings, so check its DATABASE_URL and BOOKING_URL. Only if it is meant to have \
+         no tokens, send none: a sandbox confirms orders without booking them.",
+    )
 }
 
 /// The detail depends on the form of the header alone, so it says nothing about a token.

@@ -97,7 +97,7 @@ pub struct HttpArgs {
     /// Accepted forms of the Idempotency-Key header
     #[arg(long, env, value_name = "SYNTAX", default_value = "lenient", global = true)]
     pub key_syntax: KeySyntaxArg,
-    /// Tokens to add at the start if they are missing, as account:token, separated by commas
+    /// Tokens as account:token, separated by commas; each is valid only while this list has it
     #[arg(
         long,
         env,
@@ -107,6 +107,11 @@ pub struct HttpArgs {
         global = true
     )]
     pub api_tokens: Option<TokenList>,
+    /// With BOOKING_URL and as long as there is no token: serve every caller on this machine, also
+    /// a proxy's
+    #[arg(long, env, value_name = "BOOL", default_value_t = false)]
+    #[arg(action = clap::ArgAction::Set, global = true)]
+    pub allow_anonymous: bool,
     /// Largest request body, such as 64KiB or 1MiB
     #[arg(
         long,
@@ -181,6 +186,13 @@ pub struct HttpArgs {
     /// Origins whose web pages may call the API, separated by commas
     #[arg(long, env, value_name = "ORIGINS", value_parser = cors_origins, global = true)]
     pub cors_origins: Option<OriginList>,
+}
+
+impl HttpArgs {
+    /// The accounts and tokens of `API_TOKENS`.
+    pub(crate) fn listed_tokens(&self) -> &[(String, String)] {
+        self.api_tokens.as_ref().map_or(&[], |list| &list.0)
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

@@ -83,6 +83,7 @@ impl Service {
             keys: settler.keys().clone(),
             authenticator: Authenticator::new(
                 open,
+                http.listed_tokens(),
                 settler.keys().db().clone(),
                 storage_timeout,
                 settler.tasks().clone(),

@@ -52,6 +52,7 @@ class Service:
         self.url = f"http://127.0.0.1:{self.port}"
         self._environment = os.environ | {
             "DATABASE_URL": f"sqlite://{self.folder}/reservations.db?mode=rwc",
+            "ALLOW_ANONYMOUS": "true",
             "LISTEN": f"127.0.0.1:{self.port}",
             "SANDBOX_LISTEN": f"127.0.0.1:{self.sandbox_port}",
         }

@@ -45,7 +45,7 @@ def main() -> None:
     with (
         Service() as service,
         p.Proxy(service.port) as proxy,
-        AuthenticatedClient(proxy.url, token="any") as client,
+        AuthenticatedClient(proxy.url, token="TOKEN") as client,
         ThreadPoolExecutor(10) as pool,  # the requests mostly wait
     ):
         ids = list(pool.map(lambda key: book(client, key, is_replay=False), keys))

@@ -22,6 +22,7 @@ use crate::session::Sessions;
 pub mod backup;
 pub mod command;
 pub mod connect;
+pub mod default_database;
 #[doc(hidden)]
 pub mod durability;
 mod event_trigger;

@@ -2,6 +2,7 @@
 
 use clap::Parser;
 use migration::command::MigrationCommand;
+use migration::default_database;
 use program::StopSignal;
 use program::terminal::{print_error, show};
 use std::error::Error;
@@ -16,7 +17,7 @@ struct Arguments {
     #[arg(
         long,
         env = "DATABASE_URL",
-        default_value = "sqlite://data/reservations.db?mode=rwc",
+        default_value = default_database::URL,
         hide_env_values = true,
         global = true
     )]
@@ -53,6 +54,13 @@ async fn parse_and_run() -> ExitCode {
 }
 
 async fn run(arguments: Arguments) -> Result<(), Box<dyn Error>> {
+    // These are no settings of this program, so a wrong value must not stop a migration.
+    let [booking_url, sandbox_url] =
+        ["BOOKING_URL", "BOOKING_SANDBOX_URL"].map(|name| std::env::var(name).ok());
+    if booking_url.is_some_and(|url| default_database::is_real_system(&url, sandbox_url.as_deref()))
+    {
+        default_database::refuse()?;
+    }
     let mut stop = StopSignal::receive()?;
     show(
         &arguments

@@ -29,6 +29,7 @@ impl<'a> ProcessSetup<'a> {
         let addresses = [
             ("DATABASE_URL".to_owned(), store.process_url()),
             ("BOOKING_URL".to_owned(), booking_url),
+            ("ALLOW_ANONYMOUS".to_owned(), "true".to_owned()),
         ];
         Self {
             folder,

@@ -93,6 +93,7 @@ impl Servers {
             ("DATABASE_URL", &*server.database.url),
             ("BOOKING_URL", &booking),
             ("LISTEN", "127.0.0.1:0"),
+            ("ALLOW_ANONYMOUS", "true"),
         ]
         .into_iter()
         // The held request must stay in progress until its cell ends.

@@ -23,7 +23,7 @@ impl<'a> ApiExtractor<'a> for Caller {
                 ty: "http",
                 description: Some(
                     "A token made by `reservation-ctl token create`. A server without tokens asks \
-                     for none, takes any, and listens on loopback only.",
+                     for none, refuses any but the word `TOKEN`, and listens on loopback only.",
                 ),
                 name: None,
                 key_in: None,

@@ -53,6 +53,7 @@ pub fn for_process(
         ("RELEASE_SCHEDULE", "* * * * * *".into()),
         ("CLEANUP_SCHEDULE", "* * * * * *".into()),
         ("SHUTDOWN_GRACE", "1500ms".into()),
+        ("ALLOW_ANONYMOUS", "true".into()),
         ("DATABASE_POOL", "4".into()),
         ("DATABASE_ACQUIRE_TIMEOUT", "1s".into()),
         ("BOOKING_URL", format!("http://127.0.0.1:{booking_port}")),

@@ -1,7 +1,7 @@
 //! The table `api_token`. An account may have several tokens at the same time; only the SHA-256 of
 //! each is stored.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::{OnConflict, Query};
@@ -24,6 +24,9 @@ pub struct Model {
     pub role: Role,
     pub created_at_ms: i64,
     pub revoked_at_ms: Option<i64>,
+    /// `None` if a release before 0.18.0 stored the token or `move-account` moved it, until an
+    /// `API_TOKENS` has it.
+    pub source: Option<Source>,
 }
 
 #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
@@ -39,6 +42,19 @@ pub enum Role {
     Client,
     /// Operates the service as well.
     Operator,
+}
+
+/// Where a token came from. A process accepts one from `API_TOKENS` only while its own list has it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter, DeriveActiveEnum)]
+#[sea_orm(rs_type = "String", db_type = "Text", rename_all = "snake_case")]
+pub enum Source {
+    /// `token create` made it.
+    Command,
+    /// It is in the `API_TOKENS` of the latest server.
+    Listed,
+    /// It was only in the `API_TOKENS` of an earlier server. It may have leaked, so `move-account`
+    /// does not make it valid in the new cell.
+    Unlisted,
 }
 
 /// The account behind a token.
@@ -70,13 +86,20 @@ fn digest(token: &str) -> Vec<u8> {
     Sha256::digest(token).to_vec()
 }
 
-/// Finds the account behind a token; `None` if the token is unknown or revoked. The lookup compares
-/// digests, so its duration tells nothing about the token.
-pub async fn authenticate(db: &Database, token: &str) -> Result<Option<Principal>, StoreError> {
+/// Finds the account behind a token; `None` if the token is unknown or revoked, or if it came from
+/// `API_TOKENS` and this process does not list it. The lookup compares digests, so its duration
+/// tells nothing about the token.
+pub async fn authenticate(
+    db: &Database,
+    token: &str,
+    is_in_own_list: bool,
+) -> Result<Option<Principal>, StoreError> {
     let query =
         Entity::find_by_id(digest(token)).filter(Column::RevokedAtMs.is_null()).into_query();
     let found = db.select_as::<Model>("authenticate", &query).await?.into_iter().next();
-    Ok(found.map(|token| Principal { account: token.account, role: token.role }))
+    Ok(found
+        .filter(|token| is_in_own_list || matches!(token.source, None | Some(Source::Command)))
+        .map(|token| Principal { account: token.account, role: token.role }))
 }
 
 /// Adds a token. One that exists stays as it is, even if it is revoked. Returns false if it belongs
@@ -86,14 +109,22 @@ pub async fn add(
     token: &str,
     account: &str,
     role: Role,
+    source: Source,
 ) -> Result<bool, StoreError> {
-    let columns = [Column::TokenSha256, Column::Account, Column::Role, Column::CreatedAtMs];
+    let columns =
+        [Column::TokenSha256, Column::Account, Column::Role, Column::CreatedAtMs, Column::Source];
     let mut insert = Query::insert();
     insert
         .into_table(Entity)
         .columns(columns)
         .on_conflict(OnConflict::new().do_nothing().to_owned());
-    insert.values_panic([digest(token).into(), account.into(), role.into(), db.now()]);
+    insert.values_panic([
+        digest(token).into(),
+        account.into(),
+        role.into(),
+        db.now(),
+        source.into(),
+    ]);
     if db.execute_uncounted("add token", &insert).await? > 0 {
         return Ok(true);
     }
@@ -101,10 +132,10 @@ pub async fn add(
     Ok(!db.select("find token", &ours).await?.is_empty())
 }
 
-/// Adds client tokens, given as pairs of account and token. If one belongs to another account, it
-/// adds none, and returns the account that asked for it. Only a process that takes a token in the
-/// same moment can leave the earlier ones added.
-pub async fn add_clients<'a>(
+/// Stores the `API_TOKENS` of a server, given as pairs of account and token. If one belongs to
+/// another account, it adds none, and returns the account that asked for it. Only a process that
+/// takes a token in the same moment can leave the earlier ones added.
+pub async fn store_list<'a>(
     db: &Database,
     tokens: &'a [(String, String)],
 ) -> Result<Option<&'a str>, StoreError> {
@@ -116,11 +147,29 @@ pub async fn add_clients<'a>(
         }
     }
     for (account, token) in tokens {
-        if !add(db, token, account, Role::Client).await? {
+        if !add(db, token, account, Role::Client, Source::Listed).await? {
             return Ok(Some(account));
         }
     }
+    mark_list(db, &tokens.iter().map(|(_, token)| digest(token)).collect()).await?;
     Ok(None)
+}
+
+/// Records which tokens the latest list has. A usual restart writes nothing.
+async fn mark_list(db: &Database, listed: &HashSet<Vec<u8>>) -> Result<(), StoreError> {
+    for token in all(db).await? {
+        let source = match (token.source, listed.contains(&token.token_sha256)) {
+            // Only `token create` makes an operator's token.
+            (None | Some(Source::Unlisted), true) if token.role == Role::Client => Source::Listed,
+            (Some(Source::Listed), false) => Source::Unlisted,
+            _ => continue,
+        };
+        let mark = Entity::update_many()
+            .col_expr(Column::Source, source.into())
+            .filter(Column::TokenSha256.eq(token.token_sha256));
+        db.execute_uncounted("mark token", &mark.into_query()).await?;
+    }
+    Ok(())
 }
 
 /// Revokes the token whose SHA-256 begins with `fingerprint` (8 or more hexadecimal digits).
@@ -165,8 +214,7 @@ pub async fn all(db: &Database) -> Result<Vec<Model>, StoreError> {
     db.select_as("list tokens", &query).await
 }
 
-/// Whether there is a token, revoked or not. Without one, the server asks for no token and listens
-/// only on loopback.
+/// Whether there is a token, revoked or not. Only a server without one can be open.
 pub async fn any(db: &Database) -> Result<bool, StoreError> {
     Ok(!db.select("any token", &Entity::find().limit(1).into_query()).await?.is_empty())
 }

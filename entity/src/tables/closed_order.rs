@@ -3,6 +3,9 @@
 //! claimed.
 
 use sea_orm::entity::prelude::*;
+use sea_orm::{QuerySelect as _, QueryTrait as _};
+
+use crate::database::{Database, StoreError};
 
 /// Times are milliseconds since the Unix epoch by the database's clock.
 #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
@@ -29,3 +32,9 @@ pub struct Model {
 pub enum Relation {}
 
 impl ActiveModelBehavior for ActiveModel {}
+
+/// Whether the account has a closed order. No index serves this.
+pub async fn any_of(db: &Database, account: &str) -> Result<bool, StoreError> {
+    let first = Entity::find().filter(Column::Account.eq(account)).limit(1).into_query();
+    Ok(!db.select("any closed order", &first).await?.is_empty())
+}

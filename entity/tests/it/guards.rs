@@ -15,7 +15,7 @@ use entity::lifecycle::{
     ClaimMode, ClaimResult, CommitDecision, KeyFilter, NewKey, Precondition, ReservationEffect,
     Transition,
 };
-use entity::tables::api_token::{self, Role};
+use entity::tables::api_token::{self, Role, Source};
 use entity::tables::attempt_journal;
 use entity::tables::reservation::{self, Filter, Reservation, Status};
 use sea_orm::{ConnectionTrait, DatabaseBackend, TransactionTrait};
@@ -471,19 +471,21 @@ async fn a_list_contains_only_what_its_filter_selects(fresh: TestDatabase) {
 
 async fn a_revoked_token_authenticates_nobody(fresh: TestDatabase) {
     let db = &fresh.db;
-    assert!(api_token::add(db, "secret", "hotel", Role::Client).await.unwrap());
-    assert!(!api_token::add(db, "secret", "another", Role::Operator).await.unwrap());
-    let caller = api_token::authenticate(db, "secret").await.unwrap().unwrap();
+    assert!(api_token::add(db, "secret", "hotel", Role::Client, Source::Command).await.unwrap());
+    assert!(
+        !api_token::add(db, "secret", "another", Role::Operator, Source::Command).await.unwrap()
+    );
+    let caller = api_token::authenticate(db, "secret", false).await.unwrap().unwrap();
     assert_eq!((caller.account.as_str(), caller.role), ("hotel", Role::Client));
-    assert_eq!(api_token::authenticate(db, "guess").await.unwrap(), None);
-    assert!(api_token::add(db, "spare", "inn", Role::Client).await.unwrap());
+    assert_eq!(api_token::authenticate(db, "guess", true).await.unwrap(), None);
+    assert!(api_token::add(db, "spare", "inn", Role::Client, Source::Command).await.unwrap());
     assert_eq!(api_token::revoke(db, "").await.unwrap(), 0, "it fits both tokens");
     let fingerprint = &api_token::all(db).await.unwrap()[0].fingerprint();
     assert_eq!(api_token::revoke(db, fingerprint).await.unwrap(), 1);
-    assert_eq!(api_token::authenticate(db, "secret").await.unwrap(), None);
+    assert_eq!(api_token::authenticate(db, "secret", false).await.unwrap(), None);
     // Adding or revoking it again changes nothing.
     let since = api_token::all(db).await.unwrap()[0].revoked_at_ms;
-    assert!(api_token::add(db, "secret", "hotel", Role::Client).await.unwrap());
+    assert!(api_token::add(db, "secret", "hotel", Role::Client, Source::Command).await.unwrap());
     assert_eq!(api_token::revoke(db, fingerprint).await.unwrap(), 0);
     assert_eq!(api_token::all(db).await.unwrap()[0].revoked_at_ms, since);
 }

@@ -5,12 +5,14 @@ CREATE TABLE api_token (
     account text NOT NULL,
     role text NOT NULL,
     created_at_ms bigint NOT NULL,
-    revoked_at_ms bigint
+    revoked_at_ms bigint,
+    source text
 );
 CREATE UNIQUE INDEX api_token_pkey ON api_token USING btree (token_sha256);
 -- constraint api_token_account
 -- constraint api_token_digest
 -- constraint api_token_role
+-- constraint api_token_source
 
 CREATE TABLE api_token_use (
     token_sha256 bytea NOT NULL,

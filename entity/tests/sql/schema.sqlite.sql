@@ -5,7 +5,7 @@ CREATE TABLE api_token (
     account       text NOT NULL,
     role          text NOT NULL,
     created_at_ms integer NOT NULL,
-    revoked_at_ms integer,
+    revoked_at_ms integer, source text CONSTRAINT api_token_source CHECK (source IN ('command', 'listed', 'unlisted')),
     CONSTRAINT api_token_digest CHECK (length(token_sha256) = 32),
     CONSTRAINT api_token_account CHECK (length(account) BETWEEN 1 AND 128),
     CONSTRAINT api_token_role CHECK (role IN ('client', 'operator'))

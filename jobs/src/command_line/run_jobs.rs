@@ -26,6 +26,7 @@ type RunError = Box<dyn Error>;
 
 pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode, RunError> {
     config::check(&arguments.booking, &arguments.keys)?;
+    config::require_named_database(&arguments.booking)?;
     let stop_signal = &mut StopSignal::receive()?;
     // A service may start before `api`. Cron starts in another folder than the server.
     if arguments.once {
@@ -154,8 +155,8 @@ async fn start_worker_runtime(
             .into());
         }
         return Err("BOOKING_URL is not set. Set it to the address of your booking system, or to \
-             http://127.0.0.1:8001 if api runs its sandbox. Without it, only commands work that do \
-             not call the booking system"
+             http://127.0.0.1:8001 if api runs its sandbox, and set DATABASE_URL too. Without it, \
+             only commands work that do not call the booking system"
             .into());
     };
     effective.check_protocol()?;

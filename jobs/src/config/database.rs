@@ -17,9 +17,9 @@ use crate::process::values::duration;
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Database")]
 pub struct DatabaseArgs {
-    /// `sqlite://FILE?mode=rwc` or `postgres://USER@HOST/NAME`
+    /// `sqlite://FILE?mode=rwc` or `postgres://USER@HOST/NAME`; required with BOOKING_URL
     #[arg(long, env, value_name = "URL")]
-    #[arg(default_value = "sqlite://data/reservations.db?mode=rwc")]
+    #[arg(default_value = migration::default_database::URL)]
     #[arg(hide_env_values = true, global = true)]
     pub database_url: String,
     /// Maximum number of database connections

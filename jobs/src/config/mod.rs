@@ -7,6 +7,7 @@ mod extra;
 mod keys;
 mod noted;
 mod parts;
+mod real_system;
 
 pub use booking::{BookingArgs, OctoEnvironment, OnAbsent, Protocol};
 pub(crate) use database::open_or_create;
@@ -26,6 +27,8 @@ pub(crate) use parts::{
     BuiltInAdapter, built_in_adapter, check_adapter, identity_check, startup_pace,
 };
 pub use parts::{gate, octo, settle_settings};
+pub(crate) use real_system::is_real_database;
+pub use real_system::{has_real_system, require_named_database};
 
 pub use crate::compat::{booking_system, check_booking_system};
 pub use crate::process::values::{duration, duration_or_zero, months_warning, retention_warning};

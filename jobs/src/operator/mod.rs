@@ -20,6 +20,7 @@ mod find;
 mod interrupted;
 pub mod many;
 mod name_clash;
+pub mod new_accounts;
 mod orphans;
 pub mod person;
 #[doc(hidden)]

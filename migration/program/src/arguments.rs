@@ -70,6 +70,14 @@ pub fn parse_as<T: FromArgMatches>(mut command: Command) -> Result<T, ExitCode> 
     Ok(arguments)
 }
 
+/// Whether the user gave this setting, as a variable or as a flag.
+#[must_use]
+pub fn is_set_explicitly(setting: &str) -> bool {
+    let flag = format!("--{}", setting.to_lowercase().replace('_', "-"));
+    std::env::var_os(setting).is_some()
+        || std::env::args_os().any(|word| word.to_string_lossy().split('=').next() == Some(&flag))
+}
+
 /// If `PGHOSTADDR` is set, restarts the program in this process with that value in `PGHOST`
 /// instead. Otherwise sqlx would prefer it to the host in `DATABASE_URL`, and open a database
 /// without our keys. sqlx cannot be told to ignore the variable, and only unsafe code can remove

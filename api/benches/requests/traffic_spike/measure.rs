@@ -80,6 +80,7 @@ pub async fn run(
     let listener = system::listen()?;
     let mut settings = settings(case);
     settings.extend([
+        ("ALLOW_ANONYMOUS".into(), "true".into()),
         ("DATABASE_URL".into(), database.url(None)),
         ("BOOKING_URL".into(), format!("http://{}", listener.local_addr()?)),
     ]);

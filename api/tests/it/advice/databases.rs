@@ -11,7 +11,7 @@ tests!(both [the_refusal_names_the_database_without_its_password] sqlite [
 ]);
 
 fn in_default_folder(setup: Setup) -> Setup {
-    setup.unset("DATABASE_URL")
+    setup.set("DATABASE_URL", "sqlite://data/reservations.db?mode=rwc")
 }
 
 async fn book_in_sandbox(case: &Case, api: Setup) {

@@ -21,7 +21,7 @@ pub(crate) fn offers_without_warning(text: &str, ways: &[&str], harm: &str) -> b
 
 /// Returns the text between two marks, as a reader would copy it.
 #[track_caller]
-fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
+pub(crate) fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
     let found = text.split_once(start).and_then(|(_, rest)| rest.split_once(end));
     found.unwrap_or_else(|| panic!("no {start:?} and {end:?} in {text}")).0
 }

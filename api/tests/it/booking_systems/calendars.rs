@@ -309,7 +309,7 @@ async fn the_first_examples_fit_the_file(case: &Case) {
         open.delete(&id).until_final().await.expect_no_content();
     }
 
-    let tokens = "acme:a-token-for-this-run-only";
+    let tokens = "local:a-token-for-this-run-only";
     let closed = calendar.program(case, "api").set("API_TOKENS", tokens).start().await;
     assert_eq!(of_start(&closed)["item_code"], "<A&\"B>");
     let public = of_page(&closed).await;

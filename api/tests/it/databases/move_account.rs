@@ -14,6 +14,7 @@ use crate::support::service::Exit;
 tests!(postgres [
     the_script_knows_every_table,
     an_account_moves_whole_into_a_cell_that_is_in_use,
+    listed_tokens_stay_valid_and_replaced_ones_stay_refused,
     the_old_cell_keeps_what_the_new_one_does_not_take,
     nothing_moves_unless_the_router_can_keep_the_route,
 ]);
@@ -209,6 +210,25 @@ async fn an_account_moves_whole_into_a_cell_that_is_in_use(case: &Case) {
         )
         .await;
     assert_eq!(rows(case, "new", "moving").await.last().unwrap(), "reservation.not_booked");
+}
+
+async fn listed_tokens_stay_valid_and_replaced_ones_stay_refused(case: &Case) {
+    let (new, _router) = (case.database.sibling_url("new").await, Router::start(case).await);
+    let upstream = case.upstream().await;
+    let cell = |url: &str, tokens: &str| {
+        case.api(&upstream).set("DATABASE_URL", url).set("API_TOKENS", tokens).start()
+    };
+    let old = case.database.url();
+    cell(&old, "shop:leaked").await;
+    cell(&old, "shop:only-in-the-old-cell,shop:once-in-both").await;
+    cell(&new, "shop:once-in-both").await;
+    let service = cell(&new, "other:of-another-account").await;
+    move_account(case, "shop", &new).expect_success();
+    service.kill_9();
+    service.restart().await;
+    for (token, status) in [("only-in-the-old-cell", 200), ("once-in-both", 200), ("leaked", 401)] {
+        assert_eq!(service.get("/reservations").token(token).await.status, status, "{token}");
+    }
 }
 
 async fn the_old_cell_keeps_what_the_new_one_does_not_take(case: &Case) {

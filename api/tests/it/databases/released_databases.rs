@@ -17,12 +17,16 @@
 //! 7. Save the output of `sqlite3 FILE .dump`, or of `pg_dump --inserts --no-owner --no-privileges
 //!    URL | grep -vE '^(--|SET |\\|$)'`.
 //!
+//! The file `0.17.0-open` has only steps 1, 2 and 7, without `API_TOKENS` and `DATABASE_URL`.
+//!
 //! If the records of a client library have changed, also add some to its test `released`.
 //!
 //! The webhook is there from 0.3.0 on, the orders from 0.4.0 on, and the closed orders and the
 //! request with a 202 from 0.5.0 on.
 
 use super::move_to_postgres::Source;
+use crate::advice::between;
+use crate::processes::named_database::refusal;
 use crate::support::Engine;
 use crate::support::prelude::*;
 use crate::support::receiver::{Receiver, ReceiverAction};
@@ -66,7 +70,10 @@ releases! {
     release_0_14: "0.14.0" => opens_with_closed_orders_and_a_202,
     release_0_15: "0.15.0" => opens_with_closed_orders_and_a_202,
     release_0_16: "0.16.0" => opens_with_closed_orders_and_a_202,
+    release_0_17: "0.17.0" => opens_with_closed_orders_and_a_202,
 }
+
+tests!(sqlite[the_default_file_of_an_open_server_upgrades_by_the_printed_steps]);
 
 /// The token of the account `acme` in each of these databases.
 const TOKEN: &str = "Bearer sample-token-of-acme-0123456789abcdef";
@@ -80,6 +87,37 @@ const KEYS: [(&str, &str, &str); 6] = [
     ("released", "TIMEOUT", "released"),
     ("working", "SLOW-60", "in_progress"),
 ];
+
+async fn the_default_file_of_an_open_server_upgrades_by_the_printed_steps(case: &Case) {
+    load(case, "0.17.0-open").await;
+    let answers = "SELECT CAST(answer_body AS TEXT) AS name FROM idempotency_key \
+         WHERE state = 'completed'";
+    let answers = case.database.texts(answers).await;
+    std::fs::create_dir(case.folder().join("data")).unwrap();
+    let file = case.folder().join("data/reservations.db");
+    case.database.execute(&format!("VACUUM INTO '{}'", file.display())).await;
+    let upstream = case.upstream_with(false, false).await;
+    let as_before = || case.api(&upstream).unset("DATABASE_URL").unset("ALLOW_ANONYMOUS");
+
+    let said = refusal(as_before()).await;
+    let url = between(&said, "DATABASE_URL='", "'");
+    assert_eq!(url, format!("sqlite://{}", file.display()));
+    let said = refusal(as_before().set("DATABASE_URL", url)).await;
+    let words = between(&said, "`reservation-ctl ", "`").split(' ');
+    let create = case.program("reservation-ctl").set("DATABASE_URL", url).arguments(words);
+    let created = create.run().await;
+    let token = created.expect_success().stdout.trim();
+
+    let service = as_before().set("DATABASE_URL", url).start().await;
+    for (key, item, _) in KEYS.into_iter().filter(|(.., state)| *state == "completed") {
+        let body = json!({
+            "item_code": item, "quantity": 1, "reserved_by": "花子", "note": "late, \"quiet\""
+        });
+        let replay = service.post(key, &body).token(token).await;
+        assert!(replay.is_replay() && answers.contains(&replay.text()), "{replay:?}");
+    }
+    assert_eq!(upstream.request_count(), 0);
+}
 
 async fn opens_and_can_be_parked(case: &Case) {
     opens_whole(case).await.1.kill_9();
@@ -225,7 +263,8 @@ async fn opens_whole(case: &Case) -> (Upstream, Service) {
     };
 
     let upstream = case.upstream_with(false, false).await;
-    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let api = case.api(&upstream).unset("ALLOW_ANONYMOUS");
+    let service = api.set("SCHEDULER", "off").start().await;
     assert_eq!(case.database.rows_of(&written).await, rows);
     for (key, item, state) in KEYS {
         let body = json!({

@@ -134,7 +134,7 @@ async fn other_processes_start_while_one_dies_during_its_migration(case: &Case) 
             "{}",
             status.stdout
         );
-        let rows = fresh.database.rows_with("m202612").await;
+        let rows = fresh.database.number("SELECT count(*) AS n FROM seaql_migrations").await;
         assert_eq!(rows, lines.len() as i64, "a migration is recorded twice or not at all");
         fresh.verify_and_remove().await;
     }

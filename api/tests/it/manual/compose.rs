@@ -13,8 +13,9 @@ const PAGES: [&str; 3] = [
     include_str!("../../../../docs/operate/monitoring.md"),
     include_str!("../../../../docs/operate/access.md"),
 ];
-/// The ports and health checks of the containers depend on these.
-const NOT_PASSED_ON: [&str; 2] = ["LISTEN", "SANDBOX_LISTEN"];
+/// The ports and health checks of the containers depend on the addresses, and Compose always has a
+/// token.
+const NOT_PASSED_ON: [&str; 3] = ["ALLOW_ANONYMOUS", "LISTEN", "SANDBOX_LISTEN"];
 const WITH_A_VALUE: [&str; 7] = [
     "API_TOKENS",
     "BOOKING_SANDBOX_URL",

@@ -116,7 +116,7 @@ async fn an_operator_lets_the_release_job_look_again_on_an_open_server(case: &Ca
     let (service, key, body, _) = key_without_an_answer(case, &upstream).await;
     let created = case
         .api(&upstream)
-        .arguments(["token", "create", "--account", "ops", "--role", "operator"])
+        .arguments(["token", "create", "--account", "local", "--role", "operator"])
         .run()
         .await;
     let token = created.expect_success().stdout.trim().to_owned();

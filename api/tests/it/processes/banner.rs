@@ -46,7 +46,8 @@ async fn a_start_that_creates_its_file_says_so(case: &Case) {
     let upstream = case.upstream().await;
     let file = case.folder().canonicalize().unwrap().join("data/reservations.db");
     for remark in [" (new: it knows no earlier keys)", ""] {
-        let service = case.api(&upstream).unset("DATABASE_URL").start().await;
+        let trial = case.api(&upstream).set("BOOKING_SANDBOX_URL", upstream.url());
+        let service = trial.unset("DATABASE_URL").start().await;
         assert_eq!(line(&service, "Database"), format!("{}{remark}", file.display()));
     }
 }

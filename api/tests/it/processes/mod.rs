@@ -7,6 +7,7 @@ mod health;
 mod incidents;
 mod missing_jobs;
 mod monitoring;
+pub(crate) mod named_database;
 mod open_files;
 mod settings_files;
 mod shutdown;

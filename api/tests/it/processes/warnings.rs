@@ -43,24 +43,26 @@ async fn clear_text_to_another_machine_is_warned_about_once(case: &Case) {
 async fn a_first_token_from_the_settings_warns_about_local(case: &Case) {
     const SHOP: &str = "shop:a-token-of-the-shop";
     let upstream = case.upstream().await;
+    // A real booking system refuses such a token.
+    let trial = || case.api(&upstream).set("BOOKING_SANDBOX_URL", upstream.url());
     let count = async |tokens: &str| {
-        warnings(case.api(&upstream).set("API_TOKENS", tokens), "--account local").await.len()
+        warnings(trial().set("API_TOKENS", tokens), "--account local").await.len()
     };
     let reopen = async || case.database.execute("DELETE FROM api_token").await;
     assert_eq!(count(SHOP).await, 0, "`local` has no data");
     reopen().await;
     let (key, body) = (case.key(), case.body());
-    let first = case.api(&upstream).start().await.post(&key, &body).await;
-    assert!(warnings(case.api(&upstream), "--account local").await.is_empty());
+    upstream.on_post(&body, [vec![Status(409)]]);
+    let first = trial().start().await.settle(&key, &body).await;
+    assert!(warnings(trial(), "--account local").await.is_empty());
     assert_eq!(count(&format!("{SHOP},local:a-token-of-local-too")).await, 0);
     reopen().await;
     assert_eq!([count(SHOP).await, count(SHOP).await], [1, 0]);
 
     let create = case.jobs(&upstream).arguments(["token", "create", "--account", "local"]);
     let token = format!("local:{}", create.run().await.expect_success().stdout.trim());
-    let service = case.api(&upstream).set("API_TOKENS", token).start().await;
+    let service = trial().set("API_TOKENS", token).start().await;
     service.post(&key, &body).await.expect_replay_of(&first);
-    assert_eq!(upstream.bookings().len(), 1);
 }
 
 async fn an_unsupported_protocol_for_spans_is_warned_about(case: &Case) {

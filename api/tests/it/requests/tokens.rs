@@ -150,8 +150,8 @@ async fn the_first_token_counts_before_the_restart_and_after_it(case: &Case) {
     let token = created.expect_success().stdout.trim();
     let first = service.post(&key, &body).token(token).await;
     first.expect_created();
-    // Without a valid token, an open server still takes the caller for `local`.
-    service.post(&case.key(), &case.body()).token("unknown").await.expect_created();
+    // Without a token, an open server still takes the caller for `local`.
+    service.post(&case.key(), &case.body()).await.expect_created();
     service.terminate();
     assert_eq!(service.wait_for_exit().await, Some(0));
     service.restart().await;
@@ -389,9 +389,9 @@ async fn the_first_token_warns_about_local_only_if_it_has_data(case: &Case) {
         created.stderr.contains("`local`")
     };
     assert!(!warns("acme").await);
-    let (upstream, service) = case.start_service().await;
-    let refused = case.body();
-    upstream.on_post(&refused, [vec![Status(409)]]);
+    let trial = case.program("api").set("SANDBOX_LISTEN", format!("127.0.0.1:{}", free_port()));
+    let service = trial.start().await;
+    let refused = changed(&case.body(), json!({"item_code": "SOLD-OUT"}));
     service.settle(&case.key(), &refused).await.expect_problem(422, "booking-rejected");
     assert!(warns("acme").await, "it has a key");
     service.settle(&case.key(), &case.body()).await.expect_reserved();
@@ -426,10 +426,10 @@ async fn a_token_for_a_new_account_says_so(case: &Case) {
         created.stderr.contains(&format!("The account `{account}` is new"))
     };
     assert!(!is_new("shop").await && !is_new("local").await);
-    assert!(is_new("Shop").await);
+    assert!(is_new("shops").await);
     service.settle(&case.key(), &case.body()).await.expect_reserved();
     case.program("api").arguments(["token", "revoke", "--all"]).run().await.expect_success();
-    assert!(!is_new("Shop").await, "it has a revoked token");
+    assert!(!is_new("shops").await, "it has a revoked token");
     case.database.execute("UPDATE reservation SET account = 'adopted'").await;
     assert!(!is_new("adopted").await, "it has a reservation");
 }

@@ -44,8 +44,9 @@ pub struct Setup {
 
 impl Setup {
     pub(super) fn new(name: &'static str, folder: &Path, ledger: &Arc<Ledger>) -> Self {
-        let settings =
-            shared_settings().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        // Most tests have a booking system and no token.
+        let settings = shared_settings().chain([("ALLOW_ANONYMOUS", "true")]);
+        let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         Self {
             name,
             program: Program::new(binary(name), settings, folder, name),

@@ -144,6 +144,7 @@ impl Command {
         match self {
             Self::Checks(Checks::Check(_)) | Self::Booking(_) | Self::Octo(_) => run.await,
             _ => {
+                config::require_named_database(settings.booking)?;
                 migration::locks::with_lock_holder_context(&settings.database.database_url, run)
                     .await
             }
@@ -213,7 +214,7 @@ impl Command {
                         config::open_existing(database, stop).await?
                     }
                 };
-                stop.unless("the database", tokens::run(&db, command)).await?
+                stop.unless("the database", tokens::run(&db, settings.booking, command)).await?
             }
             Self::Webhook(command) => {
                 let db = match command {

@@ -1,14 +1,13 @@
 //! `reservation-ctl token create|list|revoke`
 
 use clap::Subcommand;
-use entity::database::{Database, StoreError};
-use entity::lifecycle::{KeyFilter, Keys};
-use entity::tables::api_token::{self, LOCAL_ACCOUNT, Role};
+use entity::database::Database;
+use entity::tables::api_token::{self, Role, Source};
 use entity::tables::api_token_use;
-use entity::tables::reservation;
 use entity::timestamp::Timestamp;
 
-use crate::config::account;
+use crate::config::{BookingArgs, account};
+use crate::operator::new_accounts;
 
 const FIRST_TOKEN: &str = "This is the first token. After its next start, the server is no longer \
      open: every request needs a token.";
@@ -61,15 +60,16 @@ fn fingerprint(text: &str) -> Result<String, String> {
 /// command took effect.
 pub async fn run(
     db: &Database,
+    booking: &BookingArgs,
     command: &TokenCommand,
 ) -> Result<(String, Option<String>), Box<dyn std::error::Error>> {
     match command {
         TokenCommand::Create { account, role } => {
             let first = !api_token::any(db).await?;
-            let stranded = stranded_local_warning(db, &[account]).await?;
-            let new_account = new_account_warning(db, account).await?;
+            let stranded = new_accounts::check(db, booking, &[account]).await?;
+            let new_account = new_accounts::warning(db, account).await?;
             let token = new_token();
-            api_token::add(db, &token, account, *role).await?;
+            api_token::add(db, &token, account, *role, Source::Command).await?;
             let notes = [first.then_some(FIRST_TOKEN), stranded, new_account.as_deref()];
             let notes = Vec::from_iter(notes.into_iter().flatten());
             let note = (!notes.is_empty()).then(|| notes.join(" "));
@@ -81,7 +81,8 @@ pub async fn run(
                  USED                 PROCESSES  ACCOUNT\n",
             );
             let uses = api_token_use::all(db).await?;
-            for token in api_token::all(db).await? {
+            let tokens = api_token::all(db).await?;
+            for token in &tokens {
                 let at = |ms| Timestamp::from_millis(ms).to_string();
                 let uses: Vec<_> =
                     uses.iter().filter(
@@ -104,7 +105,7 @@ pub async fn run(
                     token.account
                 ));
             }
-            Ok((text, None))
+            Ok((text, unlisted_note(&tokens)))
         }
         TokenCommand::Revoke { fingerprint: None, except, .. } => {
             let revoked = api_token::revoke_all(db, except).await?;
@@ -135,46 +136,18 @@ pub async fn run(
     }
 }
 
-/// Returns a warning if tokens for these `accounts` would be the first ones, and would leave no way
-/// to the data of the open server. Call it before the tokens are added.
-#[doc(hidden)]
-pub async fn stranded_local_warning(
-    db: &Database,
-    accounts: &[&str],
-) -> Result<Option<&'static str>, StoreError> {
-    let strands_local = !accounts.is_empty()
-        && !accounts.contains(&LOCAL_ACCOUNT)
-        && !api_token::any(db).await?
-        && has_data(db, LOCAL_ACCOUNT).await?;
-    Ok(strands_local.then_some(
-        "Existing reservations and keys belong to the account `local`, and a retry under another \
-         account books again. To keep using them, create a token with --account local.",
-    ))
-}
-
-/// Call it before the token is added. It reads no keys, because they have no index by account. Only
-/// `local`, which always exists, can have keys without a token, and revoked tokens stay stored. But
-/// an adoption can give any account a reservation.
-async fn new_account_warning(db: &Database, account: &str) -> Result<Option<String>, StoreError> {
-    let is_known = account == LOCAL_ACCOUNT
-        || api_token::all(db).await?.iter().any(|token| token.account == account)
-        || has_reservations(db, account).await?;
-    Ok((!is_known).then(|| {
+/// Names the tokens that the list shows as not revoked, although the latest server refuses them.
+fn unlisted_note(tokens: &[api_token::Model]) -> Option<String> {
+    let unlisted = tokens
+        .iter()
+        .filter(|token| token.source == Some(Source::Unlisted) && token.revoked_at_ms.is_none());
+    let fingerprints = Vec::from_iter(unlisted.map(api_token::Model::fingerprint));
+    (!fingerprints.is_empty()).then(|| {
         format!(
-            "The account `{account}` is new in this database. If its caller has booked before, \
-             compare the name with `token list`, because a retry under another account books again."
+            "the latest server refuses these tokens, because its API_TOKENS no longer has them: {}",
+            fingerprints.join(", ")
         )
-    }))
-}
-
-async fn has_reservations(db: &Database, account: &str) -> Result<bool, StoreError> {
-    let first = reservation::Filter { limit: 1, ..Default::default() };
-    Ok(!reservation::list(db, account, first).await?.is_empty())
-}
-
-async fn has_data(db: &Database, account: &str) -> Result<bool, StoreError> {
-    let keys = KeyFilter { account: Some(account.to_owned()), limit: 1, ..KeyFilter::default() };
-    Ok(has_reservations(db, account).await? || !Keys::new(db.clone()).list(&keys).await?.is_empty())
+    })
 }
 
 fn new_token() -> String {

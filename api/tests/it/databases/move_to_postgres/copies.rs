@@ -20,6 +20,7 @@ tests!(postgres [
 
 /// Gives every table a row, and every column a value.
 async fn fill(database: &Database) {
+    database.execute("UPDATE api_token SET source = 'command'").await;
     for (table, columns) in database.columns().await {
         let samples = format!(
             r#"SELECT CASE lower(type) WHEN 'integer' THEN CAST(cid + 1 AS TEXT)
