@@ -43,6 +43,7 @@ mod m20261228_000052_create_waiting_key;
 mod m20261229_000053_add_retry_accepted_for;
 mod m20261229_000054_add_responses_to_check;
 mod m20261230_000058_create_origin_change;
+mod m20270104_000060_add_token_source;
 mod m20270104_000063_keep_guests_out_of_statistics;
 mod m20270104_000064_index_events_by_state;
 
@@ -98,6 +99,7 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20261229_000053_add_retry_accepted_for::Migration),
         Box::new(m20261229_000054_add_responses_to_check::Migration),
         Box::new(m20261230_000058_create_origin_change::Migration),
+        Box::new(m20270104_000060_add_token_source::Migration),
         Box::new(m20270104_000063_keep_guests_out_of_statistics::Migration),
         Box::new(m20270104_000064_index_events_by_state::Migration),
     ]
