@@ -265,7 +265,7 @@ paths:
           schema:
             "$ref": "#/components/schemas/ReservationStatusFilter"
         -
-          description: "Only reservations with exactly this `client_reference`; upper and lower case differ."
+          description: "Only reservations with exactly this `client_reference`; upper and lower case differ, except in a UUID."
           in: "query"
           name: "client_reference"
           required: false
@@ -456,7 +456,7 @@ paths:
       operationId: "createReservation"
       parameters:
         -
-          description: "One key per intended booking, reused for every retry: a quoted string of 1 to 255 visible ASCII characters. Every retry must send the characters of the first attempt, in the same case, so store keys in a text column."
+          description: "One key per intended booking, reused for every retry: a quoted string of 1 to 255 visible ASCII characters. Every retry must send the characters of the first attempt, in the same case. Only a UUID is the same key in small letters and in capitals."
           in: "header"
           name: "Idempotency-Key"
           required: true
@@ -1758,7 +1758,7 @@ paths:
       tags:
         - "Reservations"
     patch:
-      description: "Changes the quantity, the period or the note, in the booking system and here. `If-Match` names the version that\nyou want to change. It is not checked again for a replay.\n\n**Send only the fields that you want to change: null erases a value.** Some generated clients send null for every\nfield that you did not set, so a change of the quantity erases the times and the note."
+      description: "Changes the quantity, the period or the note, in the booking system and here. `If-Match` names the version that\nyou want to change. It is not checked again for a replay.\n\nSend only the fields that you want to change, and list those that you want to erase in `clear`."
       operationId: "changeReservation"
       parameters:
         -
@@ -1769,7 +1769,7 @@ paths:
           schema:
             type: "string"
         -
-          description: "One key per intended change, reused for every retry: a quoted string of 1 to 255 visible ASCII characters. Every retry must send the characters of the first attempt, in the same case, so store keys in a text column."
+          description: "One key per intended change, reused for every retry: a quoted string of 1 to 255 visible ASCII characters. Every retry must send the characters of the first attempt, in the same case. Only a UUID is the same key in small letters and in capitals."
           in: "header"
           name: "Idempotency-Key"
           required: true
@@ -3062,19 +3062,29 @@ components:
       type: "object"
     ChangeReservation:
       additionalProperties: false
-      description: "A change of a reservation, with at least one field. An omitted field keeps its value, and null erases it, so check that your client does not send null for fields that you did not set."
+      description: "A change of a reservation, with at least one field. An omitted field keeps its value. To erase a value, list its field in `clear`. A null erases it too, but gets 400 if the body names `starts_at`, `ends_at` and `note` together, because some SDKs send null for every unset field."
       example:
         note: "two of us"
         quantity: 2
       minProperties: 1
       properties:
+        clear:
+          description: "The fields to erase. Each must be absent or null in this body. Null or an empty list erases nothing."
+          items:
+            enum:
+              - "starts_at"
+              - "ends_at"
+              - "note"
+            type: "string"
+          nullable: true
+          type: "array"
         ends_at:
-          description: "End of the period, after its start; null clears it."
+          description: "End of the period, after its start."
           format: "date-time"
           nullable: true
           type: "string"
         note:
-          description: "Free text; up to 1000 Unicode characters; null clears it."
+          description: "Free text; up to 1000 Unicode characters."
           maxLength: 1000
           nullable: true
           type: "string"
@@ -3085,7 +3095,7 @@ components:
           minimum: 1
           type: "integer"
         starts_at:
-          description: "Start of the period; null clears it."
+          description: "Start of the period."
           format: "date-time"
           nullable: true
           type: "string"
@@ -3237,7 +3247,7 @@ components:
         starts_at: "2030-01-02T10:00:00+09:00"
       properties:
         client_reference:
-          description: "Permanently identifies the order within your account; 1 to 255 Unicode characters without control characters. It is compared exactly: `0017` and `17` are different orders."
+          description: "Permanently identifies the order within your account; 1 to 255 Unicode characters without control characters. It is compared exactly: `0017` and `17` are different orders. Only a UUID is the same in small letters and in capitals."
           maxLength: 255
           minLength: 1
           type: "string"

@@ -26,6 +26,12 @@ def correct_extras(body: dict) -> None:
         body["metadata"] = {CONTROL_CHARACTERS.sub("0", name[:40]) or "0": value.replace("\0", "0") for name, value in metadata.items()}
 
 
+def correct_clear(body: dict) -> None:
+    """A listed field has no value, and a null that erases one may need its entry in the list."""
+    listed = body.get("clear") or ([] if body.keys() - {"clear"} else ["note"])
+    body["clear"] = [name for name in ("starts_at", "ends_at", "note") if body.get(name) is None and (name in body or name in listed)]
+
+
 def correct_filters(query: dict) -> None:
     if "starts_from" in query and "starts_before" in query:
         query["starts_from"], query["starts_before"] = "2000-01-01T00:00:00Z", LAST
@@ -63,6 +69,8 @@ def before_call(context, case, kwargs):
                 case.body["starts_at"] = "2030-01-02T10:00:00+09:00"
         elif case.body.get("ends_at") and case.operation.label.startswith("PATCH"):
             case.body["starts_at"] = None
+        if case.operation.label.startswith("PATCH"):
+            correct_clear(case.body)
         correct_extras(case.body)
         for name, value in case.body.items():
             if isinstance(value, str):

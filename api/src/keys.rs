@@ -1,6 +1,6 @@
 //! The operations on idempotency keys: read the state of a key, and read the policy of the server.
 
-use entity::key::{KeyDigest, Operation, Record, State};
+use entity::key::{KeyDigests, Operation, Record, State};
 use entity::timestamp::Timestamp;
 use jobs::process::boot_clock::millis;
 use poem::{Request, Result};
@@ -105,8 +105,8 @@ async fn find(
     path: &str,
 ) -> Result<(IdempotencyKey, Record), Problem> {
     for key in key::candidates_from_path(path) {
-        let record =
-            service.find(&KeyDigest::of(caller.account(), operation, key.as_str())).await?;
+        let digests = KeyDigests::of(caller.account(), operation, key.as_str());
+        let record = service.find_in_either_case(digests).await?;
         if let Some(record) = record.filter(|record| !record.is_expired()) {
             return Ok((key, record));
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use entity::database::{Database, StoreError};
-use entity::key::{Fingerprint, KeyDigest, Record};
+use entity::key::{Fingerprint, KeyDigest, KeyDigests, Record};
 use entity::lifecycle::Keys;
 use jobs::engine::settle::{Outcome, Settler};
 use jobs::operator::Operator;
@@ -141,7 +141,16 @@ impl Service {
     /// # Errors
     /// Like [`Service::storage`].
     pub async fn find(&self, key: &KeyDigest) -> Result<Option<Record>, Problem> {
-        let found = tokio::time::timeout(self.storage_timeout, self.keys.find(key)).await;
+        self.find_in_either_case(KeyDigests { own: *key, other_case: None }).await
+    }
+
+    /// Like [`Service::find`], for a key as its caller has spelled it.
+    pub(crate) async fn find_in_either_case(
+        &self,
+        key: KeyDigests,
+    ) -> Result<Option<Record>, Problem> {
+        let found = self.keys.find_in_either_case(key);
+        let found = tokio::time::timeout(self.storage_timeout, found).await;
         found.map_err(|_elapsed| storage_unavailable())?.map_err(|error| storage_problem(&error))
     }
 

@@ -49,6 +49,25 @@ def change_with_a_lost_response(c: Case) -> None:
     assert len([e for e in c.service.events("changed") if e["reference"] == reference]) == 1
 
 
+@faults()
+def refused_nulls_are_corrected_with_clear(c: Case) -> None:
+    made = c.call(body={"item_code": "ROOM", "quantity": 1, "reserved_by": c.caller, "note": "quiet"})
+    change = {"operation": "change", "intent": "change/1", "id": made["id"], "if_match": made["etag"]}
+    nulls = {"starts_at": None, "ends_at": None, "note": None}
+    refused = c.call(**change, body=nulls)
+    assert (refused["result"], refused["code"]) == ("needs-correction", "request-invalid"), refused
+    assert c.call(**change, body=nulls | {"clear": ["note"]})["result"] == "done"
+
+
+@faults(p.pass_through, p.cut_after, p.problem(401, "unauthenticated", "corrected"))
+def look_up_finds_a_change_with_clear(c: Case) -> None:
+    made = c.call(body={"item_code": "ROOM", "quantity": 1, "reserved_by": c.caller, "note": "quiet"})
+    change = {"operation": "change", "intent": "change/1", "id": made["id"], "if_match": made["etag"]}
+    assert c.call(**change, body={"clear": ["note"]})["result"] == "needs-correction"
+    found = c.call(operation="look-up", intent="change/1")
+    assert found["result"] == "done", found
+
+
 @faults(p.pass_through, p.pass_through, p.pass_through)
 def stale_change_is_not_retried(c: Case) -> None:
     made = c.call()

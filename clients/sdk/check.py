@@ -96,6 +96,9 @@ changed = change_reservation.sync_detailed(
     if_match=made.headers["ETag"],
 )
 assert is_a(Reservation, changed.parsed).quantity == 3
+for body, note in [(ChangeReservation(note="quiet"), "quiet"), (ChangeReservation.from_dict({"clear": ["note"]}), None)]:
+    noted = change_reservation.sync(reservation.id, client=client, body=body, idempotency_key=f'"{uuid.uuid4()}"', if_match="*")
+    assert is_a(Reservation, noted).note == note
 page = list_reservations.sync(client=client, limit=100)
 assert page is not None and not isinstance(page, Problem) and reservation.id in [item.id for item in page.items]
 state = get_idempotency_key.sync(key, client=client)

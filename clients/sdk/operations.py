@@ -93,11 +93,13 @@ def check(name: str, service: Service, api: httpx.Client) -> None:
         x.respond(status, headers, body)
 
     order = ORDER | {"client_reference": name} | ({} if is_released else EXTRAS)
+    # Every field has a value, so `clear` can list none.
+    change = CHANGE | ({} if is_released else {"clear": []})
     by_start = "" if is_released else "&starts_from=2030-01-01T00:00:00Z"
     cursor = api.get(f"/reservations?limit=1{by_start}").json()["next_cursor"]
     with p.Proxy(service.port) as proxy:
         proxy.server.otherwise, proxy.server.question_faults = record, [record]
-        run(*PROGRAMS[name](), proxy.url, TOKEN, json.dumps(order), json.dumps(CHANGE), cursor)
+        run(*PROGRAMS[name](), proxy.url, TOKEN, json.dumps(order), json.dumps(change), cursor)
     for pattern, names in operations(read(RELEASED if is_released else DOCUMENT)):
         if not any(re.fullmatch(pattern, line) and names <= has for line, has in sent.items()):
             faults.append(f"no request {pattern} has all of {sorted(names)}")

@@ -18,10 +18,42 @@ pub fn reservation_id(text: &str) -> String {
 /// It may have capitals, no hyphens, or braces or spaces around it.
 ///
 /// Never look for a caller's key or an order number with the result. They may be UUIDs too, and
-/// each spelling then names another request.
+/// then only [`other_case`] names the same request.
 #[must_use]
 pub fn operator_id(text: &str) -> Option<String> {
     Uuid::try_parse(text.trim()).ok().map(|id| id.to_string())
+}
+
+/// Returns the second spelling of a key or an order number that is a UUID with hyphens: capitals for
+/// small letters, and small letters for capitals. Every other text has one spelling. So has a UUID
+/// that mixes both, because a digest of it cannot be found from any other spelling.
+#[must_use]
+pub fn other_case(text: &str) -> Option<String> {
+    text.parse::<Hyphenated>().ok()?;
+    let has = |is_letter: fn(&u8) -> bool| text.as_bytes().iter().any(is_letter);
+    match (has(u8::is_ascii_lowercase), has(u8::is_ascii_uppercase)) {
+        (true, false) => Some(text.to_ascii_uppercase()),
+        (false, true) => Some(text.to_ascii_lowercase()),
+        (true, true) | (false, false) => None,
+    }
+}
+
+/// [`other_case`] of a column, for both databases.
+pub(crate) fn other_case_sql(text: &str) -> String {
+    let has_only = |letters| format!("ltrim({text}, '-0123456789{letters}') = ''");
+    format!(
+        "CASE WHEN {text} LIKE '________-____-____-____-____________' \
+         AND length(replace({text}, '-', '')) = 32 \
+         THEN CASE WHEN {} THEN upper({text}) WHEN {} THEN lower({text}) END END",
+        has_only("abcdef"),
+        has_only("ABCDEF")
+    )
+}
+
+/// Whether two order numbers name the same order.
+#[must_use]
+pub fn is_same_order(one: &str, other: &str) -> bool {
+    one == other || other_case(one).is_some_and(|respelled| respelled == other)
 }
 
 /// Whether two names differ only as a list or a booking system may alter them: in white space, in
@@ -99,6 +131,19 @@ mod tests {
         assert_eq!(reservation_id(&id.to_uppercase()), id);
         for other in ["Order-17", "01A23500602772CDA98E07770609CE4F", ""] {
             assert_eq!(reservation_id(other), other);
+        }
+    }
+
+    #[test]
+    fn only_a_uuid_in_one_case_has_another_case() {
+        let small = "8e03978e-40d5-43e8-bc93-6894a57f9324";
+        let capitals = small.to_uppercase();
+        assert_eq!(other_case(small), Some(capitals.clone()));
+        assert_eq!(other_case(&capitals).as_deref(), Some(small));
+        let mixed = small.replacen('e', "E", 1);
+        let without_letters = Uuid::nil().to_string();
+        for text in [&mixed, &without_letters, &small.replace('-', ""), &small[1..], "a-17", ""] {
+            assert_eq!(other_case(text), None, "{text}");
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use entity::spelling::is_same_order;
 use serde_json::Value;
 
 use crate::body::pointer;
@@ -16,7 +17,12 @@ pub fn mismatch(stored: &Value, sent: &Value) -> Vec<String> {
     let names: BTreeSet<&String> = stored.keys().chain(sent.keys()).collect();
     names
         .into_iter()
-        .filter(|name| stored.get(*name) != sent.get(*name))
+        .filter(|name| match (name.as_str(), stored.get(*name), sent.get(*name)) {
+            ("client_reference", Some(Value::String(stored)), Some(Value::String(sent))) => {
+                !is_same_order(stored, sent)
+            }
+            (_, stored, sent) => stored != sent,
+        })
         .map(|name| pointer::to_field(name))
         .collect()
 }

@@ -39,9 +39,9 @@ pub(super) async fn mention_approval(
         _ if !service.settler.supports_approvals() => problem,
         (Code::OutcomeUnknown | Code::OutcomePending | Code::KeyInProgress, _) => {
             let keys = service.keys.clone();
-            let digest = request.digest;
+            let digests = request.digests();
             let reason = service.storage(async move {
-                match keys.find(&digest).await? {
+                match keys.find_in_either_case(digests).await? {
                     Some(key) if keys.is_waiting(&key).await? => {
                         WaitReason::of(&keys, &key).await.map(Some)
                     }

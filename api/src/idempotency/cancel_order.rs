@@ -5,11 +5,11 @@
 
 use std::sync::Arc;
 
-use entity::lifecycle::OrderId;
+use entity::lifecycle::{OrderCheck, OrderId};
 use entity::tables::reservation::Reservation;
 use futures_util::future::join_all;
 use jobs::engine::cancel::{CancelKey, parse_cancellation_refusal};
-use jobs::engine::closed_order::CancellationProgress;
+use jobs::engine::closed_order::{CancellationProgress, OrderRemainder};
 use jobs::engine::representation;
 
 use super::keyed::KeyedRequest;
@@ -33,10 +33,29 @@ pub(crate) async fn close_and_cancel(
     service.admit(&order.account, order.digest())?;
     let settler = service.settler.clone();
     let closed = service.storage(async move {
-        let check = settler.keys().close_order(&order, FIRST_CHECK_DELAY_MS).await?;
-        Ok((check, settler.withdraw_and_find_remainder(&order).await?))
+        let mut spellings = Vec::new();
+        for check in settler.keys().close_order(&order, FIRST_CHECK_DELAY_MS).await? {
+            let left = settler.withdraw_and_find_remainder(&check.order).await?;
+            spellings.push((check, left));
+        }
+        Ok(spellings)
     });
-    let (check, mut left) = closed.await?;
+    let checks = closed.await?.into_iter().map(|(check, left)| run_check(service, check, left));
+    respond(service, join_all(checks).await).await
+}
+
+/// What became of the bookings under one spelling of the order's number.
+struct CheckResult {
+    order: CancellationProgress,
+    cancellations: Vec<CancelKey>,
+    ends: Vec<Result<(), Problem>>,
+}
+
+async fn run_check(
+    service: &Arc<Service>,
+    check: OrderCheck,
+    mut left: OrderRemainder,
+) -> CheckResult {
     if left.may_book && service.settler.supports_approvals() {
         let settler = service.settler.clone();
         let order = check.order.clone();
@@ -56,7 +75,15 @@ pub(crate) async fn close_and_cancel(
     // If this fails, the release job checks the order once more.
     let stored = async move { settler.store_order_check_result(&check, &left, &bookings).await };
     let _ = service.storage(stored).await;
+    CheckResult { order, cancellations, ends }
+}
 
+async fn respond(service: &Service, checks: Vec<CheckResult>) -> Result<KeyedResponse, Problem> {
+    let is_cancelled = checks.iter().all(|check| check.order == CancellationProgress::Cancelled);
+    let (cancellations, ends): (Vec<_>, Vec<_>) = checks
+        .into_iter()
+        .flat_map(|check| check.cancellations.into_iter().zip(check.ends))
+        .unzip();
     let (refusals, others): (Vec<_>, Vec<_>) =
         ends.into_iter().filter_map(Result::err).partition(is_refusal);
     // Stored refusals stay while another problem hides them. Otherwise two refused bookings could
@@ -74,7 +101,7 @@ pub(crate) async fn close_and_cancel(
     });
     match others.into_iter().map(with_order_closed_detail).chain(refusals).next() {
         Some(problem) => Err(problem),
-        None if order == CancellationProgress::Cancelled => {
+        None if is_cancelled => {
             Ok(ResponseContent::new(&representation::cancelled(), &service.public_base).into())
         }
         None => Err(with_order_closed_detail(outcome_pending_retry_soon())),

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use entity::key::{KeyDigest, Record};
+use entity::key::{KeyDigests, Record};
 use entity::lifecycle::{ClaimMode, ClaimResult, LeaseOrigin, LeasedKey, NewKey, Precondition};
 use entity::tables::reservation::Reservation;
 use jobs::engine::settle::policy::Trigger;
@@ -138,6 +138,7 @@ fn new_key(
     let reference = Uuid::now_v7().to_string();
     NewKey {
         digest: request.digest,
+        other_case: request.other_case,
         account: request.account.clone(),
         operation: request.intent.operation(),
         fingerprints: request.fingerprints.clone(),
@@ -224,15 +225,15 @@ impl ClaimTask {
         // Look for waiting duplicates first, because `record_outcome` wakes them and they then
         // leave.
         let has_duplicate = matches!(ended.outcome, Outcome::Unclaimed(_))
-            && has_waiting_duplicate(&service, &key.digest);
+            && has_waiting_duplicate(&service, key.digests());
         service.record_outcome(&record, order.is_some(), &ended.outcome, claim_sent_at);
         FinishedWork { ended, has_duplicate }
     }
 }
 
 /// Whether another request of this process waits with this key.
-fn has_waiting_duplicate(service: &Service, key: &KeyDigest) -> bool {
+fn has_waiting_duplicate(service: &Service, key: KeyDigests) -> bool {
     let waits_for_its_slot = service.waiting_room.contains_key(key);
-    let waits_for_our_outcome = service.waiting.has(key);
+    let waits_for_our_outcome = key.both().any(|digest| service.waiting.has(&digest));
     waits_for_its_slot || waits_for_our_outcome
 }

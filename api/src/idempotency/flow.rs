@@ -17,7 +17,6 @@ use super::slot::{self, SlotWaitResult};
 use super::stored::{self, KeyReadResult};
 use super::wait_policy::WaitPolicy;
 use super::{approval_detail, order, outcome, problems, unheard_refusal};
-pub use crate::compat::respond;
 use crate::problem::{Code, Problem};
 use crate::state::Service;
 

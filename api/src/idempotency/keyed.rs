@@ -1,6 +1,7 @@
 //! A valid request, with the digest of its key and its fingerprints.
 
-use entity::key::{Fingerprint, KeyDigest, Operation};
+use entity::key::{Fingerprint, KeyDigest, KeyDigests, Operation};
+use entity::spelling::other_case;
 use jobs::engine::cancel::CancelKey;
 
 use super::fingerprint;
@@ -60,9 +61,12 @@ pub(crate) struct KeyedRequest {
     pub(crate) account: String,
     pub(crate) intent: RequestIntent,
     pub(crate) digest: KeyDigest,
+    /// The digest of the same UUID in the other letter case.
+    pub(super) other_case: Option<KeyDigest>,
     /// The body in the form of RFC 8785.
     pub(crate) body: Vec<u8>,
-    /// One fingerprint per known version of the algorithm, newest first.
+    /// One fingerprint per known version of the algorithm, newest first. Those with the other
+    /// letter case of a UUID in `client_reference` follow.
     pub(crate) fingerprints: Vec<Fingerprint>,
     /// Skips `RATE_LIMIT`, because this is a step of a larger request that was counted already.
     pub(crate) skips_rate_limit: bool,
@@ -73,24 +77,18 @@ pub(crate) struct KeyedRequest {
 impl KeyedRequest {
     /// `key` is the decoded idempotency key.
     pub(crate) fn create(account: String, key: &str, creation: Creation) -> Self {
-        let digest = KeyDigest::of(&account, Operation::Create, key);
-        let body = creation.canonical();
-        Self::new(
-            account,
-            RequestIntent::Create { item_code: creation.details.item_code },
-            digest,
-            body,
-        )
+        let digests = KeyDigests::of(&account, Operation::Create, key);
+        let intent = RequestIntent::Create { item_code: creation.details.item_code.clone() };
+        Self::of_creation(account, intent, digests, creation)
     }
 
     pub(crate) fn order(
         account: String,
         OrderRequest { reference: number, creation }: OrderRequest,
     ) -> Self {
-        let digest = KeyDigest::of_order(&account, &number);
-        let body = creation.canonical();
-        let intent = RequestIntent::Order { number, item_code: creation.details.item_code };
-        Self::new(account, intent, digest, body)
+        let digests = KeyDigests::of_order(&account, &number);
+        let intent = RequestIntent::Order { number, item_code: creation.details.item_code.clone() };
+        Self::of_creation(account, intent, digests, creation)
     }
 
     pub(crate) fn change(
@@ -100,9 +98,9 @@ impl KeyedRequest {
         change: Change,
         if_match: IfMatch,
     ) -> Self {
-        let digest = KeyDigest::of(&account, Operation::Change, key);
+        let digests = KeyDigests::of(&account, Operation::Change, key);
         let body = fingerprint::canonical(&change);
-        Self::new(account, RequestIntent::Change { id, change, if_match }, digest, body)
+        Self::new(account, RequestIntent::Change { id, change, if_match }, digests, body)
     }
 
     pub(crate) fn cancel(account: String, id: String, if_match: IfMatch) -> Self {
@@ -111,6 +109,7 @@ impl KeyedRequest {
             account,
             intent: RequestIntent::Cancel { id, if_match },
             digest,
+            other_case: None,
             body,
             fingerprints,
             skips_rate_limit: false,
@@ -118,12 +117,32 @@ impl KeyedRequest {
         }
     }
 
-    fn new(account: String, intent: RequestIntent, digest: KeyDigest, body: Vec<u8>) -> Self {
+    pub(super) const fn digests(&self) -> KeyDigests {
+        KeyDigests { own: self.digest, other_case: self.other_case }
+    }
+
+    fn of_creation(
+        account: String,
+        intent: RequestIntent,
+        digests: KeyDigests,
+        mut creation: Creation,
+    ) -> Self {
+        let mut request = Self::new(account, intent, digests, creation.canonical());
+        if let Some(other) = creation.details.client_reference.as_deref().and_then(other_case) {
+            creation.details.client_reference = Some(other);
+            let body = creation.canonical();
+            request.fingerprints.extend(fingerprint::fingerprints(Operation::Create, None, &body));
+        }
+        request
+    }
+
+    fn new(account: String, intent: RequestIntent, digests: KeyDigests, body: Vec<u8>) -> Self {
         let fingerprints = fingerprint::fingerprints(intent.operation(), intent.path_id(), &body);
         Self {
             account,
             intent,
-            digest,
+            digest: digests.own,
+            other_case: digests.other_case,
             body,
             fingerprints,
             skips_rate_limit: false,

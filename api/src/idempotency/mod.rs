@@ -27,5 +27,3 @@ mod unheard_refusal;
 mod wait_policy;
 pub mod waiters;
 pub(crate) mod waiting_room;
-
-pub use crate::compat::request;

@@ -40,7 +40,7 @@ pub(super) async fn respond_by_order_rules(
     let keys = service.keys.clone();
     let read = service.storage(async move {
         let found = reservation::of_order(keys.db(), &order.account, &order.number).await?;
-        let is_closed = found.is_none() && keys.closed_order(&order).await?.is_some();
+        let is_closed = found.is_none() && keys.is_order_closed(&order).await?;
         Ok((found, is_closed))
     });
     match read.await? {

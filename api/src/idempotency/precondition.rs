@@ -44,7 +44,7 @@ pub(super) async fn check_new_key(
         // Before refusing, check whether the key exists after all. An earlier request with this key
         // may have changed the reservation, and its retry must get the replay.
         Err(problem) if problem.code() != Code::StorageUnavailable => {
-            match service.find(&request.digest).await? {
+            match service.find_in_either_case(request.digests()).await? {
                 Some(record) if !record.is_expired() => PreconditionResult::KeyExists,
                 Some(_) | None => return Err(problem),
             }
@@ -127,7 +127,7 @@ pub(super) async fn refuse_or_withdraw_unsettled(
     let Some(id) = request.intent.path_id().map(str::to_owned) else { return Ok(()) };
     let keys = service.keys.clone();
     match service.storage(async move { keys.find_unsettled_change(&id).await }).await? {
-        Some(unsettled) if unsettled.digest != request.digest => {
+        Some(unsettled) if request.digests().both().all(|own| own != unsettled.digest) => {
             let is_free = matches!(request.intent, RequestIntent::Cancel { .. })
                 && Box::pin(withdraw_change(service, request, unsettled)).await?;
             if is_free { Ok(()) } else { Err(reservation_busy(None)) }
@@ -176,6 +176,7 @@ fn check_change(
     }
     check_not_busy(before)?;
     check_version(if_match, before)?;
+    change.check_nulls(&before.details).map_err(Problem::invalid)?;
     let after = change.apply(&before.details);
     check_period(after.starts_at, after.ends_at).map_err(|fault| {
         // Name a field that the caller sent.

@@ -119,17 +119,20 @@ impl FailedClaim {
             let _ = timeout(service.settler.settings().lease, statement).await;
         }
         let keys = &service.keys;
-        let lease = Lease { digest: key.digest, token: key.lease_token.clone() };
-        let leave = || async {
-            if is_refused && keys.try_unclaim(&lease, false).await? == Transition::Applied {
-                return Ok(());
+        // The claim may have taken the key in either spelling. Only that one has the token.
+        for digest in key.digests().both() {
+            let lease = Lease { digest, token: key.lease_token.clone() };
+            let leave = || async {
+                if is_refused && keys.try_unclaim(&lease, false).await? == Transition::Applied {
+                    return Ok(());
+                }
+                keys.end_lease(&lease, None).await.map(drop)
+            };
+            if let Err(error) = leave.retry(backoff()).when(retry_until(clean_up_until)).await {
+                let reference = &key.reference;
+                tracing::warn!(%error, %reference, "cannot undo a late claim; the release job settles it");
             }
-            keys.end_lease(&lease, None).await.map(drop)
-        };
-        if let Err(error) = leave.retry(backoff()).when(retry_until(clean_up_until)).await {
-            let reference = &key.reference;
-            tracing::warn!(%error, %reference, "cannot undo a late claim; the release job settles it");
+            service.waiting.settled(&digest);
         }
-        service.waiting.settled(&key.digest);
     }
 }

@@ -65,7 +65,7 @@ pub(super) async fn wait(
 ) -> Result<SlotWaitResult, Problem> {
     precondition::refuse_or_withdraw_unsettled(service, request).await?;
     let room = &service.waiting_room;
-    let is_duplicate = room.contains_key(&request.digest);
+    let is_duplicate = room.contains_key(request.digests());
     if is_duplicate && !policy.accepts_202() && Instant::now() >= policy.duplicate_deadline {
         return Err(problems::key_waits_for_slot());
     }
@@ -95,7 +95,7 @@ pub(super) async fn wait(
     // Before saying "nothing was booked", check for a duplicate that still waits or has claimed the
     // key. Check the waiting room before the database, so that we cannot miss a duplicate that
     // moves from one to the other.
-    let has_duplicate = room.contains_key(&request.digest);
+    let has_duplicate = room.contains_key(request.digests());
     match stored::read(service, request, policy).await? {
         KeyReadResult::Response(response) => Ok(SlotWaitResult::Answered(response)),
         KeyReadResult::Unfinished(_) => Err(no_slot_problem(service, request, true)),

@@ -1,7 +1,7 @@
 //! Step 1: reads the key of a request, and answers from its record if there is no work to do.
 
 use backon::Retryable as _;
-use entity::key::{KeyDigest, Operation, Record, StoredResponse};
+use entity::key::{KeyDigest, KeyDigests, Operation, Record, StoredResponse};
 use entity::lifecycle::{ClaimResult, KeyDisposition};
 use jobs::process::boot_clock::BootInstant;
 use tokio::time::{Instant, timeout_at};
@@ -35,7 +35,7 @@ pub(super) async fn read(
     let order_number = request.intent.order_number();
     loop {
         let read_at = BootInstant::now();
-        let meaning = find_with_retries(service, &request.digest).await?.map(|record| {
+        let meaning = find_with_retries(service, request.digests()).await?.map(|record| {
             KeyDisposition::of(record, &request.fingerprints, order_number.is_some())
         });
         if let Some(number) = order_number
@@ -51,11 +51,11 @@ pub(super) async fn read(
             Some(KeyDisposition::Released(record) | KeyDisposition::StaleLease(record)) => {
                 return Ok(KeyReadResult::Unfinished(Box::new(record)));
             }
-            Some(KeyDisposition::NotClaimable(ClaimResult::InProgress(_)))
+            Some(KeyDisposition::NotClaimable(ClaimResult::InProgress(record)))
                 if Instant::now() < policy.duplicate_deadline
                     && !service.stopping.is_cancelled() =>
             {
-                wait_for_lease_holder(service, &request.digest, policy.duplicate_deadline).await?;
+                wait_for_lease_holder(service, &record.digest, policy.duplicate_deadline).await?;
             }
             Some(KeyDisposition::NotClaimable(result)) => {
                 return response_to(service, request, policy, result, read_at)
@@ -128,10 +128,11 @@ pub(super) fn replay_and_cache(
 
 /// Reads the key, and retries for up to `DATABASE_ACQUIRE_TIMEOUT`, so that one lost connection
 /// does not fail a replay.
-async fn find_with_retries(service: &Service, key: &KeyDigest) -> Result<Option<Record>, Problem> {
+async fn find_with_retries(service: &Service, key: KeyDigests) -> Result<Option<Record>, Problem> {
     let end = Instant::now() + service.storage_timeout;
-    let found =
-        (|| service.keys.find(key)).retry(storage::backoff()).when(storage::retry_until(end));
+    let found = (|| service.keys.find_in_either_case(key))
+        .retry(storage::backoff())
+        .when(storage::retry_until(end));
     let found = timeout_at(end, found).await.map_err(|_elapsed| storage_unavailable())?;
     found.map_err(|error| storage_problem(&error))
 }

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use entity::key::KeyDigest;
+use entity::key::{KeyDigest, KeyDigests};
 use tokio::sync::Notify;
 
 #[derive(Debug)]
@@ -71,8 +71,9 @@ impl WaitingRoom {
     }
 
     /// Whether a request with this key has a permit, and has not claimed the key yet.
-    pub(super) fn contains_key(&self, key: &KeyDigest) -> bool {
-        self.usage().permits_by_key.contains_key(key)
+    pub(super) fn contains_key(&self, key: KeyDigests) -> bool {
+        let usage = self.usage();
+        key.both().any(|digest| usage.permits_by_key.contains_key(&digest))
     }
 
     fn usage(&self) -> MutexGuard<'_, MemoryUsage> {

@@ -72,6 +72,8 @@ fn correct_schemas(schemas: &mut Value) {
     // refers to.
     schemas["CreateReservation"]["properties"]["contact"]["type"] = json!("object");
     schemas["ChangeReservation"]["minProperties"] = json!(1);
+    schemas["ChangeReservation"]["properties"]["clear"]["items"]["enum"] =
+        json!(crate::reservations::fields::CLEARABLE);
     // A field that may be null is always there, but the generator leaves it out of `required`.
     for schema in ["Reservation", "ReservationList", "IdempotencyKey"] {
         let schema = &mut schemas[schema];
@@ -106,7 +108,8 @@ fn add_ensure_schema(document: &mut Value) {
         reference["description"] = json!(
             "Permanently identifies the order within your account; \
              1 to 255 Unicode characters without control characters. It is compared exactly: \
-             `0017` and `17` are different orders."
+             `0017` and `17` are different orders. Only a UUID is the same in small letters and in \
+             capitals."
         );
     }
     schemas["EnsureReservation"] = order;

@@ -63,7 +63,7 @@ impl ReservationsApi {
         caller: Caller,
         // A parameter's description is one line: generators put it into a list, which a line break would end.
         #[doc = "One key per intended booking, reused for every retry: a quoted string of 1 to 255 visible ASCII characters. \
-                 Every retry must send the characters of the first attempt, in the same case, so store keys in a text column."]
+                 Every retry must send the characters of the first attempt, in the same case. Only a UUID is the same key in small letters and in capitals."]
         #[oai(name = "Idempotency-Key")]
         key: KeyParameter,
         /// `wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240).
@@ -122,8 +122,7 @@ impl ReservationsApi {
     /// Changes the quantity, the period or the note, in the booking system and here. `If-Match` names the version that
     /// you want to change. It is not checked again for a replay.
     ///
-    /// **Send only the fields that you want to change: null erases a value.** Some generated clients send null for every
-    /// field that you did not set, so a change of the quantity erases the times and the note.
+    /// Send only the fields that you want to change, and list those that you want to erase in `clear`.
     #[oai(path = "/reservations/:id", method = "patch", operation_id = "changeReservation")]
     async fn change(
         &self,
@@ -132,7 +131,7 @@ impl ReservationsApi {
         /// Id of the reservation.
         id: Path<String>,
         #[doc = "One key per intended change, reused for every retry: a quoted string of 1 to 255 visible ASCII characters. \
-                 Every retry must send the characters of the first attempt, in the same case, so store keys in a text column."]
+                 Every retry must send the characters of the first attempt, in the same case. Only a UUID is the same key in small letters and in capitals."]
         #[oai(name = "Idempotency-Key")]
         key: KeyParameter,
         /// The `ETag` of the reservation as you read it, or `*`. A new change needs it.
@@ -231,7 +230,7 @@ impl ReservationsApi {
         caller: Caller,
         /// Only reservations in this state.
         status: Query<StatusFilter>,
-        /// Only reservations with exactly this `client_reference`; upper and lower case differ.
+        /// Only reservations with exactly this `client_reference`; upper and lower case differ, except in a UUID.
         #[oai(validator(min_length = 1, max_length = 255))]
         client_reference: Query<ClientReference>,
         /// Maximum number of reservations on a page, 1 to 100; 20 if absent.

@@ -209,7 +209,7 @@ fn of_change(id: &str, text: &str) -> (Change, Fingerprint) {
     let change = change(&parse_strict(text.as_bytes()).unwrap())
         .unwrap_or_else(|faults| panic!("{faults:?}: {text}"));
     let fingerprint = fingerprints(Operation::Change, Some(id), &canonical(&change))[0];
-    (change, fingerprint)
+    (Change { doubtful_nulls: Vec::new(), ..change }, fingerprint)
 }
 
 fn changes() -> impl Strategy<Value = Change> {
@@ -222,6 +222,7 @@ fn changes() -> impl Strategy<Value = Change> {
                 starts_at: present[1].then(|| details.starts_at.filter(|_| !cleared[1])),
                 ends_at: present[2].then(|| details.ends_at.filter(|_| !cleared[2])),
                 note: present[3].then(|| details.note.filter(|_| !cleared[3])),
+                ..Change::default()
             };
             (change != Change::default()).then_some(change)
         },

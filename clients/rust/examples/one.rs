@@ -138,7 +138,8 @@ fn change(body: &Value) -> reservation_client::ChangeReservation {
     let quantity = body["quantity"].as_i64().and_then(|quantity| quantity.try_into().ok());
     let [starts_at, ends_at, note] = ["starts_at", "ends_at", "note"]
         .map(|name| body.get(name).map(|text| text.as_str().map(str::to_owned)));
-    reservation_client::ChangeReservation { quantity, starts_at, ends_at, note }
+    let clear = serde_json::from_value(body["clear"].clone()).unwrap_or_default();
+    reservation_client::ChangeReservation { quantity, starts_at, ends_at, note, clear }
 }
 
 fn result_of(error: &Error) -> Option<&'static str> {

@@ -20,7 +20,7 @@ pub use self::{
     error::Error,
     file_store::FileStore,
     models::{
-        Booking, ChangeReservation, Contact, Extras, FieldError, NewReservation, Problem,
+        Booking, ChangeReservation, Clearable, Contact, Extras, FieldError, NewReservation, Problem,
         Reservation, Retry, Status,
     },
     record::{IntentRecord, Record, SavedAnswer, SavedRequest, State},

@@ -58,8 +58,10 @@ impl Contact {
     }
 }
 
-/// The body of a change request. `None` leaves a member as it is. `Some(None)` clears an optional
-/// member.
+/// The body of a change request. `None` leaves a member as it is, and `clear` lists those to erase.
+///
+/// `Some(None)` erases a member too, but the server refuses that if the body has `starts_at`,
+/// `ends_at` and `note` together.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct ChangeReservation {
     /// At least 1.
@@ -74,6 +76,22 @@ pub struct ChangeReservation {
     /// Free text, at most 1000 characters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub note: Option<Option<String>>,
+    /// The members to erase.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub clear: Vec<Clearable>,
+}
+
+/// A member that a change can erase.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Clearable {
+    /// `starts_at`.
+    StartsAt,
+    /// `ends_at`.
+    EndsAt,
+    /// `note`.
+    Note,
 }
 
 /// The state of a reservation.

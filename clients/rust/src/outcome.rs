@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::call::{Call, unknown};
 use crate::models::{KeyStatus, ReservationList, is_reservation};
-use crate::request::{has, reference};
+use crate::request::{has, reference, values_of};
 use crate::response::{Failure, Success};
 use crate::server::{CLOCKS_DIFFER_MS, Facts};
 use crate::{Error, Problem, Record, Retry, SavedAnswer};
@@ -116,7 +116,7 @@ async fn read_reservation(
     };
     let status = read.body.get("status").and_then(Value::as_str);
     if record.method != "POST" {
-        if read.body.as_object().is_some_and(|body| has(body, &record.request.body)) {
+        if read.body.as_object().is_some_and(|body| has(body, &values_of(&record.request.body))) {
             return Ok(SavedAnswer { status: 200, ..read });
         }
     } else if matches!(status, Some("confirmed" | "cancelled")) {

@@ -70,6 +70,15 @@ fn is_rfc_3339(value: &Value) -> bool {
         .is_some_and(|text| !text.contains(' ') && DateTime::parse_from_rfc3339(text).is_ok())
 }
 
+/// The members that a reservation has after this change.
+pub(crate) fn values_of(change: &Map<String, Value>) -> Map<String, Value> {
+    let mut values = change.clone();
+    let clear = values.remove("clear").unwrap_or_default();
+    let names = clear.as_array().into_iter().flatten().filter_map(Value::as_str);
+    values.extend(names.map(|name| (name.to_owned(), Value::Null)));
+    values
+}
+
 /// Whether the reservation has all these members. Times are compared as instants.
 pub(crate) fn has(reservation: &Map<String, Value>, members: &Map<String, Value>) -> bool {
     members.iter().all(|(name, value)| {

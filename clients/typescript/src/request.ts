@@ -1,5 +1,5 @@
 /** Compares requests, and fills in their reference. */
-import { isObject, type NewReservation } from "./models.js";
+import { isObject, type ChangeReservation, type NewReservation } from "./models.js";
 import type { ServerFacts } from "./server.js";
 import type { SavedRequest } from "./store.js";
 
@@ -46,7 +46,9 @@ export function respelled(request: SavedRequest, same: SavedRequest): SavedReque
 /** Whether the reservation has all values of the change. */
 export function has(reservation: object, change: object): boolean {
   const current = new Map(Object.entries(reservation));
-  return Object.entries(change).every(([name, value]) => comparable(name, current.get(name)) === comparable(name, value));
+  const { clear, ...values } = change as ChangeReservation;
+  const erased = (clear ?? []).map((name) => [name, null] as const);
+  return [...Object.entries(values), ...erased].every(([name, value]) => comparable(name, current.get(name)) === comparable(name, value));
 }
 
 /** Turns a time into its instant in microseconds, as the server does. */

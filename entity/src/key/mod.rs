@@ -1,12 +1,14 @@
 //! An idempotency key: the scope in which it is valid, the states that it can have, and its stored
 //! record.
 
+mod digests;
 mod fingerprint;
 mod marks;
 mod record;
 mod scope;
 mod state;
 
+pub use digests::KeyDigests;
 pub(crate) use marks::REPORTED_CREATED;
 #[doc(hidden)]
 pub use marks::{BeforeChange, Doubt, KeyMarks, RecoveryObstacle};

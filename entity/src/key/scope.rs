@@ -133,6 +133,12 @@ impl From<KeyDigest> for sea_orm::Value {
     }
 }
 
+impl sea_orm::sea_query::Nullable for KeyDigest {
+    fn null() -> sea_orm::Value {
+        Vec::<u8>::null()
+    }
+}
+
 impl std::fmt::Display for KeyDigest {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.0.iter().try_for_each(|b| write!(f, "{b:02x}"))

@@ -9,11 +9,13 @@ use super::fragments::{SAME_ATTEMPT, next_attempt_sql};
 use super::meaning::KeyDisposition;
 use super::new_key::{CommitDecision, NewKey, Precondition};
 use super::order::has_no_reservation_sql;
+use super::other_case::has_no_other_case_sql;
 use super::shared_write::{BatchedWrite, ClaimRow};
 use super::{Keys, Lease, LeaseOrigin, LeasedKey};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{COLUMNS, Event, Record, State, StoredResponse};
+use crate::spelling::other_case;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClaimMode {
@@ -56,6 +58,9 @@ impl Keys {
     /// Claims the key if it is new or released, or if its lease is stale. Otherwise it returns the
     /// key's state and writes nothing. `order` is the order number of an `ensure`.
     ///
+    /// A UUID that is stored in the other letter case is the same key. The lease then has the
+    /// digest of that spelling.
+    ///
     /// The claim does not commit if `decision` says that the client already got an error.
     /// [`CommitDecision::new`] names an exception.
     ///
@@ -76,8 +81,8 @@ impl Keys {
                 return Err(StoreError::timed_out());
             }
             let inserted = if insert { self.insert(new, order, decision).await? } else { None };
-            let found = if inserted.is_some() { inserted } else { self.find(&new.digest).await? };
-            let Some(record) = found else {
+            let own = if inserted.is_some() { inserted } else { self.find(&new.digest).await? };
+            let Some(record) = self.or_other_case(own, new.digests()).await? else {
                 if !insert {
                     return Ok(ClaimResult::NotFound);
                 }
@@ -127,7 +132,7 @@ impl Keys {
     }
 
     /// Inserts the key, and returns the new record or an existing one. After `None`, read the key:
-    /// either it exists, or the precondition failed.
+    /// either it exists in one of its spellings, or the precondition failed.
     async fn insert(
         &self,
         new: &Arc<NewKey>,
@@ -169,6 +174,7 @@ impl Keys {
                 &INSERT_CANCELLATION
             }
         };
+        values.push(new.other_case.into());
         self.commit_claim(sql, values, decision).await
     }
 
@@ -184,13 +190,14 @@ impl Keys {
     ) -> Result<Option<Record>, StoreError> {
         let sql = if event == Event::TakeOver { &TAKE_LAPSED } else { &TAKE_RELEASED };
         let token = new.lease_token.clone();
-        let order = order.map(str::to_owned);
         let values = vec![
             seen.reference.clone().into(),
             seen.attempt.into(),
             token.into(),
             new.lease_ms.into(),
-            order.into(),
+            order.map(str::to_owned).into(),
+            order.and_then(other_case).into(),
+            new.digests().both().find(|digest| *digest != seen.digest).into(),
         ];
         self.commit_claim(sql, values, decision).await
     }
@@ -218,7 +225,7 @@ impl Keys {
 impl NewKey {
     fn to_leased_key(&self, origin: LeaseOrigin, record: Record) -> LeasedKey {
         LeasedKey {
-            lease: Lease { digest: self.digest, token: self.lease_token.clone() },
+            lease: Lease { digest: record.digest, token: self.lease_token.clone() },
             origin,
             record: Arc::new(record),
             before: None,
@@ -231,26 +238,25 @@ impl NewKey {
 /// finalized.
 ///
 /// `insert_creations_sql` in `shared_write/insert.rs` claims the key of a new booking.
-fn conditional_insert_sql(version: &str) -> String {
-    format!(
-        "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, \
-         fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, \
-         change_to, state, attempt, created_at_ms, trace) SELECT $1, $2, $3, $4, \
-         $5, $6, $7, $8, $9, {{now}} + $10, $11, 'in_progress', 1, {{now}}, $13 \
-         FROM (SELECT id FROM reservation WHERE id{{by_bytes}} = $7 AND account = $2 \
-         AND status = 'confirmed' AND (busy_until_ms IS NULL OR busy_until_ms <= {{now}}) \
-         AND {version} {{for_update}}) AS reservation WHERE true ON CONFLICT DO NOTHING \
-         RETURNING {}",
-        *COLUMNS
-    )
+fn conditional_insert_sql(version: &str) -> Sql {
+    let [postgres, sqlite] = has_no_other_case_sql("$1", "$14").map(|is_new| {
+        format!(
+            "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, \
+             fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, \
+             change_to, state, attempt, created_at_ms, trace) SELECT $1, $2, $3, $4, \
+             $5, $6, $7, $8, $9, {{now}} + $10, $11, 'in_progress', 1, {{now}}, $13 \
+             FROM (SELECT id FROM reservation WHERE id{{by_bytes}} = $7 AND account = $2 \
+             AND status = 'confirmed' AND (busy_until_ms IS NULL OR busy_until_ms <= {{now}}) \
+             AND {version} {{for_update}}) AS reservation WHERE {is_new} ON CONFLICT DO NOTHING \
+             RETURNING {}",
+            *COLUMNS
+        )
+    });
+    Sql::per_backend(Event::Claim.as_str(), &postgres, &sqlite)
 }
 
-statement!(INSERT_CHANGE = Event::Claim.as_str(), "{}", conditional_insert_sql("version = $12"));
-statement!(
-    INSERT_CANCELLATION = Event::Claim.as_str(),
-    "{}",
-    conditional_insert_sql("($12 IS NULL OR version = $12)")
-);
+statement!(INSERT_CHANGE as Sql, conditional_insert_sql("version = $12"));
+statement!(INSERT_CANCELLATION as Sql, conditional_insert_sql("($12 IS NULL OR version = $12)"));
 
 /// Builds the statement that leases an existing key, if its attempt is unchanged and its state and
 /// deadline allow `event`. The key of an order also requires that the order has no reservation.
@@ -267,7 +273,7 @@ fn claim_existing_sql(event: Event, deadline: &str) -> String {
          WHERE {SAME_ATTEMPT} AND {} AND {deadline} AND {} RETURNING {}",
         next_attempt_sql(),
         event.state_filter(),
-        has_no_reservation_sql("idempotency_key.account", "$5"),
+        has_no_reservation_sql("idempotency_key.account", ["$5", "$6"]),
         *COLUMNS
     )
 }
@@ -278,7 +284,7 @@ statement!(
     claim_existing_sql(Event::TakeOver, "lease_until_ms <= {now}")
 );
 statement!(TAKE_RELEASED as Sql, {
-    let [postgres, sqlite] = stays_open_sql("$5", "idempotency_key.digest").map(|is_open| {
+    let [postgres, sqlite] = stays_open_sql("$5", "idempotency_key.digest", "$7").map(|is_open| {
         let is_kept = "(expires_at_ms IS NULL OR expires_at_ms > {now})";
         claim_existing_sql(Event::Claim, &format!("{is_kept} AND {is_open}"))
     });

@@ -2,6 +2,9 @@
 //!
 //! Once [`Keys::close_order`] has committed, each claim of the order has either committed or will
 //! fail. So a read of the key after that tells whether anything may still book.
+//!
+//! A number that is a UUID gets a row for each letter case, and each row has its own checks. So
+//! releases up to 0.17.0, which know one spelling per order, also refuse and cancel both.
 
 use sea_orm::{DbErr, EntityTrait as _, QueryResult, QueryTrait as _};
 
@@ -10,6 +13,7 @@ use super::fragments::UNSENT;
 use crate::database::StoreError;
 use crate::database::sql::{Sql, guard, statement};
 use crate::key::{COLUMNS, KeyDigest, Record};
+use crate::spelling::other_case;
 use crate::tables::closed_order::{Entity, Model};
 use crate::tables::standing_booking::has_failing_cancellation_sql;
 
@@ -25,6 +29,13 @@ impl OrderId {
     #[must_use]
     pub fn digest(&self) -> KeyDigest {
         KeyDigest::of_order(&self.account, &self.number)
+    }
+
+    /// This order, and then its UUID in the other letter case.
+    #[must_use]
+    pub fn spellings(&self) -> Vec<Self> {
+        let numbers = std::iter::once(self.number.clone()).chain(other_case(&self.number));
+        numbers.map(|number| Self { account: self.account.clone(), number }).collect()
     }
 }
 
@@ -54,17 +65,23 @@ pub(super) fn is_not_closed_sql(digest: &str) -> String {
 ///
 /// Nobody can close the order between this check and the claim's commit. On PostgreSQL,
 /// `order_is_open` takes a lock that the closing needs too. SQLite has only one writer.
-pub(super) fn stays_open_sql(order: &str, digest: &str) -> [String; 2] {
-    [format!("order_is_open({digest})"), is_not_closed_sql(digest)]
-        .map(|is_open| format!("CASE WHEN {order} IS NULL THEN true ELSE {is_open} END"))
+///
+/// Releases up to 0.17.0 closed only one spelling, so `other_case` must be open too.
+pub(super) fn stays_open_sql(order: &str, digest: &str, other_case: &str) -> [String; 2] {
+    let was_open = is_not_closed_sql(other_case);
+    [format!("order_is_open({digest})"), is_not_closed_sql(digest)].map(|is_open| {
+        format!("CASE WHEN {order} IS NULL THEN true ELSE {is_open} AND {was_open} END")
+    })
 }
 
 statement!(CLOSE as Sql, {
-    let [postgres, sqlite] = ["order_is_locked($1)", "true"].map(|is_locked| {
+    let [postgres, sqlite] = ["order_is_locked(spelled_digest)", "true"].map(|is_locked| {
         format!(
             "INSERT INTO closed_order (digest, account, client_reference, \
-             closed_at_ms, next_check_at_ms) SELECT $1, $2, $3, {{now}}, {{now}} + $4 \
-             WHERE {is_locked} ON CONFLICT (digest) DO UPDATE \
+             closed_at_ms, next_check_at_ms) SELECT spelled_digest, $1, number, {{now}}, {{now}} + $2 \
+             FROM (SELECT $3 AS spelled_digest, $4 AS number UNION ALL SELECT $5, $6) AS spelling \
+             WHERE CASE WHEN number IS NULL THEN false ELSE {is_locked} END \
+             ON CONFLICT (digest) DO UPDATE \
              SET closings = closed_order.closings + 1, last_closed_at_ms = {{now}}, \
              next_check_at_ms = coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms) \
              RETURNING account, client_reference, closings"
@@ -138,6 +155,7 @@ statement!(
 impl Keys {
     /// Closes the order. The release job checks it in `check_in_ms`, and again until
     /// [`Keys::end_order_checks`]. So its bookings are cancelled even if this process dies now.
+    /// Returns one check per spelling of its number.
     ///
     /// # Errors
     /// [`StoreError`]: the order may or may not be closed. Closing it again is harmless.
@@ -145,25 +163,40 @@ impl Keys {
         &self,
         order: &OrderId,
         check_in_ms: i64,
-    ) -> Result<OrderCheck, StoreError> {
-        let values = vec![
-            order.digest().into(),
-            order.account.clone().into(),
-            order.number.clone().into(),
-            check_in_ms.into(),
-        ];
-        let row = self.db.write(&CLOSE, values).await?.pop();
-        OrderCheck::read(&row.ok_or(DbErr::RecordNotInserted)?)
+    ) -> Result<Vec<OrderCheck>, StoreError> {
+        // Two closings in different spellings take their locks in the same order.
+        let mut spellings = order.spellings();
+        spellings.sort_by_key(OrderId::digest);
+        let mut values = vec![order.account.clone().into(), check_in_ms.into()];
+        for spelling in [spellings.first(), spellings.get(1)] {
+            values.push(spelling.map(OrderId::digest).into());
+            values.push(spelling.map(|order| order.number.clone()).into());
+        }
+        let rows = self.db.write(&CLOSE, values).await?;
+        if rows.len() != spellings.len() {
+            return Err(DbErr::RecordNotInserted.into());
+        }
+        rows.iter().map(OrderCheck::read).collect()
     }
 
-    /// `None` if the order is open.
+    /// Whether the order is closed in any spelling of its number.
+    pub async fn is_order_closed(&self, order: &OrderId) -> Result<bool, StoreError> {
+        for spelling in order.spellings() {
+            if self.closed_order(&spelling).await?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// `None` if this spelling of the order was never closed.
     pub async fn closed_order(&self, order: &OrderId) -> Result<Option<Model>, StoreError> {
         let query = Entity::find_by_id(order.digest().as_bytes().to_vec()).into_query();
         Ok(self.db.select_as("find closed order", &query).await?.pop())
     }
 
     /// The unsettled creations with the number of this order, by `ensure` or under a key of their
-    /// caller.
+    /// caller. It finds only this spelling of the number.
     pub async fn unsettled_keys_of_order(
         &self,
         order: &OrderId,

@@ -22,7 +22,7 @@ pub enum KeyDisposition {
 
 impl KeyDisposition {
     /// Classifies a stored key. `fingerprints` are those of the request, one per known version of
-    /// the algorithm.
+    /// the algorithm and spelling of its order number.
     #[must_use]
     pub fn of(record: Record, fingerprints: &[Fingerprint], is_order: bool) -> Self {
         if record.is_expired() {
@@ -31,7 +31,7 @@ impl KeyDisposition {
         let version = record.fingerprint.version;
         match fingerprints.iter().find(|fingerprint| fingerprint.version == version) {
             None => return Self::NotClaimable(ClaimResult::UnknownFingerprint(version)),
-            Some(fingerprint) if *fingerprint == record.fingerprint => {}
+            Some(_) if fingerprints.contains(&record.fingerprint) => {}
             Some(_) if is_order && is_replaceable(&record) => return Self::Replaceable(record),
             Some(_) => return Self::NotClaimable(ClaimResult::Mismatch(record)),
         }

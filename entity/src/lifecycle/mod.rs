@@ -21,6 +21,7 @@ mod lease;
 mod meaning;
 mod new_key;
 mod order;
+mod other_case;
 mod outcomes;
 mod park;
 mod read;

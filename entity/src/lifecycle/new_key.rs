@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use crate::key::{Fingerprint, KeyDigest, Operation};
+use crate::key::{Fingerprint, KeyDigest, KeyDigests, Operation};
 
 /// The row to insert when a key is claimed.
 ///
@@ -11,10 +11,12 @@ use crate::key::{Fingerprint, KeyDigest, Operation};
 #[derive(Debug, Clone)]
 pub struct NewKey {
     pub digest: KeyDigest,
+    /// The digest of the same UUID in the other letter case ([`KeyDigests`]).
+    pub other_case: Option<KeyDigest>,
     pub account: String,
     pub operation: Operation,
     /// The fingerprint of the request under each version of the rules that this release knows,
-    /// newest first. The first one is stored.
+    /// newest first, and in each spelling of its order number. The first one is stored.
     pub fingerprints: Vec<Fingerprint>,
     /// The validated body in the form of RFC 8785.
     pub request: Vec<u8>,
@@ -29,6 +31,13 @@ pub struct NewKey {
     pub precondition: Option<Precondition>,
     /// The `traceparent` (W3C Trace Context) of the request, if it is traced.
     pub trace: Option<String>,
+}
+
+impl NewKey {
+    #[must_use]
+    pub const fn digests(&self) -> KeyDigests {
+        KeyDigests { own: self.digest, other_case: self.other_case }
+    }
 }
 
 /// The state that the reservation must have. The statement that claims the key checks it.

@@ -10,15 +10,18 @@ use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{Event, Record, State};
 
-/// Returns the condition that the account has no reservation for the order. `<> ''` lets the
-/// database use the partial index. The subquery avoids `NOT EXISTS`, which PostgreSQL may turn into
-/// a table scan.
-pub(super) fn has_no_reservation_sql(account: &str, order: &str) -> String {
-    format!(
-        "(SELECT 1 FROM reservation WHERE reservation.account{{by_bytes}} = {account} \
-         AND reservation.client_reference{{by_bytes}} = {order} \
-         AND reservation.client_reference <> '' LIMIT 1) IS NULL"
-    )
+/// Returns the condition that the account has no reservation for the order, in either spelling of
+/// its number. `<> ''` lets the database use the partial index. The subquery avoids `NOT EXISTS`,
+/// which PostgreSQL may turn into a table scan.
+pub(super) fn has_no_reservation_sql(account: &str, spellings: [&str; 2]) -> String {
+    let has_none = |order| {
+        format!(
+            "(SELECT 1 FROM reservation WHERE reservation.account{{by_bytes}} = {account} \
+             AND reservation.client_reference{{by_bytes}} = {order} \
+             AND reservation.client_reference <> '' LIMIT 1) IS NULL"
+        )
+    };
+    spellings.map(has_none).join(" AND ")
 }
 
 /// Whether a request with other values may replace this key of an order. That requires a stored

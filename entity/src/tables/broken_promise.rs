@@ -13,6 +13,7 @@ use super::operator_action::{AuditSubject, OperatorAction};
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError, Transaction};
 use crate::key::{KeyDigest, Operation, Record};
+use crate::spelling::other_case_sql;
 
 /// The first columns are those of the key. Times are milliseconds since the Unix epoch.
 #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
@@ -50,13 +51,19 @@ impl Model {
 /// order is closed after the claim, the order of an `ensure` has a reservation, or the reservation
 /// is adopted, or cancelled before its change.
 fn is_unresolved_sql() -> String {
+    let has_reservation = |number: &str| {
+        format!(
+            "reservation WHERE broken_promise.order_digest = broken_promise.digest \
+             AND account{{by_bytes}} = broken_promise.account AND client_reference <> '' \
+             AND client_reference{{by_bytes}} = {number}"
+        )
+    };
     let ends = [
         "idempotency_key WHERE digest = broken_promise.digest AND state = 'completed'",
         "closed_order WHERE digest = broken_promise.order_digest \
          AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms",
-        "reservation WHERE broken_promise.order_digest = broken_promise.digest \
-         AND account{by_bytes} = broken_promise.account AND client_reference <> '' \
-         AND client_reference{by_bytes} = broken_promise.client_reference",
+        &has_reservation("broken_promise.client_reference"),
+        &has_reservation(&other_case_sql("broken_promise.client_reference")),
         "reservation WHERE id{by_bytes} = broken_promise.reservation_id \
          AND (status = 'cancelled' OR broken_promise.operation = 'createReservation')",
     ];

@@ -15,6 +15,7 @@ use crate::database::scan::TableScan;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::extras::Extras;
+use crate::spelling::other_case;
 use crate::timestamp::Timestamp;
 
 /// The entity with all columns. It is hidden, so that it can grow.
@@ -291,8 +292,20 @@ pub async fn find(
 }
 
 /// Finds the reservation that stands for an order of `account`: of several, the oldest confirmed
-/// one, or else the oldest.
+/// one, or else the oldest. A UUID in the other letter case counts if this spelling has none.
 pub async fn of_order(
+    db: &Database,
+    account: &str,
+    number: &str,
+) -> Result<Option<Reservation>, StoreError> {
+    let own = of_spelling(db, account, number).await?;
+    match other_case(number) {
+        Some(other) if own.is_none() => of_spelling(db, account, &other).await,
+        Some(_) | None => Ok(own),
+    }
+}
+
+async fn of_spelling(
     db: &Database,
     account: &str,
     client_reference: &str,
@@ -308,7 +321,7 @@ pub async fn of_order(
         .transpose()
 }
 
-/// Finds at most `limit` confirmed reservations of an order, from either route.
+/// Finds at most `limit` confirmed reservations with this spelling of a number, from either route.
 #[doc(hidden)]
 pub async fn confirmed_of_order(
     db: &Database,

@@ -11,6 +11,7 @@ use super::reservation::{LATEST_REFERENCE, Reservation, Status, columns, row};
 use crate::database::scan::BATCH_ROWS;
 use crate::database::sql::{Sql, column_list};
 use crate::database::{Database, ScanQueue, StoreError};
+use crate::spelling::other_case;
 use crate::timestamp::Timestamp;
 
 /// What to list: newest first, or in the order of their starts if a time is given. An absent filter
@@ -79,11 +80,37 @@ pub async fn select(
 pub async fn select_with_queue(
     db: &Database,
     queue: ScanQueue,
-    mut selection: ListSelection,
+    selection: ListSelection,
     limit: u64,
 ) -> Result<(Vec<Reservation>, Option<Cursor>), StoreError> {
     // One more reservation shows whether there is a next page.
     let wanted = limit.saturating_add(1);
+    let mut page = read_first(db, queue, selection.clone(), wanted).await?;
+    // The index sorts the reservations of each spelling, so each is read by itself.
+    if let Some(other) = selection.client_reference.as_deref().and_then(other_case) {
+        let other = ListSelection { client_reference: Some(other), ..selection.clone() };
+        page.extend(read_first(db, queue, other, wanted).await?);
+        page.sort_by(|a, b| match selection.sorts_by_start() {
+            true => (a.details.starts_at, &a.id).cmp(&(b.details.starts_at, &b.id)),
+            false => b.id.cmp(&a.id),
+        });
+    }
+    let has_more = page.len() as u64 > limit;
+    page.truncate(usize::try_from(limit).unwrap_or(usize::MAX));
+    let next = page.last().filter(|_| has_more).map(|last| Cursor {
+        start: last.details.starts_at.filter(|_| selection.sorts_by_start()),
+        id: last.id.clone(),
+    });
+    Ok((page, next))
+}
+
+/// Returns the first `wanted` reservations. It compares the order number exactly.
+async fn read_first(
+    db: &Database,
+    queue: ScanQueue,
+    mut selection: ListSelection,
+    wanted: u64,
+) -> Result<Vec<Reservation>, StoreError> {
     let mut page = Vec::new();
     // Most filters leave out little, so a small first batch fills the page and needs no scan
     // permit.
@@ -101,12 +128,7 @@ pub async fn select_with_queue(
         size = BATCH_ROWS;
         takes_permit = true;
     }
-    let has_more = page.len() as u64 > limit && page.pop().is_some();
-    let next = page.last().filter(|_| has_more).map(|last| Cursor {
-        start: last.details.starts_at.filter(|_| selection.sorts_by_start()),
-        id: last.id.clone(),
-    });
-    Ok((page, next))
+    Ok(page)
 }
 
 impl ListSelection {

@@ -8,6 +8,7 @@ mod choke_points;
 mod collations;
 mod failed_commits;
 mod guards;
+mod letter_case;
 mod lifecycle;
 mod operators;
 mod orders;

@@ -188,11 +188,11 @@ async fn a_closed_order_is_neither_claimed_nor_sent(fresh: TestDatabase) {
 /// The second caller may mean a booking that the first has not seen.
 async fn only_the_latest_closing_ends_the_checks(fresh: TestDatabase) {
     let (keys, order) = (&fresh.keys, order_id("o"));
-    let first = keys.close_order(&order, 0).await.unwrap();
+    let first = keys.close_order(&order, 0).await.unwrap().remove(0);
     let second = keys.close_order(&order, 0).await.unwrap();
     keys.end_order_checks(&first).await.unwrap();
     let due = keys.take_closed_orders(-LONG_MS, 9).await.unwrap();
-    assert_eq!(due, [second]);
+    assert_eq!(due, second);
     keys.end_order_checks(&due[0]).await.unwrap();
     assert_eq!(keys.take_closed_orders(0, 9).await.unwrap(), []);
 }

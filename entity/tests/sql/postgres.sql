@@ -63,7 +63,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND status = 'confirmed'
   AND (busy_until_ms IS NULL OR busy_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
   AND ($12 IS NULL OR version = $12) FOR UPDATE) AS reservation
-  WHERE true
+  WHERE CASE WHEN $14 IS NULL THEN true ELSE key_is_free($1, $14) END
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
@@ -75,7 +75,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND status = 'confirmed'
   AND (busy_until_ms IS NULL OR busy_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
   AND version = $12 FOR UPDATE) AS reservation
-  WHERE true
+  WHERE CASE WHEN $14 IS NULL THEN true ELSE key_is_free($1, $14) END
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
@@ -94,6 +94,10 @@ UPDATE idempotency_key
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $5
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE reservation.account COLLATE "C" = idempotency_key.account
+  AND reservation.client_reference COLLATE "C" = $6
+  AND reservation.client_reference <> '' LIMIT 1) IS NULL
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_RELEASED
@@ -107,17 +111,24 @@ UPDATE idempotency_key
   AND attempt = $2
   AND (state IN ('released')) IS TRUE
   AND (expires_at_ms IS NULL OR expires_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
-  AND CASE WHEN $5 IS NULL THEN true ELSE order_is_open(idempotency_key.digest) END
+  AND CASE WHEN $5 IS NULL THEN true ELSE order_is_open(idempotency_key.digest)
+  AND (SELECT 1 FROM closed_order
+  WHERE closed_order.digest = $7) IS NULL END
   AND (SELECT 1 FROM reservation
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $5
+  AND reservation.client_reference <> '' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE reservation.account COLLATE "C" = idempotency_key.account
+  AND reservation.client_reference COLLATE "C" = $6
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::closed_order::CLOSE
 INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_check_at_ms)
-  SELECT $1, $2, $3, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4
-  WHERE order_is_locked($1)
+  SELECT spelled_digest, $1, number, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2 FROM (SELECT $3 AS spelled_digest, $4 AS number UNION ALL
+  SELECT $5, $6) AS spelling
+  WHERE CASE WHEN number IS NULL THEN false ELSE order_is_locked(spelled_digest) END
   ON CONFLICT (digest) DO UPDATE
   SET closings = closed_order.closings + 1, last_closed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, next_check_at_ms = coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms)
   RETURNING account, client_reference, closings;
@@ -776,18 +787,20 @@ WITH batch(leased_digest, leased_token, status, content_type, location, etag, bo
   SELECT leased_digest, leased_token FROM completed;
 
 -- entity::lifecycle::shared_write::insert::INSERT_CREATIONS
-WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[], $10::text[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[], $10::text[], $11::bytea[], $12::text[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM batch
-  WHERE true ORDER BY new_digest
+  WHERE true
+  AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
-WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
-  WHERE true ORDER BY new_digest
+  WHERE true
+  AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
@@ -795,30 +808,48 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE digest IN (SELECT new_digest FROM batch);
 
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
-WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[], $10::text[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[], $10::text[], $11::bytea[], $12::text[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM batch
   WHERE (SELECT 1 FROM reservation
   WHERE reservation.account COLLATE "C" = batch.account
   AND reservation.client_reference COLLATE "C" = new_order
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE reservation.account COLLATE "C" = batch.account
+  AND reservation.client_reference COLLATE "C" = other_order
+  AND reservation.client_reference <> '' LIMIT 1) IS NULL
   AND (SELECT 1 FROM idempotency_key
   WHERE digest = new_digest) IS NULL
-  AND CASE WHEN new_order IS NULL THEN true ELSE order_is_open(new_digest) END ORDER BY new_digest
+  AND (SELECT 1 FROM idempotency_key
+  WHERE digest = other_digest) IS NULL
+  AND CASE WHEN new_order IS NULL THEN true ELSE order_is_open(new_digest)
+  AND (SELECT 1 FROM closed_order
+  WHERE closed_order.digest = other_digest) IS NULL END
+  AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
-WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
   WHERE (SELECT 1 FROM reservation
   WHERE reservation.account COLLATE "C" = batch.account
   AND reservation.client_reference COLLATE "C" = new_order
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE reservation.account COLLATE "C" = batch.account
+  AND reservation.client_reference COLLATE "C" = other_order
+  AND reservation.client_reference <> '' LIMIT 1) IS NULL
   AND (SELECT 1 FROM idempotency_key
   WHERE digest = new_digest) IS NULL
-  AND CASE WHEN new_order IS NULL THEN true ELSE order_is_open(new_digest) END ORDER BY new_digest
+  AND (SELECT 1 FROM idempotency_key
+  WHERE digest = other_digest) IS NULL
+  AND CASE WHEN new_order IS NULL THEN true ELSE order_is_open(new_digest)
+  AND (SELECT 1 FROM closed_order
+  WHERE closed_order.digest = other_digest) IS NULL END
+  AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
@@ -1060,6 +1091,12 @@ SELECT 1 FROM broken_promise
   AND client_reference <> ''
   AND client_reference COLLATE "C" = broken_promise.client_reference LIMIT 1) IS NULL
   AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account COLLATE "C" = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference COLLATE "C" = CASE WHEN broken_promise.client_reference LIKE '________-____-____-____-____________'
+  AND length(replace(broken_promise.client_reference, '-', '')) = 32 THEN CASE WHEN ltrim(broken_promise.client_reference, '-0123456789abcdef') = '' THEN upper(broken_promise.client_reference) WHEN ltrim(broken_promise.client_reference, '-0123456789ABCDEF') = '' THEN lower(broken_promise.client_reference) END END LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
   WHERE id COLLATE "C" = broken_promise.reservation_id
   AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL) LIMIT 1;
 
@@ -1076,6 +1113,12 @@ DELETE FROM broken_promise
   AND account COLLATE "C" = broken_promise.account
   AND client_reference <> ''
   AND client_reference COLLATE "C" = broken_promise.client_reference LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account COLLATE "C" = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference COLLATE "C" = CASE WHEN broken_promise.client_reference LIKE '________-____-____-____-____________'
+  AND length(replace(broken_promise.client_reference, '-', '')) = 32 THEN CASE WHEN ltrim(broken_promise.client_reference, '-0123456789abcdef') = '' THEN upper(broken_promise.client_reference) WHEN ltrim(broken_promise.client_reference, '-0123456789ABCDEF') = '' THEN lower(broken_promise.client_reference) END END LIMIT 1) IS NULL
   AND (SELECT 1 FROM reservation
   WHERE id COLLATE "C" = broken_promise.reservation_id
   AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL);
@@ -1095,6 +1138,12 @@ DELETE FROM broken_promise
   AND client_reference <> ''
   AND client_reference COLLATE "C" = broken_promise.client_reference LIMIT 1) IS NULL
   AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account COLLATE "C" = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference COLLATE "C" = CASE WHEN broken_promise.client_reference LIKE '________-____-____-____-____________'
+  AND length(replace(broken_promise.client_reference, '-', '')) = 32 THEN CASE WHEN ltrim(broken_promise.client_reference, '-0123456789abcdef') = '' THEN upper(broken_promise.client_reference) WHEN ltrim(broken_promise.client_reference, '-0123456789ABCDEF') = '' THEN lower(broken_promise.client_reference) END END LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
   WHERE id COLLATE "C" = broken_promise.reservation_id
   AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL
   RETURNING account, reservation_id;
@@ -1111,6 +1160,12 @@ DELETE FROM broken_promise
   AND account COLLATE "C" = broken_promise.account
   AND client_reference <> ''
   AND client_reference COLLATE "C" = broken_promise.client_reference LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account COLLATE "C" = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference COLLATE "C" = CASE WHEN broken_promise.client_reference LIKE '________-____-____-____-____________'
+  AND length(replace(broken_promise.client_reference, '-', '')) = 32 THEN CASE WHEN ltrim(broken_promise.client_reference, '-0123456789abcdef') = '' THEN upper(broken_promise.client_reference) WHEN ltrim(broken_promise.client_reference, '-0123456789ABCDEF') = '' THEN lower(broken_promise.client_reference) END END LIMIT 1) IS NULL
   AND (SELECT 1 FROM reservation
   WHERE id COLLATE "C" = broken_promise.reservation_id
   AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL;

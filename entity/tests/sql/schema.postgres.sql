@@ -284,6 +284,7 @@ CREATE TABLE withdrawal (
 );
 CREATE UNIQUE INDEX withdrawal_pkey ON withdrawal USING btree (reservation_id);
 -- function idempotency_key_is_valid
+-- function key_is_free
 -- function order_is_locked
 -- function order_is_open
 -- function reservation_client_reference

@@ -57,7 +57,8 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND status = 'confirmed'
   AND (busy_until_ms IS NULL OR busy_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
   AND ($12 IS NULL OR version = $12) ) AS reservation
-  WHERE true
+  WHERE CASE WHEN $14 IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
+  WHERE digest = $14) IS NULL END
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
@@ -69,7 +70,8 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND status = 'confirmed'
   AND (busy_until_ms IS NULL OR busy_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
   AND version = $12 ) AS reservation
-  WHERE true
+  WHERE CASE WHEN $14 IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
+  WHERE digest = $14) IS NULL END
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
@@ -88,6 +90,10 @@ UPDATE idempotency_key
   WHERE reservation.account = idempotency_key.account
   AND reservation.client_reference = $5
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE reservation.account = idempotency_key.account
+  AND reservation.client_reference = $6
+  AND reservation.client_reference <> '' LIMIT 1) IS NULL
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_RELEASED
@@ -102,17 +108,24 @@ UPDATE idempotency_key
   AND (state IN ('released')) IS TRUE
   AND (expires_at_ms IS NULL OR expires_at_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
   AND CASE WHEN $5 IS NULL THEN true ELSE (SELECT 1 FROM closed_order
-  WHERE closed_order.digest = idempotency_key.digest) IS NULL END
+  WHERE closed_order.digest = idempotency_key.digest) IS NULL
+  AND (SELECT 1 FROM closed_order
+  WHERE closed_order.digest = $7) IS NULL END
   AND (SELECT 1 FROM reservation
   WHERE reservation.account = idempotency_key.account
   AND reservation.client_reference = $5
+  AND reservation.client_reference <> '' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE reservation.account = idempotency_key.account
+  AND reservation.client_reference = $6
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::closed_order::CLOSE
 INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_check_at_ms)
-  SELECT $1, $2, $3, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4
-  WHERE true
+  SELECT spelled_digest, $1, number, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2 FROM (SELECT $3 AS spelled_digest, $4 AS number UNION ALL
+  SELECT $5, $6) AS spelling
+  WHERE CASE WHEN number IS NULL THEN false ELSE true END
   ON CONFLICT (digest) DO UPDATE
   SET closings = closed_order.closings + 1, last_closed_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), next_check_at_ms = coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms)
   RETURNING account, client_reference, closings;
@@ -750,25 +763,37 @@ WITH given(leased_digest, leased_token, status, content_type, location, etag, bo
   ON CONFLICT DO NOTHING;
 
 -- entity::lifecycle::shared_write::insert::INSERT_CREATIONS
-WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS (VALUES {rows}), batch AS (SELECT * FROM given
+WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE new_digest IS NOT NULL) INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + lease_ms, 'in_progress', 1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), new_trace FROM batch
   WHERE true
+  AND CASE WHEN other_digest IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
+  WHERE digest = other_digest) IS NULL END
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
-WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS (VALUES {rows}), batch AS (SELECT * FROM given
+WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE new_digest IS NOT NULL) INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + lease_ms, 'in_progress', 1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), new_trace FROM batch
   WHERE (SELECT 1 FROM reservation
   WHERE reservation.account = batch.account
   AND reservation.client_reference = new_order
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE reservation.account = batch.account
+  AND reservation.client_reference = other_order
+  AND reservation.client_reference <> '' LIMIT 1) IS NULL
   AND (SELECT 1 FROM idempotency_key
   WHERE digest = new_digest) IS NULL
+  AND (SELECT 1 FROM idempotency_key
+  WHERE digest = other_digest) IS NULL
   AND CASE WHEN new_order IS NULL THEN true ELSE (SELECT 1 FROM closed_order
-  WHERE closed_order.digest = new_digest) IS NULL END
+  WHERE closed_order.digest = new_digest) IS NULL
+  AND (SELECT 1 FROM closed_order
+  WHERE closed_order.digest = other_digest) IS NULL END
+  AND CASE WHEN other_digest IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
+  WHERE digest = other_digest) IS NULL END
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
@@ -987,6 +1012,12 @@ SELECT 1 FROM broken_promise
   AND client_reference <> ''
   AND client_reference = broken_promise.client_reference LIMIT 1) IS NULL
   AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference = CASE WHEN broken_promise.client_reference LIKE '________-____-____-____-____________'
+  AND length(replace(broken_promise.client_reference, '-', '')) = 32 THEN CASE WHEN ltrim(broken_promise.client_reference, '-0123456789abcdef') = '' THEN upper(broken_promise.client_reference) WHEN ltrim(broken_promise.client_reference, '-0123456789ABCDEF') = '' THEN lower(broken_promise.client_reference) END END LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
   WHERE id = broken_promise.reservation_id
   AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL) LIMIT 1;
 
@@ -1003,6 +1034,12 @@ DELETE FROM broken_promise
   AND account = broken_promise.account
   AND client_reference <> ''
   AND client_reference = broken_promise.client_reference LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference = CASE WHEN broken_promise.client_reference LIKE '________-____-____-____-____________'
+  AND length(replace(broken_promise.client_reference, '-', '')) = 32 THEN CASE WHEN ltrim(broken_promise.client_reference, '-0123456789abcdef') = '' THEN upper(broken_promise.client_reference) WHEN ltrim(broken_promise.client_reference, '-0123456789ABCDEF') = '' THEN lower(broken_promise.client_reference) END END LIMIT 1) IS NULL
   AND (SELECT 1 FROM reservation
   WHERE id = broken_promise.reservation_id
   AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL);
@@ -1022,6 +1059,12 @@ DELETE FROM broken_promise
   AND client_reference <> ''
   AND client_reference = broken_promise.client_reference LIMIT 1) IS NULL
   AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference = CASE WHEN broken_promise.client_reference LIKE '________-____-____-____-____________'
+  AND length(replace(broken_promise.client_reference, '-', '')) = 32 THEN CASE WHEN ltrim(broken_promise.client_reference, '-0123456789abcdef') = '' THEN upper(broken_promise.client_reference) WHEN ltrim(broken_promise.client_reference, '-0123456789ABCDEF') = '' THEN lower(broken_promise.client_reference) END END LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
   WHERE id = broken_promise.reservation_id
   AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL
   RETURNING account, reservation_id;
@@ -1038,6 +1081,12 @@ DELETE FROM broken_promise
   AND account = broken_promise.account
   AND client_reference <> ''
   AND client_reference = broken_promise.client_reference LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference = CASE WHEN broken_promise.client_reference LIKE '________-____-____-____-____________'
+  AND length(replace(broken_promise.client_reference, '-', '')) = 32 THEN CASE WHEN ltrim(broken_promise.client_reference, '-0123456789abcdef') = '' THEN upper(broken_promise.client_reference) WHEN ltrim(broken_promise.client_reference, '-0123456789ABCDEF') = '' THEN lower(broken_promise.client_reference) END END LIMIT 1) IS NULL
   AND (SELECT 1 FROM reservation
   WHERE id = broken_promise.reservation_id
   AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL;

@@ -206,6 +206,7 @@ impl Settler {
         self.end_outdated_refusal(&digest).await?;
         let key = Arc::new(NewKey {
             digest,
+            other_case: None,
             account: account.clone(),
             operation: Operation::Cancel,
             fingerprints,

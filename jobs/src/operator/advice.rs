@@ -70,9 +70,11 @@ impl Operator {
             let has_item = |key: &Record| {
                 representation::stored_details(key).ok().map(|it| it.item_code) == broken.item_code
             };
-            keys.extend(
-                self.keys.unsettled_keys_of_order(&order).await?.into_iter().filter(has_item),
-            );
+            for order in order.spellings() {
+                keys.extend(
+                    self.keys.unsettled_keys_of_order(&order).await?.into_iter().filter(has_item),
+                );
+            }
         }
         let mut states = keys.iter().map(Record::key_state);
         Ok(states.any(|state| matches!(state, KeyState::InProgress | KeyState::OutcomeUnknown)))
@@ -92,13 +94,12 @@ impl Operator {
             return Ok(None);
         };
         let db = self.keys.db();
-        let all = reservation::confirmed_of_order(
-            db,
-            &broken.account,
-            number,
-            MAX_RESERVATIONS_PER_ORDER,
-        )
-        .await?;
+        let order = OrderId { account: broken.account.clone(), number: number.clone() };
+        let mut all = Vec::new();
+        for OrderId { account, number } in order.spellings() {
+            let limit = MAX_RESERVATIONS_PER_ORDER;
+            all.extend(reservation::confirmed_of_order(db, &account, &number, limit).await?);
+        }
         Ok(all.into_iter().filter(|one| one.details.item_code == *item).map(|one| one.id).max())
     }
 

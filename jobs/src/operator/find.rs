@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use entity::database::StoreError;
-use entity::key::{KeyDigest, KeyState, Operation, Record};
-use entity::spelling::operator_id;
+use entity::key::{KeyDigest, KeyDigests, KeyState, Operation, Record};
+use entity::spelling::{is_same_order, operator_id};
 use entity::tables::api_token;
 use entity::tables::attempt_journal;
 use entity::tables::call_log_cleanup;
@@ -165,7 +165,7 @@ impl Operator {
         let accounts = self.accounts().await?;
         let digests = digests_of_key(&accounts, KEYED_OPERATIONS, name);
         let order_digests: Vec<_> =
-            accounts.iter().map(|account| KeyDigest::of_order(account, name)).collect();
+            accounts.iter().map(|account| KeyDigests::of_order(account, name)).collect();
         let mut keys = self.find_by_digests(&digests).await?;
         let mut orders = self.find_by_digests(&order_digests).await?;
         // An operator may settle what is found, so of several none is chosen.
@@ -176,7 +176,8 @@ impl Operator {
             return Ok(key);
         }
         if orders.is_empty()
-            && let Some(reference) = attempt_journal::find(db, Some(name), &digests).await?
+            && let Some(reference) =
+                attempt_journal::find(db, Some(name), &all_of(&digests)).await?
             && let Some(found) = self.find_reference(&reference).await?
         {
             return Ok(found);
@@ -195,7 +196,7 @@ impl Operator {
             None => {
                 let digests: Vec<_> = accounts
                     .iter()
-                    .map(|account| KeyDigest::of_unsent_order(account, name))
+                    .flat_map(|account| KeyDigests::of_unsent_order(account, name).both())
                     .collect();
                 attempt_journal::find(db, None, &digests).await?.ok_or(OperatorError::NotFound)?
             }
@@ -213,17 +214,17 @@ impl Operator {
         let id = operator_id(name).unwrap_or_else(|| name.to_owned());
         // The key of a cancellation is the id of its reservation.
         let key = if operation == Operation::Cancel { &id } else { name };
-        let digest = KeyDigest::of(account, operation, key);
+        let digest = KeyDigests::of(account, operation, key);
         let may_be_order = operation == Operation::Create;
         let digests: Vec<_> = [digest]
             .into_iter()
-            .chain(may_be_order.then(|| KeyDigest::of_order(account, name)))
+            .chain(may_be_order.then(|| KeyDigests::of_order(account, name)))
             .collect();
         let mut keys = self.find_by_digests(&digests).await?;
         if let Some(key) = keys.pop() {
             return if keys.is_empty() { Ok(key) } else { Err(OperatorError::SeveralReservations) };
         }
-        let reference = match attempt_journal::find(db, None, &digests).await? {
+        let reference = match attempt_journal::find(db, None, &all_of(&digests)).await? {
             Some(reference) => reference,
             None if may_be_order
                 && let Some(order) = reservation::of_order(db, account, name).await? =>
@@ -242,10 +243,11 @@ impl Operator {
     }
 
     /// The keys that have these digests.
-    async fn find_by_digests(&self, digests: &[KeyDigest]) -> Result<Vec<KeyTrace>, StoreError> {
+    async fn find_by_digests(&self, digests: &[KeyDigests]) -> Result<Vec<KeyTrace>, StoreError> {
         let mut found = Vec::new();
         for digest in digests {
-            found.extend(self.keys.find(digest).await?.map(|key| KeyTrace::Key(Box::new(key))));
+            let key = self.keys.find_in_either_case(*digest).await?;
+            found.extend(key.map(|key| KeyTrace::Key(Box::new(key))));
         }
         Ok(found)
     }
@@ -281,9 +283,8 @@ impl Operator {
             let details = representation::stored_details(&key)
                 .ok()
                 .filter(|_| key.operation == Operation::Create);
-            if details.is_some_and(|details| {
-                details.client_reference.as_deref() == Some(client_reference)
-            }) {
+            let number = details.and_then(|details| details.client_reference);
+            if number.is_some_and(|number| is_same_order(&number, client_reference)) {
                 found.push(key);
             }
         };
@@ -334,12 +335,16 @@ pub(super) fn digests_of_key(
     accounts: &BTreeSet<String>,
     operations: &[Operation],
     key: &str,
-) -> Vec<KeyDigest> {
+) -> Vec<KeyDigests> {
     let mut digests = Vec::new();
     for account in accounts {
-        digests.extend(operations.iter().map(|operation| KeyDigest::of(account, *operation, key)));
+        digests.extend(operations.iter().map(|operation| KeyDigests::of(account, *operation, key)));
     }
     digests
+}
+
+fn all_of(keys: &[KeyDigests]) -> Vec<KeyDigest> {
+    keys.iter().flat_map(|digests| digests.both()).collect()
 }
 
 #[cfg(test)]

@@ -89,8 +89,8 @@ impl Operator {
 
         let is_unknown = |key: &Record| key.key_state() == KeyState::OutcomeUnknown;
         if keys.iter().any(is_unknown) {
-            for digest in digests_of_key(&accounts, operations, text) {
-                keys.extend(self.keys.find(&digest).await?);
+            for digests in digests_of_key(&accounts, operations, text) {
+                keys.extend(self.keys.find_in_either_case(digests).await?);
             }
             // The name may also be the `Request-Id` of the chosen key.
             if let Ok(KeyTrace::Key(key)) = &chosen {

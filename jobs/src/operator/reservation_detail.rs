@@ -7,7 +7,7 @@ use entity::database::StoreError;
 use entity::key::{KeyDigest, Operation, Record, State, StoredResponse};
 use entity::lifecycle::OrderId;
 use entity::search::SearchQuery;
-use entity::spelling::operator_id;
+use entity::spelling::{is_same_order, operator_id};
 use entity::tables::audit_word::AuditWord;
 use entity::tables::failed_cancellation::{self, CancellationFailure, REFUSED};
 use entity::tables::reservation::{self, Reservation, Status};
@@ -152,18 +152,18 @@ impl AccountReservation {
         Ok(Self { account, reservation: creation.try_into()?, version: None })
     }
 
-    /// The number may be typed in full width. Upper and lower case tell orders apart.
+    /// The number may be typed in full width. Letter case tells orders apart, except for UUIDs.
     pub(super) fn has_order(&self, number: &str) -> bool {
         let [.., narrow] = SearchQuery::new(number).order_number_spellings();
         let stored = self.reservation.client_reference.as_deref().map(str::trim);
-        stored == Some(number) || stored == Some(&narrow)
+        stored.is_some_and(|stored| is_same_order(stored, number) || is_same_order(stored, &narrow))
     }
 }
 
 impl SearchMatches {
     fn ids_of_exact_order(&self, typed: &str) -> Vec<&str> {
         let all = self.items.iter().map(|one| &one.reservation);
-        all.filter(|one| one.client_reference.as_deref() == Some(typed))
+        all.filter(|one| one.client_reference.as_ref().is_some_and(|it| is_same_order(it, typed)))
             .map(|one| &*one.id)
             .collect()
     }

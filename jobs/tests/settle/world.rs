@@ -290,6 +290,7 @@ pub fn new_key(key: &str) -> NewKey {
     let reference = Uuid::now_v7().to_string();
     NewKey {
         digest: KeyDigest::of("local", Operation::Create, key),
+        other_case: None,
         account: "local".into(),
         operation: Operation::Create,
         fingerprints: vec![Fingerprint { version: 1, sha256: [7; 32] }],

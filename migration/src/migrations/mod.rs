@@ -43,6 +43,7 @@ mod m20261228_000052_create_waiting_key;
 mod m20261229_000053_add_retry_accepted_for;
 mod m20261229_000054_add_responses_to_check;
 mod m20261230_000058_create_origin_change;
+mod m20270104_000067_create_key_is_free;
 
 /// The indexes that their migrations may leave to [`crate::late_indexes::build`].
 pub(crate) const LATE_INDEXES: &[LateIndex] = &[
@@ -93,5 +94,6 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20261229_000053_add_retry_accepted_for::Migration),
         Box::new(m20261229_000054_add_responses_to_check::Migration),
         Box::new(m20261230_000058_create_origin_change::Migration),
+        Box::new(m20270104_000067_create_key_is_free::Migration),
     ]
 }

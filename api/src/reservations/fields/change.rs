@@ -4,8 +4,17 @@ use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use serde::Serialize;
 
+use crate::body::to_field;
+use crate::problem::FieldError;
+
+/// The fields that a change can erase.
+pub(crate) const CLEARABLE: [&str; 3] = ["starts_at", "ends_at", "note"];
+
 /// An absent field stays as it is, and `null` (`Some(None)`) clears an optional one. The fields
 /// appear in sorted order, as in [`Details`].
+///
+/// A field in the body's `clear` is a null here, so both forms have the same fingerprint, and the
+/// jobs of earlier releases can read the stored request.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Change {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -16,9 +25,31 @@ pub struct Change {
     pub quantity: Option<i32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub starts_at: Option<Option<Timestamp>>,
+    /// The fields whose null may only mean that the caller did not set them.
+    #[serde(skip)]
+    pub doubtful_nulls: Vec<&'static str>,
 }
 
 impl Change {
+    /// Checks that no doubtful null erases a value of `old`.
+    ///
+    /// # Errors
+    /// One error per such field.
+    pub(crate) fn check_nulls(&self, old: &Details) -> Result<(), Vec<FieldError>> {
+        let has_value = [old.starts_at.is_some(), old.ends_at.is_some(), old.note.is_some()];
+        let erased = CLEARABLE.into_iter().zip(has_value);
+        let errors: Vec<_> = erased
+            .filter(|(name, has_value)| *has_value && self.doubtful_nulls.contains(name))
+            .map(|(name, _)| {
+                let detail = "is null, which would erase its value, and some SDKs send null for \
+                              every unset field; to keep the value, omit the field or send the \
+                              value, and to erase it, list the field in `clear`";
+                FieldError::new(to_field(name), detail)
+            })
+            .collect();
+        if errors.is_empty() { Ok(()) } else { Err(errors) }
+    }
+
     /// Returns all values after the change. The booking system always gets all of them.
     #[must_use]
     pub fn apply(&self, old: &Details) -> Details {

@@ -68,22 +68,25 @@ impl Example for CreateReservationBody {
     }
 }
 
-/// A change of a reservation, with at least one field. An omitted field keeps its value, and null erases it, so check that your client does not send null for fields that you did not set.
+/// A change of a reservation, with at least one field. An omitted field keeps its value. To erase a value, list its field in `clear`. A null erases it too, but gets 400 if the body names `starts_at`, `ends_at` and `note` together, because some SDKs send null for every unset field.
 #[derive(Debug, Clone, Object)]
 #[oai(rename = "ChangeReservation", deny_unknown_fields, skip_serializing_if_is_none, example)]
 pub struct ChangeReservationBody {
     /// Number of items, written as an integer without a fraction or an exponent. It cannot be null.
     #[oai(validator(minimum(value = "1"), maximum(value = "2147483647")))]
     pub quantity: Option<i32>,
-    /// Start of the period; null clears it.
+    /// Start of the period.
     #[oai(nullable)]
     pub starts_at: Option<DateTime<FixedOffset>>,
-    /// End of the period, after its start; null clears it.
+    /// End of the period, after its start.
     #[oai(nullable)]
     pub ends_at: Option<DateTime<FixedOffset>>,
-    /// Free text; up to 1000 Unicode characters; null clears it.
+    /// Free text; up to 1000 Unicode characters.
     #[oai(nullable, validator(max_length = 1000))]
     pub note: Option<String>,
+    /// The fields to erase. Each must be absent or null in this body. Null or an empty list erases nothing.
+    #[oai(nullable)]
+    pub clear: Option<Vec<String>>,
 }
 
 impl Example for ChangeReservationBody {
@@ -93,6 +96,7 @@ impl Example for ChangeReservationBody {
             starts_at: None,
             ends_at: None,
             note: Some("two of us".to_owned()),
+            clear: None,
         }
     }
 }

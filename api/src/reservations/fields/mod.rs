@@ -10,6 +10,7 @@ mod validate;
 use entity::tables::reservation::Details;
 use serde_json::Value;
 
+pub(crate) use self::change::CLEARABLE;
 pub use self::change::Change;
 pub use self::creation::Creation;
 pub use self::document::{ChangeReservationBody, CreateReservationBody, NewContactBody};

@@ -11,7 +11,9 @@ use poem_openapi::registry::Registry;
 use poem_openapi::types::Type;
 use serde_json::{Map, Value};
 
-use super::{Change, ChangeReservationBody, CreateReservationBody, Creation, NewContactBody};
+use super::{
+    CLEARABLE, Change, ChangeReservationBody, CreateReservationBody, Creation, NewContactBody,
+};
 use crate::body::to_field;
 use crate::problem::{FieldError, MAX_ERRORS};
 
@@ -142,8 +144,8 @@ fn metadata(value: &Value) -> Result<BTreeMap<String, String>, Vec<FieldError>> 
     if fields.errors.is_empty() { Ok(pairs) } else { Err(fields.errors) }
 }
 
-/// Validates the body of `PATCH /reservations/{id}`. An absent field keeps its value, and null
-/// clears it.
+/// Validates the body of `PATCH /reservations/{id}`. An absent field keeps its value. Null clears
+/// it, and so does its name in `clear`.
 ///
 /// If only one end of the period changes, call [`check_period`] again with the other end from the
 /// reservation.
@@ -152,17 +154,28 @@ fn metadata(value: &Value) -> Result<BTreeMap<String, String>, Vec<FieldError>> 
 /// Every error in the body; the list is never empty. A body that changes nothing is an error too.
 pub fn change(value: &Value) -> Result<Change, Vec<FieldError>> {
     let mut fields = FieldReader::of(value, &CHANGE_FIELDS)?;
+    let clear = fields.nullable("clear", fields_to_clear).flatten().unwrap_or_default();
+    // An SDK that sends null for unset fields always names all of them.
+    let names_all = CLEARABLE.iter().all(|name| fields.object.contains_key(*name));
+    let is_doubtful = |name: &&str| names_all && value[*name].is_null() && !clear.contains(name);
     let change = Change {
         quantity: fields.optional("quantity", quantity),
-        starts_at: fields.nullable("starts_at", parse_timestamp),
-        ends_at: fields.nullable("ends_at", parse_timestamp),
-        note: fields.nullable("note", |v| text(v, 0, NOTE_MAX)),
+        starts_at: fields.clearable("starts_at", &clear, parse_timestamp),
+        ends_at: fields.clearable("ends_at", &clear, parse_timestamp),
+        note: fields.clearable("note", &clear, |v| text(v, 0, NOTE_MAX)),
+        doubtful_nulls: CLEARABLE.into_iter().filter(is_doubtful).collect(),
     };
     fields.check_period(change.starts_at.flatten(), change.ends_at.flatten());
     if fields.errors.is_empty() && change == Change::default() {
         fields.report_error("", "the body changes nothing; it needs at least one member");
     }
     if fields.errors.is_empty() { Ok(change) } else { Err(fields.errors) }
+}
+
+fn fields_to_clear(value: &Value) -> Result<Vec<&'static str>, String> {
+    let known = |name: &Value| CLEARABLE.into_iter().find(|known| name == known);
+    let names = value.as_array().and_then(|names| names.iter().map(known).collect());
+    names.ok_or_else(|| format!("must be a list with any of {}", Value::from(CLEARABLE)))
 }
 
 /// Checks that a period ends after it starts. Either end may be open.
@@ -242,6 +255,22 @@ impl<'v> FieldReader<'v> {
             Value::Null => Some(None),
             _ => self.optional(name, read).map(Some),
         }
+    }
+
+    /// Like [`Self::nullable`], but a field that is listed in `clear` is null.
+    fn clearable<T>(
+        &mut self,
+        name: &str,
+        clear: &[&str],
+        read: impl FnOnce(&Value) -> Result<T, String>,
+    ) -> Option<Option<T>> {
+        if !clear.contains(&name) {
+            return self.nullable(name, read);
+        }
+        if self.object.get(name).is_some_and(|value| !value.is_null()) {
+            self.report_error(&to_field(name), "must be absent or null, because `clear` lists it");
+        }
+        Some(None)
     }
 
     /// Reads a field that has fields of its own. Absent and null mean the default.
@@ -496,6 +525,12 @@ mod tests {
         for (body, want) in [
             (json!({}), vec![""]),
             (json!({"quantity": null}), vec!["/quantity"]),
+            (json!({"clear": []}), vec![""]),
+            (json!({"clear": null}), vec![""]),
+            (json!({"clear": "note"}), vec!["/clear"]),
+            (json!({"clear": ["note", "quantity"]}), vec!["/clear"]),
+            (json!({"clear": [null]}), vec!["/clear"]),
+            (json!({"clear": ["note"], "note": ""}), vec!["/note"]),
             (json!({"item_code": "A", "reserved_by": "b"}), vec!["/item_code", "/reserved_by"]),
             (
                 json!({"starts_at": "2030-01-02T10:00:00Z", "ends_at": "2030-01-02T10:00:00Z"}),

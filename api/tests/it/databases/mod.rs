@@ -15,6 +15,7 @@ mod postgres_urls;
 mod practice_restore;
 mod read_only_root;
 mod released_databases;
+mod released_uuids;
 mod round_trips;
 mod sqlite_paths;
 pub(crate) mod statements;

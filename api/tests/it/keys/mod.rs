@@ -6,6 +6,7 @@ mod caller_gone;
 mod expired;
 mod given_up;
 mod key_syntax;
+mod letter_case;
 mod prefer;
 mod refusals;
 mod responses;

@@ -20,6 +20,7 @@ tests!(both [
     an_id_in_capitals_names_a_reservation,
     a_reference_in_capitals_settles_its_key,
     keys_and_order_numbers_keep_their_case,
+    a_uuid_names_its_key_or_order_in_either_case,
     every_command_reads_each_spelling_of_an_id,
     keys_and_order_numbers_keep_their_hyphens,
     the_reference_of_a_change_finds_its_booking,
@@ -293,7 +294,7 @@ async fn a_reference_in_capitals_settles_its_key(case: &Case) {
 
 async fn keys_and_order_numbers_keep_their_case(case: &Case) {
     let desk = Desk::start(case).await;
-    let (key, number) = (case.key(), case.key());
+    let (key, number) = ("key-a".to_owned(), "order-a".to_owned());
     for (key, number) in
         [(key.clone(), number.clone()), (key.to_uppercase(), number.to_uppercase())]
     {
@@ -303,6 +304,22 @@ async fn keys_and_order_numbers_keep_their_case(case: &Case) {
         desk.expect_output("keys show", &number, &id).await;
         desk.expect_output("reservations show", &number, &id).await;
     }
+}
+
+async fn a_uuid_names_its_key_or_order_in_either_case(case: &Case) {
+    let desk = Desk::without_lookups(case).await;
+    let [key, number, unknown] = [(); 3].map(|()| case.key());
+    let id = desk.service.post(&key.to_uppercase(), &desk.order(&number)).await.id();
+    for words in ["keys show", "keys show --account local"] {
+        desk.expect_output(words, &key, &id).await;
+        desk.expect_output(words, &number.to_uppercase(), &id).await;
+    }
+    desk.expect_output("reservations show", &number.to_uppercase(), &id).await;
+    let list = desk.get(&format!("reservations?client_reference={}", number.to_uppercase())).await;
+    assert_eq!(list.json()["items"][0]["reservation"]["id"], id, "{list:?}");
+
+    let reference = desk.lose_unbooked("key", &unknown.to_uppercase()).await;
+    desk.expect_output("keys show", &unknown, &reference).await;
 }
 
 fn spellings(id: &str) -> [String; 4] {

@@ -3,6 +3,7 @@
 mod after_staff;
 mod cancel_order;
 mod changes;
+mod clear;
 mod ensure;
 mod extras;
 mod old_events;

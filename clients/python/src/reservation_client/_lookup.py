@@ -8,7 +8,7 @@ from urllib.parse import quote
 from ._call import Call, Server
 from ._errors import NeedsCorrection, OutcomeUnknown
 from ._models import Problem, is_key_status, is_list, is_reservation
-from ._record import Record, SavedAnswer, has, is_unsent
+from ._record import Record, SavedAnswer, has, is_unsent, values_of
 from ._response import Success
 
 CHECK_IT = "check whether the request took effect, because a new intent could book twice"
@@ -76,7 +76,7 @@ async def _outcome(call: Call, record: Record, reservation_id: str) -> SavedAnsw
     if found is None:
         raise OutcomeUnknown(f"reservation {reservation_id} cannot be read", attempts=call.attempts)
     if record["method"] != "POST":
-        took_effect = has(found.body, record["request"]["body"])
+        took_effect = has(found.body, values_of(record["request"]["body"]))
         return SavedAnswer(status=200, etag=found.etag, body=found.body) if took_effect else "completed"
     if found.body["status"] == "rejected":
         return SavedAnswer(status=422, etag=None, body=dict(_REJECTED) | {"instance": f"/reservations/{reservation_id}"})

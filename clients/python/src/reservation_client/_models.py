@@ -27,12 +27,16 @@ class NewReservation(TypedDict):
 
 
 class ChangeReservation(TypedDict, total=False):
-    """The body of a change request. An absent member stays as it is. ``None`` clears an optional member."""
+    """The body of a change request. An absent member stays as it is. ``clear`` lists those to erase.
+
+    ``None`` erases a member too, but the server refuses that if the body has ``starts_at``, ``ends_at`` and ``note`` together.
+    """
 
     quantity: int
     starts_at: str | None
     ends_at: str | None
     note: str | None
+    clear: list[Literal["starts_at", "ends_at", "note"]] | None
 
 
 class Reservation(TypedDict):

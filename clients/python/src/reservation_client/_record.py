@@ -102,6 +102,11 @@ def has(reservation: dict[str, Any], members: dict[str, Any]) -> bool:
     return all(name in reservation and _value(name, reservation[name]) == _value(name, value) for name, value in members.items())
 
 
+def values_of(change: dict[str, Any]) -> dict[str, Any]:
+    """The members that a reservation has after this change."""
+    return {name: value for name, value in change.items() if name != "clear"} | dict.fromkeys(change.get("clear") or [])
+
+
 def is_reference(intent: str) -> bool:
     """Whether the server accepts the intent as ``client_reference``."""
     return 1 <= len(intent) <= 255 and not any(unicodedata.category(character) == "Cc" for character in intent)

@@ -11,7 +11,9 @@ use crate::key::{COLUMNS, Event, Record};
 use crate::lifecycle::closed_order::stays_open_sql;
 use crate::lifecycle::new_key::{CommitDecision, NewKey};
 use crate::lifecycle::order::has_no_reservation_sql;
+use crate::lifecycle::other_case::{has_no_key_sql, has_no_other_case_sql};
 use crate::lifecycle::outcomes::UNCLAIM;
+use crate::spelling::other_case;
 
 /// The claim of a creation. It has no precondition, so it shares its statement with others.
 pub struct ClaimRow {
@@ -55,7 +57,13 @@ impl ClaimRow {
 
     /// The statement returns the keys that it inserted, and on PostgreSQL those that existed.
     pub(super) fn batch(backend: DatabaseBackend, rows: &[&Self]) -> Batch {
-        let values = |Self { new, order, .. }: &&Self| -> [Value; 10] {
+        // The statement cannot see the rows that it inserts, so it gets one spelling of each key.
+        // The claim of the other one then reads that key. Every batch takes the locks of
+        // `key_is_free` in this order, so two batches do not deadlock.
+        let mut rows = rows.to_vec();
+        rows.sort_by_key(|row| row.new.digests().both().min());
+        rows.dedup_by(|later, first| later.new.other_case == Some(first.new.digest));
+        let values = |Self { new, order, .. }: &&Self| -> [Value; 12] {
             [
                 new.digest.into(),
                 new.account.clone().into(),
@@ -67,6 +75,8 @@ impl ClaimRow {
                 new.lease_ms.into(),
                 new.trace.clone().into(),
                 order.clone().into(),
+                new.other_case.into(),
+                order.as_deref().and_then(other_case).into(),
             ]
         };
         let sql = if rows.iter().any(|row| row.order.is_some()) {
@@ -78,7 +88,7 @@ impl ClaimRow {
     }
 }
 
-statement!(INSERT_CREATIONS as BatchSql<10>, insert_creations_sql(["true"; 2].map(String::from)));
+statement!(INSERT_CREATIONS as BatchSql<12>, insert_creations_sql(["true"; 2].map(String::from)));
 // Inserts a batch that contains at least one order. The other rows have a null order number, which
 // matches no reservation.
 //
@@ -86,18 +96,17 @@ statement!(INSERT_CREATIONS as BatchSql<10>, insert_creations_sql(["true"; 2].ma
 // but detects conflicts with the current keys. After the snapshot, an earlier key of the order may
 // store its reservation, expire and be deleted. The insert would then see neither a reservation nor
 // a conflict, and book the order again. The snapshot still shows that key, so the key stops it.
-statement!(INSERT_ORDERS as BatchSql<10>, {
-    let had_no_key = "(SELECT 1 FROM idempotency_key WHERE digest = new_digest) IS NULL";
-    let is_new =
-        format!("{} AND {had_no_key}", has_no_reservation_sql("batch.account", "new_order"));
-    insert_creations_sql(
-        stays_open_sql("new_order", "new_digest").map(|is_open| format!("{is_new} AND {is_open}")),
-    )
+statement!(INSERT_ORDERS as BatchSql<12>, {
+    let had_no_key = ["new_digest", "other_digest"].map(has_no_key_sql).join(" AND ");
+    let has_no_reservation = has_no_reservation_sql("batch.account", ["new_order", "other_order"]);
+    let is_new = format!("{has_no_reservation} AND {had_no_key}");
+    let stays_open = stays_open_sql("new_order", "new_digest", "other_digest");
+    insert_creations_sql(stays_open.map(|is_open| format!("{is_new} AND {is_open}")))
 });
 
 /// Claims the keys of new bookings. `conditional_insert_sql` in `lifecycle/claim.rs` claims the key
 /// of a change or a cancellation.
-fn insert_creations_sql([on_postgres, on_sqlite]: [String; 2]) -> BatchSql<10> {
+fn insert_creations_sql([on_postgres, on_sqlite]: [String; 2]) -> BatchSql<12> {
     let columns = [
         ("new_digest", ColumnType::Bytes),
         ("account", ColumnType::Text),
@@ -109,7 +118,13 @@ fn insert_creations_sql([on_postgres, on_sqlite]: [String; 2]) -> BatchSql<10> {
         ("lease_ms", ColumnType::Number),
         ("new_trace", ColumnType::Text),
         ("new_order", ColumnType::Text),
+        ("other_digest", ColumnType::Bytes),
+        ("other_order", ColumnType::Text),
     ];
+    let [is_free_on_postgres, is_free_on_sqlite] =
+        has_no_other_case_sql("new_digest", "other_digest");
+    let on_postgres = format!("{on_postgres} AND {is_free_on_postgres}");
+    let on_sqlite = format!("{on_sqlite} AND {is_free_on_sqlite}");
     let insert = |condition: &str, order: &str| {
         format!(
             "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, \

@@ -31,6 +31,7 @@ async fn leased() -> LeaseFixture {
     let keys = Keys::new(db);
     let new = NewKey {
         digest: KeyDigest::of("local", Operation::Create, "k"),
+        other_case: None,
         account: "local".into(),
         operation: Operation::Create,
         fingerprints: vec![Fingerprint { version: 1, sha256: [7; 32] }],

@@ -51,7 +51,7 @@ impl Adopter<'_> {
         }
         let is_adopted = change_history::of(keys.db(), &stored.id).await?.is_adopted;
         let stored_number = stored.details.client_reference.clone();
-        let adds_number = adoption.order_number.is_some() && adoption.order_number != stored_number;
+        let adds_number = adoption.names_other_order(stored_number.as_deref());
         if adds_number && (stored_number.is_some() || !is_adopted) {
             return Err(AdoptionError::OtherOrderNumber(stored_number));
         }
@@ -94,7 +94,7 @@ impl Adopter<'_> {
         let keys = &self.operator.keys;
         let order = OrderId { account: new.account.clone(), number: number.clone() };
         let mut warnings = Vec::new();
-        if keys.closed_order(&order).await?.is_some() {
+        if keys.is_order_closed(&order).await? {
             warnings.push(format!(
                 "the order {number} is closed; if it is unwanted, cancel it again after the adoption"
             ));
@@ -102,7 +102,10 @@ impl Adopter<'_> {
         if let Some(other) = reservation::of_order(keys.db(), &order.account, number).await? {
             warnings.push(format!("the order {number} also has the reservation {}", other.id));
         }
-        let unsettled = keys.unsettled_keys_of_order(&order).await?;
+        let mut unsettled = Vec::new();
+        for order in order.spellings() {
+            unsettled.extend(keys.unsettled_keys_of_order(&order).await?);
+        }
         if let Some(key) = unsettled.iter().find(|key| key.reservation_id != new.id) {
             warnings
                 .push(format!("the order {number} also has the unsettled key {}", key.reference));

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use entity::extras::Extras;
 use entity::key::{KeyState, Record};
 use entity::lifecycle::{FollowedChange, ReleasedKey};
+use entity::spelling::is_same_order;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
 
@@ -60,6 +61,12 @@ pub(crate) enum Source {
 }
 
 impl Adoption {
+    /// Whether the operator gave an order number that is not the `stored` one.
+    fn names_other_order(&self, stored: Option<&str>) -> bool {
+        let is_stored = |given| stored.is_some_and(|stored| is_same_order(stored, given));
+        self.order_number.as_deref().is_some_and(|given| !is_stored(given))
+    }
+
     fn booking_id(&self) -> Option<&str> {
         match &self.source {
             Source::Operator { booking_id, .. } => Some(booking_id),
@@ -245,7 +252,7 @@ impl<'a> Adopter<'a> {
             return Err(AdoptionError::OtherAccount(key.account));
         }
         let (request, extras) = representation::stored_creation(&key)?;
-        if adoption.order_number.is_some() && adoption.order_number != request.client_reference {
+        if adoption.names_other_order(request.client_reference.as_deref()) {
             return Err(AdoptionError::OtherOrderNumber(request.client_reference));
         }
         if is_left_to_release_job(&key, &keys.marks(&key).await?) {

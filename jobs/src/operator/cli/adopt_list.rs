@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use clap::builder::NonEmptyStringValueParser;
 use encoding_rs::Encoding;
+use entity::spelling::other_case;
 use entity::tables::audit_word::AuditWord;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Reservation;
@@ -115,7 +116,8 @@ fn warn_of_repeated_numbers(adoptions: &[&Adoption]) {
     let mut first_ids = HashMap::new();
     for Adoption { id, order_number, .. } in adoptions {
         let Some(number) = order_number else { continue };
-        let first = *first_ids.entry(number).or_insert(id);
+        let spelling = other_case(number).filter(|other| first_ids.contains_key(other));
+        let first = *first_ids.entry(spelling.unwrap_or_else(|| number.clone())).or_insert(id);
         if first != id {
             print_warning(format_args!(
                 "warning: {id}: the list repeats the order number {number} of {first}"
