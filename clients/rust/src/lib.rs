@@ -20,8 +20,8 @@ pub use self::{
     error::Error,
     file_store::FileStore,
     models::{
-        Booking, ChangeReservation, Clearable, Contact, Extras, FieldError, NewReservation, Problem,
-        Reservation, Retry, Status,
+        Booking, ChangeReservation, Clearable, Contact, Extras, FieldError, NewReservation,
+        Problem, Reservation, Retry, Status,
     },
     record::{IntentRecord, Record, SavedAnswer, SavedRequest, State},
     store::{IntentStore, MemoryStore, Store},

@@ -61,7 +61,11 @@ fn change_matches() {
         starts_at: Some(Some("2030-01-02T10:00:00Z".into())),
         ends_at: Some(Some("2030-01-02T11:00:00Z".into())),
         note: Some(Some("two of us".into())),
-        clear: vec![helper::Clearable::StartsAt, helper::Clearable::EndsAt, helper::Clearable::Note],
+        clear: vec![
+            helper::Clearable::StartsAt,
+            helper::Clearable::EndsAt,
+            helper::Clearable::Note,
+        ],
     };
     let (ours, generated) = convert::<types::ChangeReservation>(&ours);
     assert_eq!(ours, generated);
