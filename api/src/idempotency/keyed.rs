@@ -1,7 +1,6 @@
 //! A valid request, with the digest of its key and its fingerprints.
 
 use entity::key::{Fingerprint, KeyDigest, KeyDigests, Operation};
-use entity::spelling::other_case;
 use jobs::engine::cancel::CancelKey;
 
 use super::fingerprint;
@@ -65,8 +64,7 @@ pub(crate) struct KeyedRequest {
     pub(super) other_case: Option<KeyDigest>,
     /// The body in the form of RFC 8785.
     pub(crate) body: Vec<u8>,
-    /// One fingerprint per known version of the algorithm, newest first. Those with the other
-    /// letter case of a UUID in `client_reference` follow.
+    /// One fingerprint per known version of the algorithm, newest first.
     pub(crate) fingerprints: Vec<Fingerprint>,
     /// Skips `RATE_LIMIT`, because this is a step of a larger request that was counted already.
     pub(crate) skips_rate_limit: bool,
@@ -78,8 +76,9 @@ impl KeyedRequest {
     /// `key` is the decoded idempotency key.
     pub(crate) fn create(account: String, key: &str, creation: Creation) -> Self {
         let digests = KeyDigests::of(&account, Operation::Create, key);
-        let intent = RequestIntent::Create { item_code: creation.details.item_code.clone() };
-        Self::of_creation(account, intent, digests, creation)
+        let body = creation.canonical();
+        let intent = RequestIntent::Create { item_code: creation.details.item_code };
+        Self::new(account, intent, digests, body)
     }
 
     pub(crate) fn order(
@@ -87,8 +86,9 @@ impl KeyedRequest {
         OrderRequest { reference: number, creation }: OrderRequest,
     ) -> Self {
         let digests = KeyDigests::of_order(&account, &number);
-        let intent = RequestIntent::Order { number, item_code: creation.details.item_code.clone() };
-        Self::of_creation(account, intent, digests, creation)
+        let body = creation.canonical();
+        let intent = RequestIntent::Order { number, item_code: creation.details.item_code };
+        Self::new(account, intent, digests, body)
     }
 
     pub(crate) fn change(
@@ -119,21 +119,6 @@ impl KeyedRequest {
 
     pub(super) const fn digests(&self) -> KeyDigests {
         KeyDigests { own: self.digest, other_case: self.other_case }
-    }
-
-    fn of_creation(
-        account: String,
-        intent: RequestIntent,
-        digests: KeyDigests,
-        mut creation: Creation,
-    ) -> Self {
-        let mut request = Self::new(account, intent, digests, creation.canonical());
-        if let Some(other) = creation.details.client_reference.as_deref().and_then(other_case) {
-            creation.details.client_reference = Some(other);
-            let body = creation.canonical();
-            request.fingerprints.extend(fingerprint::fingerprints(Operation::Create, None, &body));
-        }
-        request
     }
 
     fn new(account: String, intent: RequestIntent, digests: KeyDigests, body: Vec<u8>) -> Self {

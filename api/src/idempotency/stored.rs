@@ -36,7 +36,7 @@ pub(super) async fn read(
     loop {
         let read_at = BootInstant::now();
         let meaning = find_with_retries(service, request.digests()).await?.map(|record| {
-            KeyDisposition::of(record, &request.fingerprints, order_number.is_some())
+            KeyDisposition::of(record, &request.fingerprints, &request.body, order_number.is_some())
         });
         if let Some(number) = order_number
             && let Some(response) =

@@ -3,6 +3,7 @@
 use sha2::{Digest, Sha256};
 
 use super::{Fingerprint, Operation};
+use crate::spelling::other_case;
 
 #[doc(hidden)]
 impl Fingerprint {
@@ -26,5 +27,19 @@ impl Fingerprint {
              \"route\":\"{route}\",\"version\":{version}}}"
         ));
         vec![Self { version, sha256: hash.finalize().into() }]
+    }
+
+    /// Like [`Fingerprint::all`], for the same creation with its order number in the other letter
+    /// case. There are none unless that number is a UUID.
+    pub(crate) fn in_other_case(canonical_body: &[u8]) -> Vec<Self> {
+        // The canonical form of a request begins with its order number.
+        const BEGINNING: &str = r#"{"client_reference":""#;
+        let respelled = || {
+            let body = str::from_utf8(canonical_body).ok()?.strip_prefix(BEGINNING)?;
+            let (number, rest) = body.split_once('"')?;
+            Some(format!("{BEGINNING}{}\"{rest}", other_case(number)?))
+        };
+        respelled()
+            .map_or_else(Vec::new, |body| Self::all(Operation::Create, None, body.as_bytes()))
     }
 }

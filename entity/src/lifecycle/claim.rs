@@ -100,25 +100,29 @@ impl Keys {
                     if record.attempt == 1 { LeaseOrigin::First } else { LeaseOrigin::TakeOver };
                 return Ok(ClaimResult::Leased(new.to_leased_key(origin, record)));
             }
-            let (event, origin, seen) =
-                match KeyDisposition::of(record, &new.fingerprints, order.is_some()) {
-                    KeyDisposition::NotClaimable(result) => return Ok(result),
-                    KeyDisposition::Expired(record) => {
-                        self.expire_one(&record.digest).await?;
-                        continue;
-                    }
-                    KeyDisposition::Replaceable(_) if !insert => return Ok(ClaimResult::NotFound),
-                    KeyDisposition::Replaceable(record) => {
-                        self.delete_replaceable(&record).await?;
-                        continue;
-                    }
-                    KeyDisposition::StaleLease(record) => {
-                        (Event::TakeOver, LeaseOrigin::TakeOver, record)
-                    }
-                    KeyDisposition::Released(record) => {
-                        (Event::Claim, LeaseOrigin::AfterRelease, record)
-                    }
-                };
+            let (event, origin, seen) = match KeyDisposition::of(
+                record,
+                &new.fingerprints,
+                &new.request,
+                order.is_some(),
+            ) {
+                KeyDisposition::NotClaimable(result) => return Ok(result),
+                KeyDisposition::Expired(record) => {
+                    self.expire_one(&record.digest).await?;
+                    continue;
+                }
+                KeyDisposition::Replaceable(_) if !insert => return Ok(ClaimResult::NotFound),
+                KeyDisposition::Replaceable(record) => {
+                    self.delete_replaceable(&record).await?;
+                    continue;
+                }
+                KeyDisposition::StaleLease(record) => {
+                    (Event::TakeOver, LeaseOrigin::TakeOver, record)
+                }
+                KeyDisposition::Released(record) => {
+                    (Event::Claim, LeaseOrigin::AfterRelease, record)
+                }
+            };
             if let Some(record) = self.claim_existing(new, order, event, &seen, decision).await? {
                 return Ok(ClaimResult::Leased(new.to_leased_key(origin, record)));
             }

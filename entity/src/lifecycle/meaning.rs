@@ -22,16 +22,17 @@ pub enum KeyDisposition {
 
 impl KeyDisposition {
     /// Classifies a stored key. `fingerprints` are those of the request, one per known version of
-    /// the algorithm and spelling of its order number.
+    /// the algorithm, and `body` is its canonical form.
     #[must_use]
-    pub fn of(record: Record, fingerprints: &[Fingerprint], is_order: bool) -> Self {
+    pub fn of(record: Record, fingerprints: &[Fingerprint], body: &[u8], is_order: bool) -> Self {
         if record.is_expired() {
             return Self::Expired(record);
         }
         let version = record.fingerprint.version;
         match fingerprints.iter().find(|fingerprint| fingerprint.version == version) {
             None => return Self::NotClaimable(ClaimResult::UnknownFingerprint(version)),
-            Some(_) if fingerprints.contains(&record.fingerprint) => {}
+            Some(fingerprint) if *fingerprint == record.fingerprint => {}
+            Some(_) if Fingerprint::in_other_case(body).contains(&record.fingerprint) => {}
             Some(_) if is_order && is_replaceable(&record) => return Self::Replaceable(record),
             Some(_) => return Self::NotClaimable(ClaimResult::Mismatch(record)),
         }

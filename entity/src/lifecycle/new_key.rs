@@ -16,7 +16,7 @@ pub struct NewKey {
     pub account: String,
     pub operation: Operation,
     /// The fingerprint of the request under each version of the rules that this release knows,
-    /// newest first, and in each spelling of its order number. The first one is stored.
+    /// newest first. The first one is stored.
     pub fingerprints: Vec<Fingerprint>,
     /// The validated body in the form of RFC 8785.
     pub request: Vec<u8>,

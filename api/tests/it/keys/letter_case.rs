@@ -51,7 +51,7 @@ async fn a_key_replays_in_the_other_case(case: &Case) {
     // With a rate limit, a process reads each key before it claims.
     let reads_first = case.api(&upstream).set("RATE_LIMIT", "1000/s").start().await;
     for [key, other] in pairs(case) {
-        let item = case.body();
+        let item = changed(&case.body(), json!({"contact": {"phone": "1"}}));
         let first = service.post(&key, &numbered(&item, &key)).await;
         first.expect_created();
         for service in [&service, &reads_first] {
