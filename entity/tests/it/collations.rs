@@ -90,7 +90,9 @@ async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
          column_name, data_type) FROM information_schema.columns \
          WHERE table_name IN ('idempotency_key', 'reservation')";
     let applied = "SELECT format('INSERT INTO seaql_migrations VALUES (%L, 0)', version) \
-         FROM seaql_migrations WHERE version ~ '_add_|_booking_reference|_broken_promise|_waiting_key'";
+         FROM seaql_migrations \
+         WHERE version ~ '_add_|_booking_reference|_broken_promise|_waiting_key|_key_is_free' \
+         UNION ALL SELECT pg_get_functiondef('key_is_free'::regproc)";
     let table = "CREATE TABLE booking_reference (id bigserial PRIMARY KEY, reference text, \
          reservation_id text, created_at_ms bigint)";
     let statements = [names(&today.raw, columns).await, names(&today.raw, applied).await].concat();

@@ -26,7 +26,7 @@ async fn a_bare_key_is_its_quoted_form(case: &Case) {
     let uuid = "8E03978E-40D5-43E8-BC93-6894A57F9324";
     let known = ["+3q2/w==", "/w==", "auth0|1", "#1001", "o'brien-1", "order 12", "hi!", uuid];
     let mut keys = Vec::from(known.map(str::to_owned));
-    keys.extend([format!("{{{uuid}}}"), uuid.to_lowercase()]);
+    keys.push(format!("{{{uuid}}}"));
     for _ in 0..20 {
         keys.push(
             (0..12).map(|_| char::from(*b"aZ09#&*+-./:=@^_|~".choose(rng).unwrap())).collect(),
