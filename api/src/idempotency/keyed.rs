@@ -1,6 +1,6 @@
 //! A valid request, with the digest of its key and its fingerprints.
 
-use entity::key::{Fingerprint, KeyDigest, Operation};
+use entity::key::{Fingerprint, KeyDigest, KeyDigests, Operation};
 use jobs::engine::cancel::CancelKey;
 
 use super::fingerprint;
@@ -60,6 +60,8 @@ pub(crate) struct KeyedRequest {
     pub(crate) account: String,
     pub(crate) intent: RequestIntent,
     pub(crate) digest: KeyDigest,
+    /// The digest of the same UUID in the other letter case.
+    pub(super) other_case: Option<KeyDigest>,
     /// The body in the form of RFC 8785.
     pub(crate) body: Vec<u8>,
     /// One fingerprint per known version of the algorithm, newest first.
@@ -73,24 +75,20 @@ pub(crate) struct KeyedRequest {
 impl KeyedRequest {
     /// `key` is the decoded idempotency key.
     pub(crate) fn create(account: String, key: &str, creation: Creation) -> Self {
-        let digest = KeyDigest::of(&account, Operation::Create, key);
+        let digests = KeyDigests::of(&account, Operation::Create, key);
         let body = creation.canonical();
-        Self::new(
-            account,
-            RequestIntent::Create { item_code: creation.details.item_code },
-            digest,
-            body,
-        )
+        let intent = RequestIntent::Create { item_code: creation.details.item_code };
+        Self::new(account, intent, digests, body)
     }
 
     pub(crate) fn order(
         account: String,
         OrderRequest { reference: number, creation }: OrderRequest,
     ) -> Self {
-        let digest = KeyDigest::of_order(&account, &number);
+        let digests = KeyDigests::of_order(&account, &number);
         let body = creation.canonical();
         let intent = RequestIntent::Order { number, item_code: creation.details.item_code };
-        Self::new(account, intent, digest, body)
+        Self::new(account, intent, digests, body)
     }
 
     pub(crate) fn change(
@@ -100,9 +98,9 @@ impl KeyedRequest {
         change: Change,
         if_match: IfMatch,
     ) -> Self {
-        let digest = KeyDigest::of(&account, Operation::Change, key);
+        let digests = KeyDigests::of(&account, Operation::Change, key);
         let body = fingerprint::canonical(&change);
-        Self::new(account, RequestIntent::Change { id, change, if_match }, digest, body)
+        Self::new(account, RequestIntent::Change { id, change, if_match }, digests, body)
     }
 
     pub(crate) fn cancel(account: String, id: String, if_match: IfMatch) -> Self {
@@ -111,6 +109,7 @@ impl KeyedRequest {
             account,
             intent: RequestIntent::Cancel { id, if_match },
             digest,
+            other_case: None,
             body,
             fingerprints,
             skips_rate_limit: false,
@@ -118,12 +117,17 @@ impl KeyedRequest {
         }
     }
 
-    fn new(account: String, intent: RequestIntent, digest: KeyDigest, body: Vec<u8>) -> Self {
+    pub(super) const fn digests(&self) -> KeyDigests {
+        KeyDigests { own: self.digest, other_case: self.other_case }
+    }
+
+    fn new(account: String, intent: RequestIntent, digests: KeyDigests, body: Vec<u8>) -> Self {
         let fingerprints = fingerprint::fingerprints(intent.operation(), intent.path_id(), &body);
         Self {
             account,
             intent,
-            digest,
+            digest: digests.own,
+            other_case: digests.other_case,
             body,
             fingerprints,
             skips_rate_limit: false,

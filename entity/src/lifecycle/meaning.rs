@@ -22,9 +22,9 @@ pub enum KeyDisposition {
 
 impl KeyDisposition {
     /// Classifies a stored key. `fingerprints` are those of the request, one per known version of
-    /// the algorithm.
+    /// the algorithm, and `body` is its canonical form.
     #[must_use]
-    pub fn of(record: Record, fingerprints: &[Fingerprint], is_order: bool) -> Self {
+    pub fn of(record: Record, fingerprints: &[Fingerprint], body: &[u8], is_order: bool) -> Self {
         if record.is_expired() {
             return Self::Expired(record);
         }
@@ -32,6 +32,7 @@ impl KeyDisposition {
         match fingerprints.iter().find(|fingerprint| fingerprint.version == version) {
             None => return Self::NotClaimable(ClaimResult::UnknownFingerprint(version)),
             Some(fingerprint) if *fingerprint == record.fingerprint => {}
+            Some(_) if Fingerprint::in_other_case(body).contains(&record.fingerprint) => {}
             Some(_) if is_order && is_replaceable(&record) => return Self::Replaceable(record),
             Some(_) => return Self::NotClaimable(ClaimResult::Mismatch(record)),
         }

@@ -16,6 +16,7 @@ mod practice_restore;
 mod private_data;
 mod read_only_root;
 mod released_databases;
+mod released_uuids;
 mod round_trips;
 mod sqlite_paths;
 pub(crate) mod statements;
