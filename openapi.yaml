@@ -3224,6 +3224,29 @@ components:
         - "status"
       title: "CurrentBooking"
       type: "object"
+    Differences:
+      additionalProperties: true
+      description: "The values that the booking system showed when it booked or changed the reservation. Only the fields that differ are present."
+      properties:
+        ends_at:
+          description: "End of the booking, in UTC; null if it has none."
+          format: "date-time"
+          nullable: true
+          type: "string"
+        note:
+          description: "True if the booking has kept its old note."
+          type: "boolean"
+        quantity:
+          description: "Number of booked items."
+          format: "int64"
+          type: "integer"
+        starts_at:
+          description: "Start of the booking, in UTC; null if it has none."
+          format: "date-time"
+          nullable: true
+          type: "string"
+      title: "Differences"
+      type: "object"
     EnsureReservation:
       additionalProperties: false
       description: "The reservation of an order. An optional field may be absent or null; both mean the same."
@@ -3617,6 +3640,11 @@ components:
           description: "When its key was claimed."
           format: "date-time"
           type: "string"
+        differences:
+          allOf:
+            -
+              "$ref": "#/components/schemas/Differences"
+          description: "What the booking system has booked in place of the values above. Absent if no difference is known."
         ends_at:
           description: "End of the period, in UTC."
           format: "date-time"

@@ -5,9 +5,10 @@ import { text } from "node:stream/consumers";
 /**
  * `fault` is "before" or "after" for a 500 before or after the effect, "hang" for an effect without a response,
  * "unreadable" for an effect with a 200 of another protocol, or the status of a refusal.
+ * A new booking gets the values of `adjusted`, whatever was asked for.
  */
 export async function startBookingSystem({ hasLookups }) {
-    const system = { bookings: [], fault: undefined };
+    const system = { bookings: [], fault: undefined, adjusted: {} };
     let lastId = 0;
     const server = createServer(async (request, response) => {
         const sent = JSON.parse((await text(request)) || "{}");
@@ -16,7 +17,7 @@ export async function startBookingSystem({ hasLookups }) {
         if (request.method === "GET") return hasLookups && booking ? respond(200, booking) : respond(404, { reference: request.url.split("/").pop() });
         if (typeof system.fault === "number") return respond(system.fault, {});
         if (system.fault === "before") return respond(500, {});
-        if (request.method === "POST") system.bookings.push(booking = { ...sent, booking_id: `BK-${lastId += 1}` });
+        if (request.method === "POST") system.bookings.push(booking = { ...sent, ...system.adjusted, booking_id: `BK-${lastId += 1}` });
         if (request.method === "PATCH") Object.assign(booking, sent);
         if (request.method === "DELETE") system.bookings = system.bookings.filter((other) => other !== booking);
         if (system.fault === "hang") return undefined;

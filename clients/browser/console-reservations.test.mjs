@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { text as textOf } from "node:stream/consumers";
 import { after, afterEach, before, test } from "node:test";
 
+import { startBookingSystem } from "./booking-system.mjs";
 import { launch } from "./chromium.mjs";
 import { freePort, startService, TOKEN } from "./service.mjs";
 
@@ -72,6 +73,22 @@ async function search(page, text) {
 const fact = (page, name) => page.locator(`#facts dt:text-is("${name}") + dd`).textContent();
 const history = (page) => page.locator("#history strong").allTextContents();
 const overflow = (page) => page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+
+test("the desk sees what the booking system has booked in place of the request", async (t) => {
+    const system = await startBookingSystem({ hasLookups: true });
+    const own = await startService(system.settings);
+    t.after(() => (system.stop(), own.stop()));
+    system.adjusted = { quantity: 4 };
+    const body = { item_code: "ROOM-101", quantity: 3, reserved_by: "Ida" };
+    await call("POST", `${own.url}/reservations`, body);
+
+    const { page, problems } = await open(DESK, "", own);
+    await search(page, "Ida");
+    await page.locator("#found tr", { hasText: "Ida" }).click();
+    await page.locator("#notice", { hasText: "other values than were asked for. Quantity: 4" }).waitFor();
+    assert.equal(await fact(page, "Quantity"), "3");
+    assert.deepEqual(problems, []);
+});
 
 test("by a name alone, the desk finds a reservation, says what happened, and cancels", async () => {
     const at = (day, hour) => `2031-05-${day}T${hour}:00:00+02:00`;

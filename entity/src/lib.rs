@@ -10,6 +10,7 @@
 mod compat;
 pub mod crash_point;
 pub mod database;
+pub mod differences;
 pub mod extras;
 pub mod key;
 pub mod lifecycle;

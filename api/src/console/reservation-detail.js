@@ -21,6 +21,7 @@ import { update } from "./update.js";
  * @property {{ email: string | null, phone: string | null }} [contact]
  * @property {Record<string, string> | null} metadata
  * @property {string | null} booking_id
+ * @property {Record<string, unknown>} [differences]
  */
 /**
  * @typedef {object} Step
@@ -134,6 +135,17 @@ function notice({ reservation: { status, client_reference }, history }) {
     return [text, " ", link];
 }
 
+/**
+ * What the booking system has booked in place of the values below.
+ * @param {Reservation} one
+ */
+function differenceLines({ differences }) {
+    if (!differences) return [];
+    const { note, ...values } = differences;
+    const lines = [...linesOf(values), ...(note ? [word("keptOldNote")] : [])];
+    return [" ", word("bookedInstead", { values: lines.join(" · ") })];
+}
+
 /** @param {Answer} answer */
 function describeAnswer({ result, differences }) {
     return word(`says_${result}`, { members: differences.map((member) => word(member)).join(", ") });
@@ -196,7 +208,7 @@ export function drawDetail() {
     const { account, reservation: one, history } = shown;
     $("name").textContent = one.reserved_by;
     $("status").replaceChildren(badge(one.status));
-    $("notice").replaceChildren(...notice(shown));
+    $("notice").replaceChildren(...notice(shown), ...differenceLines(one));
     const { item_code, quantity, starts_at, ends_at, note, client_reference, booking_id, id } = one;
     const { email, phone } = one.contact ?? {};
     const ours = { item_code, quantity, starts_at, ends_at, note, email, phone };

@@ -214,6 +214,11 @@ export const WORDS = {
         "The booking system shows other values: {members}.",
         "予約システムの内容が異なります: {members}",
     ],
+    bookedInstead: [
+        "The booking system has booked other values than were asked for. {values}",
+        "予約システムでは、依頼とは異なる内容で予約されています。{values}",
+    ],
+    keptOldNote: ["The note is the old one.", "メモは変更前のままです。"],
     says_not_found: [
         "The booking system cannot find this booking. Check there before you cancel it here only.",
         "予約システムで見つかりません。このシステムの記録だけをキャンセルする前に、予約システムで確認してください。",

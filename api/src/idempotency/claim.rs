@@ -40,6 +40,8 @@ pub(super) struct RunningWork {
     pub(super) record: Arc<Record>,
     pub(super) outcome: oneshot::Receiver<FinishedWork>,
     pub(super) acceptance: AcceptanceDecision,
+    /// Dropping it tells the worker that the caller no longer waits.
+    pub(super) caller: Arc<()>,
 }
 
 pub(super) struct FinishedWork {
@@ -69,7 +71,9 @@ pub(super) async fn claim_and_start_work(
     // A permit means that the request has waited, and the reservation may have changed meanwhile.
     // Drop our copy then, so that the worker reads it again.
     let before = if permit.is_some() { None } else { before };
-    let setup = AttemptSetup::default();
+    let caller = Arc::new(());
+    let mut setup = AttemptSetup::default();
+    setup.caller = Arc::downgrade(&caller);
     let acceptance = setup.acceptance.clone();
     if policy.accepts_immediately() {
         // Accept the request before the work starts. This caller always gets a 202, so a failed
@@ -100,9 +104,12 @@ pub(super) async fn claim_and_start_work(
     tasks.spawn(REQUEST_ID.scope(request_id, work).instrument(tracing::Span::current()));
 
     match result.await.unwrap_or_else(|_panicked| Err(Problem::internal()))? {
-        ClaimResult::Leased(leased) => {
-            Ok(ClaimOutcome::Work(RunningWork { record: leased.record, outcome, acceptance }))
-        }
+        ClaimResult::Leased(leased) => Ok(ClaimOutcome::Work(RunningWork {
+            record: leased.record,
+            outcome,
+            acceptance,
+            caller,
+        })),
         // Do not replay an order here. It must show its current reservation, which the next try
         // reads.
         ClaimResult::Completed { response, expires_in_ms }

@@ -22,7 +22,7 @@ pub(super) async fn wait(
     service: &Service,
     request: &KeyedRequest,
     policy: &WaitPolicy,
-    RunningWork { record, outcome, acceptance }: RunningWork,
+    RunningWork { record, outcome, acceptance, caller: _waiting }: RunningWork,
 ) -> Result<KeyedResponse, Problem> {
     let record = &*record;
     let intent = &request.intent;

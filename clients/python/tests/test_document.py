@@ -7,7 +7,7 @@ from typing import Any, get_args, get_type_hints
 import pytest
 import yaml
 
-from reservation_client import Booking, ChangeReservation, FieldError, NewReservation, Problem, Reservation
+from reservation_client import Booking, ChangeReservation, Differences, FieldError, NewReservation, Problem, Reservation
 from reservation_client._models import is_problem, is_reservation
 
 COMPONENTS = yaml.safe_load((Path(__file__).parents[3] / "openapi.yaml").read_text())["components"]
@@ -20,6 +20,7 @@ SCHEMAS = COMPONENTS["schemas"]
         (NewReservation, "CreateReservation"),
         (ChangeReservation, "ChangeReservation"),
         (Reservation, "Reservation"),
+        (Differences, "Differences"),
         (Booking, "CurrentBooking"),
         (Problem, "Problem"),
         (FieldError, "FieldError"),

@@ -20,8 +20,8 @@ pub use self::{
     error::Error,
     file_store::FileStore,
     models::{
-        Booking, ChangeReservation, Contact, Extras, FieldError, NewReservation, Problem,
-        Reservation, Retry, Status,
+        Booking, ChangeReservation, Contact, Differences, Extras, FieldError, NewReservation,
+        Problem, Reservation, Retry, Status,
     },
     record::{IntentRecord, Record, SavedAnswer, SavedRequest, State},
     store::{IntentStore, MemoryStore, Store},

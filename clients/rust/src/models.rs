@@ -127,6 +127,34 @@ pub struct Reservation {
     pub created_at: String,
     /// When the reservation last changed.
     pub updated_at: String,
+    /// What the booking system has booked in place of these values, if anything.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub differences: Option<Differences>,
+}
+
+/// The values that the booking system showed when it booked or changed a reservation. A field is
+/// `None` if it does not differ.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Differences {
+    /// The number of booked items.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub quantity: Option<i64>,
+    /// `Some(None)`: the booking has no start.
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "present")]
+    pub starts_at: Option<Option<String>>,
+    /// `Some(None)`: the booking has no end.
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "present")]
+    pub ends_at: Option<Option<String>>,
+    /// The booking has kept its old note.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub note: bool,
+}
+
+/// Tells `null` from an absent field.
+fn present<'de, D: Deserializer<'de>>(json: D) -> Result<Option<Option<String>>, D::Error> {
+    Option::deserialize(json).map(Some)
 }
 
 pub(crate) fn is_reservation(body: &Value) -> bool {

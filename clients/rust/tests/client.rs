@@ -245,3 +245,11 @@ fn record(intent: &str) -> IntentRecord {
         answer: None,
     })
 }
+
+#[test]
+fn a_difference_tells_null_from_an_absent_time() {
+    let json = serde_json::json!({"ends_at": null, "note": true});
+    let read: reservation_client::Differences = serde_json::from_value(json.clone()).expect("read");
+    assert_eq!((&read.starts_at, &read.ends_at, read.note), (&None, &Some(None), true));
+    assert_eq!(serde_json::json!(read), json);
+}

@@ -1,5 +1,5 @@
 //! A program as its author wrote it for release 0.2.0: it names every field and every method. It
-//! must still compile and work.
+//! must still compile and work. Only `Reservation::differences` came later.
 
 use std::collections::HashMap;
 use std::io;
@@ -69,6 +69,7 @@ fn confirmed() -> Reservation {
         booking_id: Some("b-1".into()),
         created_at: "2030-01-01T00:00:00Z".into(),
         updated_at: "2030-01-01T00:00:00Z".into(),
+        differences: None,
     }
 }
 
@@ -113,6 +114,7 @@ fn describe(outcome: Result<Answer, Error>) -> String {
                 booking_id: _,
                 created_at: _,
                 updated_at: _,
+                ..
             } = reservation;
             format!("{id} {status:?} {etag:?} {replayed} {attempts}")
         }

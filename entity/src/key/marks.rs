@@ -75,6 +75,7 @@ pub struct KeyMarks {
     // Marks left by a call with an unknown outcome.
     pub doubt: Option<Doubt>,
     pub unchecked_refusal: Option<String>,
+    pub found_booking: Option<String>,
 
     // Marks of an accepted request (202).
     pub is_accepted: bool,
@@ -103,6 +104,7 @@ impl KeyMarks {
             is_parked: key.state == KeyState::OutcomeUnknown && key.parked_at_ms.is_some(),
             obstacle: key.obstacle,
             unchecked_refusal: key.unchecked_refusal,
+            found_booking: key.found_booking,
             before_change: match key.was_pending {
                 Some(1) => BeforeChange::Pending,
                 Some(2) => BeforeChange::Edited,

@@ -19,8 +19,24 @@ statement!(
     "UPDATE idempotency_key SET unchecked_refusal = $3 WHERE digest = $1 AND lease_token = $2"
 );
 
+statement!(
+    FOUND_BOOKING = "store found booking",
+    "UPDATE idempotency_key SET found_booking = $3 WHERE digest = $1 AND lease_token = $2"
+);
+
 #[doc(hidden)]
 impl Keys {
+    /// Stores what the lookups of a cancellation have shown, so that a later worker can compare its
+    /// own lookup with it.
+    pub async fn store_found_booking(
+        &self,
+        lease: &Lease,
+        json: &str,
+    ) -> Result<Transition, StoreError> {
+        let values = vec![lease.digest.into(), lease.token.clone().into(), json.into()];
+        Ok(Transition::from_rows(self.db.execute(&FOUND_BOOKING, values).await?))
+    }
+
     pub async fn store_unchecked_refusal(
         &self,
         lease: &Lease,

@@ -102,6 +102,7 @@ statement!(LOCK_KEYS as Sql, {
 statement!(
     ERASE_RESERVATION = "erase reservation",
     "UPDATE reservation SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1, \
+     differences_version = coalesce(differences_version, 1) + 1, \
      {KEEP_VERSION} WHERE id{{by_bytes}} = $1 \
      AND (reserved_by <> $2 OR note IS NOT NULL OR extras IS NOT NULL)"
 );

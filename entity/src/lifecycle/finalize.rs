@@ -32,6 +32,9 @@ pub enum ReservationEffect {
         /// How long another change has to wait, because an earlier request to the booking system
         /// could still undo it.
         busy_for_ms: Option<i64>,
+        /// Nothing has a new value, and the caller gets the response. Webhooks then get no event,
+        /// unless a duplicate of the request got a 202.
+        is_silent: bool,
     },
     Cancel {
         /// The reservation's id.
@@ -276,6 +279,15 @@ impl Keys {
             tx.rollback().await?;
             return Ok(Transition::NotApplied);
         }
+        if let (
+            ReservationEffect::Change { after, is_silent: true, .. },
+            KeyToFinalize::Lease(lease),
+        ) = (effect, target)
+        {
+            let values =
+                vec![after.account.clone().into(), after.id.clone().into(), lease.digest.into()];
+            tx.execute(&DROP_EVENTS, values).await?;
+        }
         if let KeyToFinalize::Operator(record, action) = target {
             action.write(&tx, *record).await?;
         }
@@ -290,6 +302,7 @@ statement!(
     CHANGE = WRITE_RESERVATION,
     "UPDATE reservation SET quantity = $2, starts_at_us = $3, ends_at_us = $4, \
      note = $5, version = $6, updated_at_ms = $7, booking_id = $9, {NOTE_CHANGE}, {KEEP_VERSION}, \
+     differences = $10, differences_version = $6, \
      busy_until_ms = {{now}} + $8 WHERE id{{by_bytes}} = $1 AND version = $6 - 1 \
      AND status = 'confirmed'"
 );
@@ -304,6 +317,15 @@ statement!(
 );
 const WRITE_RESERVATION: &str = "write reservation";
 
+// The trigger cannot know whether the caller still waits, so the transaction that completes a silent
+// change deletes its events again. Nobody sees them.
+statement!(
+    DROP_EVENTS = "drop events of change",
+    "DELETE FROM webhook_event WHERE webhook_id IN (SELECT id FROM webhook WHERE account = $1) \
+     AND reservation_id{{by_bytes}} = $2 AND next_attempt_at_ms IS NOT NULL AND key_id = \
+     (SELECT reference FROM idempotency_key WHERE digest = $3 AND accepted_at_ms IS NULL)"
+);
+
 /// Writes the effect to the reservation. Returns false if the reservation has changed since the
 /// claim.
 async fn apply_effect(
@@ -316,7 +338,7 @@ async fn apply_effect(
             insert_reservation(tx, new).await?;
             Ok(true)
         }
-        ReservationEffect::Change { after, busy_for_ms } => {
+        ReservationEffect::Change { after, busy_for_ms, .. } => {
             // List every field, so that a new one fails to compile until somebody decides whether a
             // change stores it.
             let Details {
@@ -338,6 +360,7 @@ async fn apply_effect(
                 after.updated_at_ms.into(),
                 (*busy_for_ms).into(),
                 after.booking_id.clone().into(),
+                after.differences.stored().into(),
             ];
             Ok(tx.execute(&CHANGE, values).await? > 0)
         }

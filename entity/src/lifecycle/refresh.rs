@@ -6,6 +6,7 @@ use sea_orm::Value;
 use super::Keys;
 use crate::database::sql::{Sql, statement};
 use crate::database::{StoreError, Transaction};
+use crate::differences::Differences;
 use crate::key::Operation;
 use crate::tables::operator_action::{AuditSubject, OperatorAction};
 use crate::tables::reservation::Reservation;
@@ -25,7 +26,14 @@ statement!(CANCEL = "follow cancellation", "{}", refresh_update("status = 'cance
 statement!(
     CHANGE = "follow change",
     "{}",
-    refresh_update("quantity = $3, starts_at_us = $4, ends_at_us = $5, booking_id = $6")
+    refresh_update(
+        "quantity = $3, starts_at_us = $4, ends_at_us = $5, booking_id = $6, differences = $7, \
+         differences_version = version + 1"
+    )
+);
+statement!(
+    END_DIFFERENCES = "end differences",
+    "UPDATE reservation SET differences = $3 WHERE id{{by_bytes}} = $1 AND version = $2"
 );
 
 statement!(
@@ -70,6 +78,20 @@ impl Keys {
         commit_if(is_stored, tx).await
     }
 
+    /// Keeps only these `remaining` differences, unless the reservation has changed since it was
+    /// `seen`. Its values stay, so it gets neither a new version nor an event.
+    ///
+    /// # Errors
+    /// [`StoreError`]: the next refresh stores them.
+    pub async fn end_differences(
+        &self,
+        seen: &Reservation,
+        remaining: Differences,
+    ) -> Result<(), StoreError> {
+        let values = vec![seen.id.clone().into(), seen.version.into(), remaining.stored().into()];
+        self.db.execute(&END_DIFFERENCES, values).await.map(drop)
+    }
+
     /// If this returns false, the transaction must be rolled back.
     pub(super) async fn follow_change(
         &self,
@@ -83,6 +105,7 @@ impl Keys {
             there.details.starts_at.map(Timestamp::micros).into(),
             there.details.ends_at.map(Timestamp::micros).into(),
             there.booking_id.clone().into(),
+            there.differences.stored().into(),
         ];
         let is_stored = update_unless_changed(tx, seen, &CHANGE, values, action).await?;
         if is_stored {

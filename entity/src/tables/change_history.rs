@@ -21,7 +21,8 @@ const OVERWROTE_EDIT: i64 = 32;
 
 /// Records a change in the statement that stores it. The new values are `$2` to `$5`.
 pub(crate) const NOTE_CHANGE: &str = "changed_at_ms = {now}, \
-     noted_changes = coalesce(noted_changes, 0) + 1, \
+     note_changed_at_ms = CASE WHEN note IS DISTINCT FROM $5 THEN {now} \
+     ELSE note_changed_at_ms END, noted_changes = coalesce(noted_changes, 0) + 1, \
      changed_members = (coalesce(changed_members, 0) & 47) | coalesce(nullif( \
      CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END \
      | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END \
@@ -39,6 +40,8 @@ pub struct ChangeHistory {
     /// When the last `PATCH` was stored that may have reached the booking system, or 0. A refresh
     /// does not count: it stores what the search has shown.
     pub changed_at_ms: i64,
+    /// When a `PATCH` last stored another note.
+    pub note_changed_at_ms: Option<i64>,
     pub now_ms: i64,
     /// An operator made the reservation from its booking.
     pub is_adopted: bool,
@@ -69,7 +72,7 @@ statement!(
     READ = "read past",
     "SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), {{now}}, \
      updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms \
-     FROM idempotency_key WHERE reference{{by_bytes}} = $1), 0) \
+     FROM idempotency_key WHERE reference{{by_bytes}} = $1), 0), note_changed_at_ms \
      FROM reservation WHERE id{{by_bytes}} = $1"
 );
 
@@ -84,6 +87,7 @@ pub async fn of(db: &Database, reservation_id: &str) -> Result<ChangeHistory, St
         changed_fields: number(1)?,
         now_ms: number(2)?,
         changed_at_ms: number(4)?,
+        note_changed_at_ms: row.try_get_by_index(6)?,
         stored_at_ms: number(3)?.max(number(4)?).max(number(5)?),
         is_adopted: actions.iter().any(|action| AuditWord::Adopted.matches(&action.said)),
     })

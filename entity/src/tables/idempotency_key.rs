@@ -81,6 +81,8 @@ pub mod row {
         pub was_pending: Option<i64>,
         /// A refusal that a later worker has to check by a lookup, as JSON.
         pub unchecked_refusal: Option<String>,
+        /// What the lookups of a cancellation have shown of its booking, as JSON.
+        pub found_booking: Option<String>,
     }
 
     #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]

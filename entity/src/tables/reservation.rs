@@ -14,6 +14,7 @@ use crate::database::batch::{BatchSql, ColumnType};
 use crate::database::scan::TableScan;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
+use crate::differences::Differences;
 use crate::extras::Extras;
 use crate::timestamp::Timestamp;
 
@@ -56,6 +57,13 @@ pub mod row {
         pub changed_at_ms: Option<i64>,
         /// JSON arrays, one per replaced version (`reservation_versions.rs`).
         pub earlier_versions: Option<String>,
+        /// [`Differences`](crate::differences::Differences) as JSON, if there are any.
+        pub differences: Option<String>,
+        /// The version for which `differences` holds, or NULL for the first. 0.17.0 raises only
+        /// `version`, and so voids them.
+        pub differences_version: Option<i64>,
+        /// When a `PATCH` last stored another note.
+        pub note_changed_at_ms: Option<i64>,
     }
 
     #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
@@ -126,6 +134,7 @@ pub struct Reservation {
     pub extras: Extras,
     /// The booking system's id.
     pub booking_id: String,
+    pub differences: Differences,
     /// The latest reference of the booking. `None`: it is still the reservation's id.
     pub booked_as: Option<String>,
     /// 1, and one more with every change.
@@ -171,7 +180,7 @@ fn select_full_row(db: &Database, reservations: Select<row::Entity>) -> SelectSt
 
 /// The columns that a new reservation takes from its request and its booking, in the order of
 /// [`Reservation::fields`]. Every insert uses this list.
-pub(crate) const FIELDS: [(&str, ColumnType); 9] = [
+pub(crate) const FIELDS: [(&str, ColumnType); 10] = [
     ("booking_id", ColumnType::Text),
     ("item_code", ColumnType::Text),
     ("quantity", ColumnType::Number),
@@ -181,13 +190,14 @@ pub(crate) const FIELDS: [(&str, ColumnType); 9] = [
     ("note", ColumnType::Text),
     ("client_reference", ColumnType::Text),
     ("extras", ColumnType::Text),
+    ("differences", ColumnType::Text),
 ];
 
 impl Reservation {
     /// A reservation that the booking system has just confirmed. `created_at_ms` is when its key
     /// was claimed.
     #[must_use]
-    pub const fn new(
+    pub fn new(
         id: String,
         account: String,
         details: Details,
@@ -203,6 +213,7 @@ impl Reservation {
             details,
             extras: Extras::NONE,
             booking_id,
+            differences: Differences::default(),
             booked_as: None,
             version: 1,
             busy_for_ms: None,
@@ -232,6 +243,7 @@ impl Reservation {
             note.into(),
             client_reference.into(),
             (!self.extras.is_empty()).then(|| serde_json::json!(self.extras).to_string()).into(),
+            self.differences.stored().into(),
         ]
     }
 
@@ -262,6 +274,11 @@ impl Reservation {
                 .extras
                 .map_or(Ok(Extras::default()), |json| serde_json::from_str(&json))
                 .map_err(|_| unreadable("extras"))?,
+            differences: model
+                .differences
+                .filter(|_| model.differences_version.unwrap_or(1) == model.version)
+                .map_or(Ok(Differences::default()), |json| serde_json::from_str(&json))
+                .map_err(|_| unreadable("differences"))?,
             id: model.id,
             account: model.account,
             status: model.status,

@@ -29,7 +29,7 @@ async fn a_reservation_has_one_unsettled_change_and_only_of_its_version(fresh: T
     assert_eq!(unsettled.reference, leased.record.reference);
 
     let after = Reservation { version: 2, ..before.clone() };
-    let effect = ReservationEffect::Change { after, busy_for_ms: None };
+    let effect = ReservationEffect::Change { after, busy_for_ms: None, is_silent: false };
     assert_eq!(
         keys.finalize(&leased.lease, &response("y"), &effect, LONG_MS).await.unwrap(),
         Transition::Applied
@@ -72,6 +72,7 @@ async fn a_change_that_could_be_undone_keeps_the_reservation_busy(fresh: TestDat
     let effect = ReservationEffect::Change {
         after: Reservation { version: 2, ..before.clone() },
         busy_for_ms: Some(LONG_MS),
+        is_silent: false,
     };
     keys.finalize(&leased.lease, &response("y"), &effect, LONG_MS).await.unwrap();
     assert!(matches!(

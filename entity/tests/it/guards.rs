@@ -233,6 +233,7 @@ async fn a_lost_lease_stores_no_reservation_and_no_change(fresh: TestDatabase) {
     let effect = ReservationEffect::Change {
         after: Reservation { version: 2, ..before.clone() },
         busy_for_ms: None,
+        is_silent: false,
     };
     let lost =
         keys.finalize(&stolen(&change.lease), &response("x"), &effect, LONG_MS).await.unwrap();
@@ -270,6 +271,7 @@ async fn a_change_is_stored_only_over_the_version_that_its_claim_saw(fresh: Test
     let effect = ReservationEffect::Change {
         after: Reservation { version: 2, ..before.clone() },
         busy_for_ms: None,
+        is_silent: false,
     };
     assert_eq!(
         keys.finalize(&leased.lease, &response("y"), &effect, LONG_MS).await.unwrap(),
@@ -289,7 +291,7 @@ async fn a_cancelled_reservation_is_neither_changed_nor_cancelled_again(fresh: T
     fresh.raw.execute_unprepared("UPDATE reservation SET status = 'cancelled'").await.unwrap();
     let after = Reservation { version: 2, ..before.clone() };
     for effect in [
-        ReservationEffect::Change { after, busy_for_ms: None },
+        ReservationEffect::Change { after, busy_for_ms: None, is_silent: false },
         ReservationEffect::Cancel { id: before.id.clone(), at_ms: 1 },
     ] {
         let stored = keys.finalize(&change.lease, &response("y"), &effect, LONG_MS).await.unwrap();

@@ -416,7 +416,7 @@ async fn no_request_reads_a_whole_table() {
         keys.finalize(
             &change.lease,
             &response("x"),
-            &ReservationEffect::Change { after, busy_for_ms: None },
+            &ReservationEffect::Change { after, busy_for_ms: None, is_silent: false },
             LONG_MS
         )
         .await

@@ -43,6 +43,7 @@ async fn a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_in_fl
     let effect = ReservationEffect::Change {
         after: Reservation { version: 2, ..first.clone() },
         busy_for_ms: Some(LONG_MS),
+        is_silent: false,
     };
     keys.finalize(&change.lease, &response("x"), &effect, LONG_MS).await.unwrap();
     let second = read(&fresh, &first.id).await;

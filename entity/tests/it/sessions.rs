@@ -307,6 +307,7 @@ async fn a_change_locks_its_reservation_before_its_key() {
     let effect = ReservationEffect::Change {
         after: Reservation { version: 2, ..before },
         busy_for_ms: None,
+        is_silent: false,
     };
     let finalizing = tokio::spawn(async move {
         keys.finalize(&leased.lease, &response("x"), &effect, LONG_MS).await

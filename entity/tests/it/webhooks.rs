@@ -95,7 +95,7 @@ async fn every_settled_key_has_its_event(fresh: TestDatabase) {
     keys.finalize(
         &changed.lease,
         &ok.clone().into(),
-        &ReservationEffect::Change { after, busy_for_ms: None },
+        &ReservationEffect::Change { after, busy_for_ms: None, is_silent: false },
         LONG_MS,
     )
     .await

@@ -135,7 +135,8 @@ CREATE TABLE idempotency_key (
     parked_at_ms bigint,
     obstacle text,
     was_pending bigint,
-    unchecked_refusal text
+    unchecked_refusal text,
+    found_booking text
 );
 CREATE INDEX idempotency_key_expiry_idx ON idempotency_key USING btree (expires_at_ms) WHERE (expires_at_ms IS NOT NULL);
 CREATE INDEX idempotency_key_lease_idx ON idempotency_key USING btree (lease_until_ms) WHERE (state = 'in_progress'::text);
@@ -194,7 +195,10 @@ CREATE TABLE reservation (
     noted_changes bigint,
     changed_members bigint,
     changed_at_ms bigint,
-    earlier_versions text
+    earlier_versions text,
+    differences text,
+    differences_version bigint,
+    note_changed_at_ms bigint
 );
 CREATE INDEX reservation_account_c_idx ON reservation USING btree (account COLLATE "C", id COLLATE "C");
 CREATE INDEX reservation_cancelled_idx ON reservation USING btree (account COLLATE "C", id COLLATE "C") WHERE (status = 'cancelled'::text);

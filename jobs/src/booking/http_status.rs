@@ -18,7 +18,10 @@ pub(super) enum StatusField {
 
 pub(super) fn read(body: &[u8]) -> StatusField {
     let body: Value = serde_json::from_slice(body).unwrap_or_default();
-    let status = &body["status"];
+    classify(&body["status"])
+}
+
+pub(super) fn classify(status: &Value) -> StatusField {
     match status.as_str().map(str::to_ascii_lowercase).as_deref() {
         None if status.is_null() => StatusField::Confirmed,
         Some("confirmed" | "booked" | "reserved" | "active") => StatusField::Confirmed,

@@ -1,7 +1,7 @@
 //! Warns about a booking system that has our protocol, but does not write its times in RFC 3339.
 //!
-//! We ignore such a time, even in a spelling that callers may use. If we compared it, a system that
-//! cuts the seconds would seem to contradict the changes that it has made.
+//! We do not read such a time, even in a spelling that callers may use, because a wrong guess of
+//! its zone would move a booking.
 
 use std::sync::Once;
 
@@ -10,16 +10,21 @@ use serde_json::{Map, Value};
 
 use super::transcript;
 
+/// The times of a booking that cannot be read.
+pub(super) fn of(booking: &Map<String, Value>) -> impl Iterator<Item = (&'static str, &Value)> {
+    let times = ["starts_at", "ends_at"].into_iter();
+    times.filter_map(|field| Some((field, booking.get(field).filter(|value| is_ignored(value))?)))
+}
+
 /// Names the first ignored time that this process meets, in `booking check` or else in the log.
 pub(super) fn report_once(booking: &Map<String, Value>) {
     static REPORTED: Once = Once::new();
-    for field in ["starts_at", "ends_at"] {
-        let Some(value) = booking.get(field).filter(|value| is_ignored(value)) else { continue };
+    for (field, value) in of(booking) {
         REPORTED.call_once(|| {
             let warning = format!(
                 "the booking system shows `{field}` as {:.64}, which is not RFC 3339, so the \
-                 service ignores it. A refresh misses a move by staff, and the next change undoes \
-                 that move. Let the system write times such as 2031-05-01T10:00:00+09:00",
+                 service cannot read it. A refresh fails, and a change is refused unless it names \
+                 that field. Let the system write times such as 2031-05-01T10:00:00+09:00",
                 value.to_string()
             );
             if !transcript::record_unproven(&warning) {

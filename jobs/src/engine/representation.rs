@@ -1,17 +1,19 @@
 //! Turns reservations and refusals into the bytes of a response. Nothing else does.
 //!
 //! A response depends only on the record of the claim and on the booking's id. So a recovery stores
-//! exactly the response that the first caller would have got. Only the reason of a refusal is in
-//! the words of the booking system, and there the first stored response counts.
+//! exactly the response that the first caller would have got. Only the reason of a refusal and the
+//! `differences` come from the booking system, and there the first stored response counts.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
+use entity::differences::Differences;
 use entity::extras::{Contact, Extras};
 use entity::key::{Record, State, StoredResponse};
 use entity::tables::reservation::{Details, Reservation, Status};
 use entity::timestamp::Timestamp;
+use poem_openapi::types::MaybeUndefined;
 use poem_openapi::{Enum, Object};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -82,6 +84,46 @@ pub struct ReservationBody {
     pub created_at: DateTime<Utc>,
     /// When it last changed.
     pub updated_at: DateTime<Utc>,
+    /// What the booking system has booked in place of the values above. Absent if no difference is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[oai(skip_serializing_if_is_none)]
+    pub differences: Option<DifferencesBody>,
+}
+
+/// The values that the booking system showed when it booked or changed the reservation. Only the fields that differ are present.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Object)]
+#[oai(rename = "Differences", skip_serializing_if_is_none)]
+pub struct DifferencesBody {
+    /// Number of booked items.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub quantity: Option<i64>,
+    /// Start of the booking, in UTC; null if it has none.
+    #[serde(skip_serializing_if = "MaybeUndefined::is_undefined")]
+    #[oai(nullable)]
+    pub starts_at: MaybeUndefined<DateTime<Utc>>,
+    /// End of the booking, in UTC; null if it has none.
+    #[serde(skip_serializing_if = "MaybeUndefined::is_undefined")]
+    #[oai(nullable)]
+    pub ends_at: MaybeUndefined<DateTime<Utc>>,
+    /// True if the booking has kept its old note.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub note: Option<bool>,
+}
+
+impl From<Differences> for DifferencesBody {
+    fn from(Differences { quantity, starts_at, ends_at, note }: Differences) -> Self {
+        let time = |time: Option<Option<Timestamp>>| match time {
+            None => MaybeUndefined::Undefined,
+            Some(None) => MaybeUndefined::Null,
+            Some(Some(time)) => MaybeUndefined::Value(time.into()),
+        };
+        Self {
+            quantity,
+            starts_at: time(starts_at),
+            ends_at: time(ends_at),
+            note: note.then_some(true),
+        }
+    }
 }
 
 /// How to reach the person who reserves.
@@ -192,6 +234,7 @@ impl From<&Reservation> for ReservationBody {
         Self {
             booking_id: Some(reservation.booking_id.clone()),
             updated_at: Timestamp::from_millis(reservation.updated_at_ms).into(),
+            differences: Some(reservation.differences).filter(|it| !it.is_empty()).map(Into::into),
             ..Self::unbooked(
                 &reservation.id,
                 status,
@@ -253,6 +296,7 @@ impl ReservationBody {
             booking_id: None,
             created_at,
             updated_at: created_at,
+            differences: None,
         }
     }
 }

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use entity::database::StoreError;
 use entity::lifecycle::{ERASED_NAME, Keys};
 use entity::tables::audit_word::AuditWord;
-use entity::tables::change_history;
+use entity::tables::change_history::{self, CHANGEABLE};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Reservation};
 use serde_json::{Value, json};
 
 use crate::booking::adapter::{Adapter, Fault};
+use crate::booking::shown::Shown;
 use crate::booking::{Context, Standing, Unknown, is_same_id, lookups};
 use crate::engine::settle::policy::Timing;
 use crate::process::boot_clock::millis;
@@ -115,10 +116,20 @@ impl Refresher {
             tracing::warn!(reservation = seen.id, why = %Fault::Cached, "cannot refresh");
             return Ok(RefreshReport::inconclusive(Fault::Cached));
         }
-        let (mut found, there) = match standing {
-            Ok(standing) => Self::diff_with_reservation(standing, seen),
+        let standing = match standing {
+            Ok(standing) => standing,
             Err(why) => return Ok(RefreshReport::inconclusive(why)),
         };
+        let shown = match &standing {
+            Standing::Booked(booking) => booking.shown.clone(),
+            _ => Shown::default(),
+        };
+        let (mut found, there) = Self::diff_with_reservation(standing, seen);
+        if let RefreshOutcome::Differs(fields) = &found
+            && let Some(why) = cannot_tell(fields, shown.unreadable_times())
+        {
+            return Ok(RefreshReport::inconclusive(why));
+        }
         // The search may show the values before our last change, or the booking that it has
         // replaced.
         let may_lag =
@@ -150,6 +161,11 @@ impl Refresher {
                 operator: name.into(),
             };
             is_outdated = !self.keys.follow_cancellation(seen, &action).await?;
+        } else if asked_by.is_some() && !may_lag {
+            let remaining = shown.remaining(seen.differences, &seen.details);
+            if remaining != seen.differences {
+                self.keys.end_differences(seen, remaining).await?;
+            }
         }
         Ok(if is_outdated {
             RefreshReport::of(RefreshOutcome::Busy)
@@ -174,13 +190,24 @@ impl Refresher {
                 fields.retain(|field| {
                     *field != "note" || reservation.details.reserved_by != ERASED_NAME
                 });
+                // Add a time that is unreadable, or that staff have set where we have none.
+                let edited = booking.shown.edited_fields(reservation);
+                fields = CHANGEABLE
+                    .into_iter()
+                    .filter(|field| fields.contains(field) || edited.contains(field))
+                    .collect();
                 let new_id = (!is_ours(&booking.booking_id)).then_some(booking.booking_id);
                 fields.extend(new_id.is_some().then_some("booking_id"));
                 let booking_id = new_id.unwrap_or_else(|| reservation.booking_id.clone());
-                there = booking
-                    .shown
-                    .merged_into(&reservation.details)
-                    .map(|details| Reservation { details, booking_id, ..reservation.clone() });
+                let shown = &booking.shown;
+                there = shown
+                    .merged_into(&shown.fill_times(&reservation.details))
+                    .map(|details| Reservation { details, booking_id, ..reservation.clone() })
+                    .filter(|there| there != reservation)
+                    .map(|there| Reservation {
+                        differences: shown.remaining(there.differences, &there.details),
+                        ..there
+                    });
                 if fields.is_empty() {
                     RefreshOutcome::Same
                 } else {
@@ -191,7 +218,7 @@ impl Refresher {
             Standing::NotFound => RefreshOutcome::NotFound,
             Standing::Unknown(why) => RefreshOutcome::Unanswered(why),
         };
-        (found, there.filter(|there| there != reservation))
+        (found, there)
     }
 
     /// Reads the key first: a change that is settled between the two reads shows in the version.
@@ -201,6 +228,19 @@ impl Refresher {
                 .await?
                 .is_none_or(|now| now.version != seen.version))
     }
+}
+
+/// Names the cause, if the only `fields` that seem to differ are `unreadable` times.
+fn cannot_tell(fields: &[&str], unreadable: &[&str]) -> Option<Fault> {
+    let cause = match unreadable {
+        _ if fields != unreadable => return None,
+        ["starts_at"] => "`starts_at` is not RFC 3339, so a refresh cannot tell whether it differs",
+        ["ends_at"] => "`ends_at` is not RFC 3339, so a refresh cannot tell whether it differs",
+        _ => {
+            "`starts_at` and `ends_at` are not RFC 3339, so a refresh cannot tell whether they differ"
+        }
+    };
+    Some(Fault::Unreadable(Some(cause)))
 }
 
 /// Returns the audit entry for copying the values of `there`.

@@ -341,13 +341,19 @@ impl Operator {
             }
             (Operation::Change, Finding::Booked(_)) => {
                 let (before, details) = self.reservation_and_requested_details(seen).await?;
+                let context =
+                    Context { named: &[], ..Context::of(&before.id, None, Some(&before)) };
                 let after = Reservation {
+                    differences: before.differences.without(&context.fields_to_set(&details)),
                     details,
                     version: before.version + 1,
                     updated_at_ms: seen.created_at_ms,
                     ..before
                 };
-                (representation::changed(&after), ReservationEffect::Change { after, busy_for_ms })
+                (
+                    representation::changed(&after),
+                    ReservationEffect::Change { after, busy_for_ms, is_silent: false },
+                )
             }
             (Operation::Cancel, Finding::Booked(_)) => {
                 let effect = ReservationEffect::Cancel {

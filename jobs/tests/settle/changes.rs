@@ -2,15 +2,21 @@
 //! often as it likes.
 
 use entity::key::State;
-use entity::tables::reservation::Status;
+use entity::tables::reservation::{Reservation, Status};
 use jobs::booking::{NoEffect, Refusal};
 use jobs::engine::settle::Outcome;
 use jobs::engine::settle::policy::Trigger;
 
 use super::booking::{NO_BOOKING, respond};
 use super::world::{
-    BOTH, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json, is_completed, start_worker,
+    BOTH, DEDUPLICATION, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json, is_completed,
+    start_worker,
 };
+
+/// Responds to the lookup that precedes each call.
+async fn show(world: &mut World, reservation: &Reservation) {
+    world.booking.respond(&[(200, &booking_json(&reservation.id, 1))]).await;
+}
 
 #[tokio::test]
 async fn a_successful_change_updates_the_reservation() {
@@ -22,10 +28,12 @@ async fn a_successful_change_updates_the_reservation() {
         let leased = world.claim_change(&before, 7).await;
         let claimed_at_ms = leased.record.created_at_ms;
         let worker = start_worker(world.settler(capabilities), leased, Trigger::Request);
-        if let Some(first) = first {
-            world.booking.respond(&[(first, "{}")]).await;
+        for status in first.into_iter().chain([204]) {
+            if capabilities.lookup {
+                show(&mut world, &before).await;
+            }
+            world.booking.respond(&[(status, if status == 204 { "" } else { "{}" })]).await;
         }
-        world.booking.respond(&[(204, "")]).await;
         assert!(is_completed(&worker.await.unwrap(), 200));
         let after = world.reservation(&before.id).await.unwrap();
         assert_eq!(
@@ -56,7 +64,7 @@ async fn a_200_without_our_booking_confirms_nothing() {
         } else {
             world.claim_change(&before, 7).await
         };
-        let worker = start_worker(world.settler(BOTH), leased, Trigger::Request);
+        let worker = start_worker(world.settler(DEDUPLICATION), leased, Trigger::Request);
         let other = booking_json("01980000-0000-7000-8000-000000000000", 7);
         let ours_in_capitals = booking_json(&before.id.to_uppercase(), 7);
         for body in ["", "<html>Welcome</html>", r#"{"status":"ok"}"#, &other, &ours_in_capitals] {
@@ -75,6 +83,7 @@ async fn after_a_refused_change_the_lookup_decides() {
         let before = world.confirmed_reservation().await;
         let leased = world.claim_change(&before, 7).await;
         let worker = start_worker(world.settler(LOOKUP), leased, Trigger::Request);
+        show(&mut world, &before).await;
         world
             .booking
             .respond(&[(409, "{}"), (200, &booking_json(&before.id, found_quantity))])
@@ -97,6 +106,7 @@ async fn if_the_lookup_does_not_decide_only_the_refusal_of_a_first_send_is_trust
         let leased = world.claim_change(&before, 7).await;
         let leased = world.take_over(&leased, sent_ms_ago).await;
         let worker = start_worker(world.settler(LOOKUP), leased.clone(), JOB);
+        show(&mut world, &before).await;
         world.booking.respond(&[(409, "{}"), (200, &booking_json(&before.id, 4))]).await;
         let outcome = worker.await.unwrap();
         if is_refused {
@@ -140,6 +150,7 @@ async fn a_refused_change_counts_as_an_unknown_call_if_its_lookup_is_inconclusiv
     let before = world.confirmed_reservation().await;
     let leased = world.claim_change(&before, 7).await;
     let worker = start_worker(world.settler(LOOKUP), leased.clone(), JOB);
+    show(&mut world, &before).await;
     world.booking.respond(&[(422, "{}"), (500, "{}")]).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     let record = world.record(&leased).await.unwrap();
@@ -155,6 +166,7 @@ async fn a_change_is_refused_if_there_is_no_booking() {
     let before = world.confirmed_reservation().await;
     let leased = world.claim_change(&before, 7).await;
     let worker = start_worker(world.settler(LOOKUP), leased, Trigger::Request);
+    show(&mut world, &before).await;
     world.booking.respond(&[(404, NO_BOOKING), (404, NO_BOOKING)]).await;
     assert!(is_completed(&worker.await.unwrap(), 422));
     assert_eq!(world.reservation(&before.id).await.unwrap().details.quantity, 1);
@@ -166,6 +178,7 @@ async fn a_change_without_effect_unclaims_its_key() {
     let before = world.confirmed_reservation().await;
     let leased = world.claim_change(&before, 7).await;
     let worker = start_worker(world.settler(BOTH), leased.clone(), Trigger::Request);
+    show(&mut world, &before).await;
     world.booking.respond(&[(429, "{}")]).await;
     assert_eq!(worker.await.unwrap(), Outcome::Unclaimed(NoEffect::Busy { retry_after_s: 1 }));
     assert_eq!(world.record(&leased).await, None);
@@ -191,13 +204,17 @@ async fn the_release_job_sends_an_unknown_change_once_and_schedules_a_recheck() 
 
 #[tokio::test]
 async fn a_cancellation_succeeds_if_the_booking_is_gone() {
-    for responses in [&[(204, "")][..], &[(404, NO_BOOKING)], &[(409, "{}"), (404, NO_BOOKING)]] {
+    for status in [204, 404, 409] {
         let mut world = World::new().await;
         let before = world.confirmed_reservation().await;
         let leased = world.claim_cancellation(&before).await;
         let worker = start_worker(world.settler(LOOKUP), leased, Trigger::Request);
-        world.booking.respond(responses).await;
-        assert!(is_completed(&worker.await.unwrap(), 204), "{responses:?}");
+        show(&mut world, &before).await;
+        world
+            .booking
+            .respond(&[(status, if status == 204 { "" } else { NO_BOOKING }), (404, NO_BOOKING)])
+            .await;
+        assert!(is_completed(&worker.await.unwrap(), 204), "{status}");
         let after = world.reservation(&before.id).await.unwrap();
         assert_eq!((after.status, after.version), (Status::Cancelled, 2));
     }
@@ -210,6 +227,7 @@ async fn a_refused_cancellation_is_not_stored() {
     let before = world.confirmed_reservation().await;
     let leased = world.claim_cancellation(&before).await;
     let worker = start_worker(world.settler(LOOKUP), leased.clone(), Trigger::Request);
+    show(&mut world, &before).await;
     world.booking.respond(&[(409, "{}"), (200, &booking_json(&before.id, 1))]).await;
     assert_eq!(worker.await.unwrap(), Outcome::CancellationRefused(Refusal::with_status(409)));
     assert_eq!(world.reservation(&before.id).await.unwrap().status, Status::Confirmed);
@@ -238,6 +256,7 @@ async fn a_change_that_is_refused_with_404_says_why() {
     let before = world.confirmed_reservation().await;
     let worker =
         start_worker(world.settler(LOOKUP), world.claim_change(&before, 7).await, Trigger::Request);
+    show(&mut world, &before).await;
     world
         .booking
         .respond(&[(404, r#"{"code":"not_available","message":"It is over"}"#), (404, NO_BOOKING)])

@@ -40,7 +40,11 @@ async fn is_cancelled_after_429(lane: Lane, retry_afters_s: &[u64]) -> bool {
     loop {
         tokio::select! {
             report = &mut run => { report.unwrap(); break; }
-            request = world.booking.next_request() => respond(request, 204, "").await,
+            request = world.booking.next_request() => {
+                let is_cancelled = world.booking.methods().contains(&"DELETE".to_owned());
+                let (status, body) = if is_cancelled { (204, "") } else { (200, &*booking) };
+                respond(request, status, body).await;
+            }
         }
     }
     world.booking.methods().contains(&"DELETE".to_owned())

@@ -94,17 +94,21 @@ async fn a_booking_is_sent_again_while_the_booking_system_deduplicates() {
 #[tokio::test]
 async fn a_worker_sends_nothing_if_its_lease_is_almost_over() {
     for is_change in [false, true] {
-        let world = World::with_short_lock_timeout().await;
+        let mut world = World::with_short_lock_timeout().await;
         let leased = if is_change {
             world.claim_change(&world.confirmed_reservation().await, 7).await
         } else {
             world.claim().await
         };
+        let booking = booking_json(&leased.record.reservation_id, 1);
         let writer = world.connect().await;
         writer.execute_unprepared("BEGIN IMMEDIATE").await.unwrap();
         let worker = start_worker(world.settler(LOOKUP), ends_in(leased, 900), Trigger::Request);
+        if is_change {
+            world.booking.respond(&[(200, &booking)]).await;
+        }
         assert_eq!(worker.await.unwrap(), Outcome::Pending);
-        assert_eq!(world.booking.methods(), [""; 0]);
+        assert_eq!(world.booking.methods(), ["GET"][..usize::from(is_change)]);
     }
 }
 

@@ -46,6 +46,7 @@ mod m20261230_000058_create_origin_change;
 mod m20270104_000060_add_token_source;
 mod m20270104_000063_keep_guests_out_of_statistics;
 mod m20270104_000064_index_events_by_state;
+mod m20270104_000069_add_differences;
 
 /// The indexes that their migrations may leave to [`crate::late_indexes::build`].
 pub(crate) const LATE_INDEXES: &[LateIndex] = &[
@@ -102,5 +103,6 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20270104_000060_add_token_source::Migration),
         Box::new(m20270104_000063_keep_guests_out_of_statistics::Migration),
         Box::new(m20270104_000064_index_events_by_state::Migration),
+        Box::new(m20270104_000069_add_differences::Migration),
     ]
 }

@@ -67,6 +67,18 @@ async fn book_and_cancel(case: &Case, service: &Service, fields: Value) -> Strin
     id
 }
 
+/// Returns the id of a cancelled reservation whose booking is active.
+async fn cancel_falsely(
+    case: &Case,
+    upstream: &Upstream,
+    service: &Service,
+    fields: Value,
+) -> String {
+    let id = book_and_cancel(case, service, fields).await;
+    upstream.edit(&id, |booking| booking.cancelled = false);
+    id
+}
+
 /// Runs the release job, past every in-flight window, until each key has its expiry.
 async fn settle_all(case: &Case, jobs: impl Fn() -> Setup) {
     let due = "UPDATE idempotency_key SET next_look_at_ms = 1 WHERE next_look_at_ms IS NOT NULL";
@@ -104,8 +116,7 @@ fn reported(report: &Exit) -> Vec<&str> {
 
 async fn only_a_false_cancellation_is_reported(case: &Case) {
     let (upstream, service) = start(case).await;
-    upstream.on_change([vec![DENIED], vec![Answer]]);
-    let id = book_and_cancel(case, &service, json!({"reserved_by": "Hanako"})).await;
+    let id = cancel_falsely(case, &upstream, &service, json!({"reserved_by": "Hanako"})).await;
     book_and_cancel(case, &service, json!({})).await;
     service.kill_9();
     let_an_hour_pass(case).await;
@@ -132,9 +143,8 @@ async fn only_a_false_cancellation_is_reported(case: &Case) {
 
 async fn only_recent_cancellations_past_their_window_are_looked_up(case: &Case) {
     let (upstream, service) = start(case).await;
-    upstream.on_change([vec![DENIED]]);
     let cancel = async |days_ago: i64, fields: Value| {
-        let id = book_and_cancel(case, &service, fields).await;
+        let id = cancel_falsely(case, &upstream, &service, fields).await;
         let ago_ms = days_ago * 24 * HOUR_MS;
         let sql = format!(
             "UPDATE reservation SET updated_at_ms = updated_at_ms - {ago_ms} WHERE id = '{id}'; \
@@ -178,8 +188,7 @@ async fn a_falsely_released_key_ends_with_one_booking(case: &Case) {
 
 async fn only_unexpired_final_releases_are_looked_up_and_they_come_first(case: &Case) {
     let (upstream, service) = start(case).await;
-    upstream.on_change([vec![DENIED]]);
-    let cancelled = book_and_cancel(case, &service, json!({})).await;
+    let cancelled = cancel_falsely(case, &upstream, &service, json!({})).await;
     let (_, released) = release_falsely(case, &upstream, &service, &case.body()).await;
     let_an_hour_pass(case).await;
     assert_eq!(reported(&refresh(case.jobs(&upstream), 2).await), [&released, &cancelled]);

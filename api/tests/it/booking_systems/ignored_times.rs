@@ -1,10 +1,10 @@
-//! A system with our protocol whose times are not RFC 3339 keeps working, and gets a warning.
+//! A system with our protocol whose times are not RFC 3339 still books, and gets a warning.
 
 use crate::support::prelude::*;
 
 tests!(sqlite [the_log_names_the_first_ignored_time, the_check_names_an_ignored_time_and_passes]);
 
-const HARM: &str = "the next change undoes that move";
+const HARM: &str = "a change is refused unless it names that field";
 
 async fn the_log_names_the_first_ignored_time(case: &Case) {
     let (upstream, service) = case.start_service().await;
@@ -13,7 +13,7 @@ async fn the_log_names_the_first_ignored_time(case: &Case) {
     for shown in ["2031-05-01T14:00+09:00", "2031-05-01 06:00:00 UTC"] {
         upstream.on_lookup([vec![Showing(json!({"starts_at": shown}))]]);
         let refresh = service.request("POST", &format!("/reservations/{id}/refresh")).await;
-        assert_eq!(refresh.json()["result"], "same");
+        refresh.expect_problem(503, "booking-system-unavailable");
     }
     service.terminate();
     service.wait_for_exit().await;

@@ -181,14 +181,12 @@ async fn the_history_outlives_the_keys_and_never_guesses(case: &Case) {
     let created = service.post(&case.key(), &guest(case, "Anna")).await;
     let id = created.id();
     change(&id, json!({"starts_at": ninth, "note": "for Anna"})).await;
-    let moved = json!({"booking_id": created.json()["booking_id"], "reference": id, "quantity": 4});
-    upstream.on_lookup([vec![Packed("identity", Arc::new(moved.to_string().into_bytes()))]]);
+    upstream.edit(&id, |booking| booking.details["quantity"] = json!(4));
     let follow = Some(json!({"follow_changes": true}));
     assert_eq!(
         desk.call("reservations/{id}/refresh", &id, follow).await.json()["result"],
         "changed"
     );
-    upstream.on_lookup([]);
     change(&id, json!({"starts_at": null})).await;
     let erase = ["person", "erase", "--reservation", &id, "--reason", "asked"];
     case.jobs(&upstream).arguments(erase).run().await.expect_success();

@@ -68,9 +68,11 @@ async fn a_lookup_of_a_cancellation_counts_the_other_way_round(case: &Case) {
     for carried_out in [true, false] {
         let id = service.settle(&case.key(), &case.body()).await.id();
         upstream.on_change([if carried_out { vec![Book, Status(500)] } else { vec![Status(500)] }]);
+        upstream.on_lookup([vec![Answer], vec![Status(500)]]);
         service.delete(&id).await.expect_problem(503, "outcome-pending");
         case.wait_for_workers().await;
         case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await;
+        upstream.on_lookup([vec![Answer]]);
         let reference = unknown_reference(case, &upstream).await;
         let resolve = ["resolve", &reference, "--booking-id", "BK-1", "--reason", "r"];
         let release = ["release", &reference, "--reason", "r"];

@@ -105,7 +105,7 @@ async fn a_restored_change_does_not_undo_a_later_one(case: &Case) {
     back_up(case).await;
     case.expire_leases().await;
     ctl(case.jobs(&upstream), "--once").await;
-    service.restart().await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     assert_eq!(service.patch(&id, &case.key(), "*", &json!({"quantity": 3})).await.status, 200);
     service.kill_9();
 

@@ -3,12 +3,15 @@
 mod after_staff;
 mod cancel_order;
 mod changes;
+mod differences;
 mod ensure;
 mod extras;
+mod look_first;
 mod old_events;
 mod reads;
 mod refresh;
 mod refused_changes;
 mod scans;
 mod tickets;
+mod unchanged;
 mod webhooks;

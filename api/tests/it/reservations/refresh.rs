@@ -243,7 +243,7 @@ async fn refresh_around(
 ) -> Reply {
     let id = created.id();
     let (barrier, before): (&str, _) = (id.clone().leak(), upstream.requests("GET").len());
-    upstream.on_lookup([vec![Barrier(barrier), showing(created, fields)]]);
+    upstream.on_lookup([vec![Barrier(barrier), showing(created, fields)], vec![Answer]]);
     let meanwhile = async {
         eventually("the lookup arrives", async || {
             (upstream.requests("GET").len() > before).then_some(())

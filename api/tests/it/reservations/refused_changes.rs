@@ -6,7 +6,7 @@ tests!(both [
     a_reused_key_is_named_before_what_is_wrong_with_the_reservation,
     a_refusal_of_a_duplicated_change_is_not_believed,
     a_refusal_of_a_single_send_is_final_whatever_the_lookup_shows,
-    a_200_that_shows_other_values_is_not_stored_as_the_change,
+    a_200_that_shows_the_old_values_is_not_stored_as_the_change,
     an_applied_change_is_never_stored_as_refused,
     an_inconclusive_lookup_leaves_the_outcome_unknown,
     an_unreadable_lookup_does_not_settle_a_refused_change,
@@ -161,7 +161,7 @@ async fn an_unreadable_lookup_does_not_settle_a_refused_change(case: &Case) {
             if applied { vec![Book, Status(409)] } else { vec![Status(409)] },
             vec![Status(409)],
         ]);
-        upstream.on_lookup([vec![Page(200)]]);
+        upstream.on_lookup([vec![Answer], vec![Page(200)]]);
         let (key, change) = (case.key(), json!({"quantity": 7}));
         service.patch(&first.id(), &key, "*", &change).await.expect_problem(503, "outcome-pending");
         upstream.on_lookup([vec![Answer]]);
@@ -175,7 +175,7 @@ async fn an_unreadable_lookup_does_not_settle_a_refused_change(case: &Case) {
     }
 }
 
-async fn a_200_that_shows_other_values_is_not_stored_as_the_change(case: &Case) {
+async fn a_200_that_shows_the_old_values_is_not_stored_as_the_change(case: &Case) {
     let upstream = case.upstream().await;
     let service = start_with_short_timeouts(case, &upstream).await;
     let (first, change) = (reserve(case, &service).await, json!({"quantity": 5}));
@@ -198,7 +198,7 @@ async fn a_200_that_shows_other_values_is_not_stored_as_the_change(case: &Case) 
     let upstream = case.upstream_with(true, false).await;
     let service = start_with_short_timeouts(case, &upstream).await;
     let (first, key) = (reserve(case, &service).await, case.key());
-    upstream.on_change([vec![Showing(json!({"quantity": 3}))]]);
+    upstream.on_change([vec![Showing(json!({"quantity": 1}))]]);
     eventually("the change is sent again after the first one had its time", async || {
         let reply = service.patch(&first.id(), &key, "*", &change).await;
         assert!(!reply.is_final(), "{reply:?}");

@@ -1,5 +1,6 @@
 //! Helpers of the black-box tests.
 
+pub mod appointment;
 pub mod calendars;
 pub mod case;
 pub mod client;

@@ -222,6 +222,11 @@ impl Upstream {
         self.memory().bookings.clone()
     }
 
+    /// Changes a booking without a request, as staff do.
+    pub fn edit(&self, reference: &str, edit: impl FnOnce(&mut Booking)) {
+        edit(self.memory().bookings.iter_mut().find(|b| b.reference == reference).unwrap());
+    }
+
     pub fn bookings_of(&self, item: &Value) -> Vec<Booking> {
         self.bookings()
             .into_iter()

@@ -3,7 +3,7 @@
 from ._client import AsyncClient, Client
 from ._errors import DamagedRecord, IntentMismatch, KeyReused, NeedsCorrection, OutcomeUnknown, Rejected, ReservationError
 from ._intents import Answer
-from ._models import Booking, ChangeReservation, Contact, FieldError, NewReservation, Problem, Reservation
+from ._models import Booking, ChangeReservation, Contact, Differences, FieldError, NewReservation, Problem, Reservation
 from ._record import Record, SavedAnswer, SavedRequest
 from ._store import FileStore, MemoryStore, Store
 from ._tables import PostgresStore, SqliteStore
@@ -15,6 +15,7 @@ __all__ = [
     "ChangeReservation",
     "Client",
     "Contact",
+    "Differences",
     "DamagedRecord",
     "FieldError",
     "FileStore",

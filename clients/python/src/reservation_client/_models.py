@@ -35,6 +35,16 @@ class ChangeReservation(TypedDict, total=False):
     note: str | None
 
 
+class Differences(TypedDict, total=False):
+    """What the booking system has booked in place of the reservation's values."""
+
+    quantity: int
+    starts_at: str | None
+    ends_at: str | None
+    #: The booking has kept its old note.
+    note: bool
+
+
 class Reservation(TypedDict):
     id: str
     status: Literal["pending", "confirmed", "rejected", "released", "cancelled"]
@@ -50,6 +60,7 @@ class Reservation(TypedDict):
     client_reference: NotRequired[str]
     contact: NotRequired[Contact]
     metadata: NotRequired[dict[str, str]]
+    differences: NotRequired[Differences]
 
 
 class Booking(TypedDict):

@@ -12,7 +12,7 @@
 //! database may hold the mark (`may_be_marked`), and whether the mark would be true
 //! ([`PossibleEffects`]).
 
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use entity::lifecycle::{Keys, Lease, LeaseOrigin, Transition, UnsentMark};
@@ -63,6 +63,8 @@ impl AcceptanceDecision {
 #[derive(Debug, Default)]
 pub struct AttemptSetup {
     pub acceptance: AcceptanceDecision,
+    /// It is alive while the request's caller waits for the outcome.
+    pub caller: Weak<()>,
     /// We have tried to write the mark *not sent*, so the database may hold it.
     may_be_marked: bool,
     permits: Option<Arc<RecoveryPermits>>,
@@ -103,6 +105,7 @@ pub(super) struct SharedAcceptedState {
 #[derive(Debug)]
 pub(super) struct AcceptedRequest {
     pub(super) acceptance: AcceptanceDecision,
+    caller: Weak<()>,
     /// We have tried to write the mark *not sent*, so the database may hold it.
     pub(super) may_be_marked: bool,
     pub(super) effects: PossibleEffects,
@@ -128,7 +131,7 @@ pub(super) struct AcceptedRequest {
 
 impl AcceptedRequest {
     pub(super) fn new(
-        AttemptSetup { acceptance, may_be_marked, permits }: AttemptSetup,
+        AttemptSetup { acceptance, caller, may_be_marked, permits }: AttemptSetup,
         origin: LeaseOrigin,
     ) -> Self {
         Self {
@@ -139,6 +142,7 @@ impl AcceptedRequest {
             },
             version: may_be_marked.into(),
             acceptance,
+            caller,
             may_be_marked,
             give_up_at: None,
             given_up_for: None,
@@ -154,6 +158,11 @@ impl AcceptedRequest {
     /// Returns whether the caller has a 202, and rules out a later one if not.
     pub(super) fn freeze_acceptance(&self) -> bool {
         self.acceptance.freeze()
+    }
+
+    /// Whether the caller still waits for the outcome. If so, it gets no 202 any more.
+    pub(super) fn caller_gets_outcome(&self) -> bool {
+        self.caller.strong_count() > 0 && !self.freeze_acceptance()
     }
 
     pub(super) const fn has_failed(&self) -> bool {

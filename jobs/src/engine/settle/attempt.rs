@@ -19,7 +19,7 @@ use super::settler::{SettleSettings, Settler};
 use crate::booking::adapter::Fault;
 use crate::booking::http_advice;
 use crate::engine::representation::{self, UnreadableRequest};
-use crate::gate::{CallKind, Lane, QueuePlace, Slot};
+use crate::gate::{CallKind, Lane, Priority, QueuePlace, Slot};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// The state that creations, changes and approvals share. Each of them borrows it.
@@ -38,6 +38,9 @@ pub(super) struct Attempt<'a> {
     answer_from: BootInstant,
     /// The place in the limiter's queue that the request took before its claim.
     pub(super) place: Option<QueuePlace>,
+    /// If the next lookup or cancellation gets an answer, the call that follows it queues like this
+    /// before the slot is free. Otherwise a new booking would take that slot.
+    pub(super) follow_up: Option<(Lane, Priority)>,
     /// When the request first queued. It keeps this position if it has to queue again.
     pub(super) arrived: Instant,
     pub(super) accepted: AcceptedRequest,
@@ -87,6 +90,7 @@ impl<'a> Attempt<'a> {
             arrived: place.as_ref().map_or_else(Instant::now, QueuePlace::enqueued_at),
             accepted: AcceptedRequest::new(setup, origin),
             place,
+            follow_up: None,
             last_sent: None,
             replacement_reference: None,
             marks: KeyMarks::default(),

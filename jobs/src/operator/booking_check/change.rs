@@ -79,7 +79,14 @@ impl BookingCheck<'_> {
         }
         print_step(format_args!("Changing the {field}, twice"));
         let key = new_key();
-        match self.system.change(&trial.context(), &key, &after).await {
+        let reply = match self.system.change(&trial.context(), &key, &after).await {
+            // Callers would get a difference, but nothing in this change needs an adjustment.
+            WriteReply::Done { result, .. } if result.shown.contradicts(&trial.details, &after) => {
+                WriteReply::Unknown(Fault::NotShown)
+            }
+            reply => reply,
+        };
+        match reply {
             WriteReply::Done { .. } | WriteReply::Unknown(Fault::Undecided) => {
                 let _ = self.system.change(&trial.context(), &key, &after).await;
                 trial.details = after;

@@ -276,6 +276,7 @@ fn format_detail(
         ("start", json!(one.starts_at)),
         ("end", json!(one.ends_at)),
         ("note", json!(one.note)),
+        ("differences", json!(one.differences)),
         ("e-mail", json!(contact.map(|contact| &contact.email))),
         ("phone", json!(contact.map(|contact| &contact.phone))),
         ("metadata", json!(one.metadata)),

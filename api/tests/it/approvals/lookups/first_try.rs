@@ -11,8 +11,8 @@ use crate::approvals::simulation::{
 use crate::support::prelude::*;
 
 tests!("slow": sqlite [
-    a_refused_change_needs_one_lookup_behind_an_empty_cache,
-    a_refused_cancellation_needs_one_lookup_behind_an_empty_cache,
+    a_refused_change_is_checked_by_one_lookup_despite_an_age,
+    a_refused_cancellation_is_checked_by_one_lookup_despite_an_age,
     the_first_change_with_octo_needs_one_lookup_behind_an_empty_cache,
     a_lookup_that_comes_too_soon_is_no_failed_call,
     a_booking_is_read_right_after_its_change_despite_a_small_age,
@@ -28,20 +28,20 @@ async fn start(case: &Case, protocol: Protocol, search: SearchBehaviour) -> Simu
     Simulation::start(case, Profile { search, always_sends_age: true, ..profile }).await
 }
 
-async fn a_refused_change_needs_one_lookup_behind_an_empty_cache(case: &Case) {
-    let simulation = start(case, Own, VARNISH).await;
+async fn a_refused_change_is_checked_by_one_lookup_despite_an_age(case: &Case) {
+    let simulation = start(case, Own, SearchBehaviour::ConstantAge(0)).await;
     simulation.system().on_each(CallKind::Change, |_, _| Some(Fault::Refused(Duration::ZERO)));
     let caller = simulation.booked().await;
     assert_eq!(caller.try_once(&KeyedRequest::change(MOVE)).await, Some(422));
-    assert_eq!(caller.calls(CallKind::Lookup), 1);
+    assert_eq!(caller.calls(CallKind::Lookup), 2, "one before the call, and one after it");
 }
 
-async fn a_refused_cancellation_needs_one_lookup_behind_an_empty_cache(case: &Case) {
-    let simulation = start(case, Own, VARNISH).await;
+async fn a_refused_cancellation_is_checked_by_one_lookup_despite_an_age(case: &Case) {
+    let simulation = start(case, Own, SearchBehaviour::ConstantAge(0)).await;
     simulation.system().on_each(CallKind::Cancel, |_, _| Some(Fault::Refused(Duration::ZERO)));
     let caller = simulation.booked().await;
     assert_eq!(caller.try_cancel(CancelRoute::ById).await, Some(422));
-    assert_eq!(caller.calls(CallKind::Lookup), 1);
+    assert_eq!(caller.calls(CallKind::Lookup), 2, "one before the call, and one after it");
 }
 
 async fn the_first_change_with_octo_needs_one_lookup_behind_an_empty_cache(case: &Case) {
