@@ -47,6 +47,7 @@ mod m20270104_000060_add_token_source;
 mod m20270104_000063_keep_guests_out_of_statistics;
 mod m20270104_000064_index_events_by_state;
 mod m20270104_000067_create_key_is_free;
+mod m20270104_000069_add_differences;
 
 /// The indexes that their migrations may leave to [`crate::late_indexes::build`].
 pub(crate) const LATE_INDEXES: &[LateIndex] = &[
@@ -104,5 +105,6 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20270104_000063_keep_guests_out_of_statistics::Migration),
         Box::new(m20270104_000064_index_events_by_state::Migration),
         Box::new(m20270104_000067_create_key_is_free::Migration),
+        Box::new(m20270104_000069_add_differences::Migration),
     ]
 }
