@@ -23,6 +23,11 @@ use crate::webhooks::{CALL_TIMEOUT, DeliveryVerdict, Receiver, ReceiverResponse}
 const CALLS_PER_WEBHOOK: usize = 16;
 /// How often a run looks for events while calls are in flight.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// A run waits for the end of a shorter pause. The next run, by default after five seconds, would
+/// leave a receiver that allows some events per second idle for most of the time.
+const SHORT_PAUSE_MS: i64 = 5000;
+/// How often a run looks for events while it waits for the end of a pause.
+const PAUSE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// An event that was taken becomes due again after this time, unless its result was stored.
 const REDELIVER_AFTER: Duration = CALL_TIMEOUT.saturating_mul(2);
 /// The batch size for postponing events that must wait for an earlier one.
@@ -67,7 +72,7 @@ impl DeliverWebhooks {
         Self { db, metrics, time_limit, called: Arc::default() }
     }
 
-    /// Runs until nothing is due, the time is up, or `stop` is cancelled.
+    /// Runs until nothing is due and no short pause lasts, the time is up, or `stop` is cancelled.
     ///
     /// # Errors
     /// [`StoreError`]: the next run goes on.
@@ -77,19 +82,24 @@ impl DeliverWebhooks {
         let mut failed = None;
         let mut calls = RunningDeliveries::new();
         let mut postponed_at: Option<BootInstant> = None;
+        let mut waits_until_ms = 0;
         loop {
             let is_over = began.elapsed_ms() >= millis(self.time_limit);
             let may_take = failed.is_none() && !stop.is_cancelled() && !is_over;
+            // This is read before the events are taken, so the last look comes after the pause.
+            let is_waiting = may_take && began.elapsed_ms() < waits_until_ms;
             if may_take {
                 let postpones = postponed_at.is_none_or(|at| at.elapsed() >= POLL_INTERVAL);
                 failed = self.start_due_deliveries(&mut calls, postpones).await.err();
                 postponed_at = if postpones { Some(BootInstant::now()) } else { postponed_at };
             }
             tokio::select! {
-                ended = calls.join_next() => match ended {
-                    None => break,
-                    Some(ended) => self.record_results(ended, &mut calls, &mut report).await,
-                },
+                ended = calls.join_next(), if !(is_waiting && calls.is_empty()) => {
+                    let Some(ended) = ended else { break };
+                    let wait_ms = self.record_results(ended, &mut calls, &mut report).await;
+                    waits_until_ms = waits_until_ms.max(began.elapsed_ms() + wait_ms);
+                }
+                () = tokio::time::sleep(PAUSE_POLL_INTERVAL), if is_waiting => {}
                 () = tokio::time::sleep(POLL_INTERVAL), if may_take => {}
                 // A receiver that hangs must not hold up the next run, which calls the others.
                 () = tokio::time::sleep(POLL_INTERVAL), if is_over && !stop.is_cancelled() => {
@@ -171,13 +181,14 @@ impl DeliverWebhooks {
         now
     }
 
-    /// Stores this result, and all others that have arrived meanwhile, in one commit.
+    /// Stores this result, and all others that have arrived meanwhile, in one commit. Returns how
+    /// long the run should wait for paused receivers, in milliseconds.
     async fn record_results(
         &self,
         ended: Result<(Event, ReceiverResponse), JoinError>,
         calls: &mut RunningDeliveries,
         report: &mut DeliveryReport,
-    ) {
+    ) -> i64 {
         let more = std::iter::from_fn(|| calls.try_join_next());
         let answers: Vec<_> = std::iter::once(ended).chain(more).flatten().collect();
         for (_, answer) in &answers {
@@ -185,16 +196,18 @@ impl DeliverWebhooks {
             *(if is_delivered { &mut report.delivered } else { &mut report.failed }) += 1;
             self.metrics.webhook_called(if is_delivered { "delivered" } else { "failed" });
         }
-        if let Err(error) = self.apply_responses(answers).await {
+        self.apply_responses(answers).await.unwrap_or_else(|error| {
             tracing::warn!(%error, "cannot store answers of webhooks; their events may be sent again or late");
-        }
+            0
+        })
     }
 
     async fn apply_responses(
         &self,
         answers: Vec<(Event, ReceiverResponse)>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<i64, StoreError> {
         let mut noted = Vec::new();
+        let mut waits_ms = Vec::new();
         let mut busy_s = BTreeMap::<i64, i64>::new();
         let mut gone = BTreeSet::new();
         for (event, ReceiverResponse { text, verdict }) in answers {
@@ -205,7 +218,13 @@ impl DeliverWebhooks {
                 DeliveryVerdict::Busy { seconds } => {
                     let longest = busy_s.entry(event.webhook_id).or_default();
                     *longest = seconds.max(*longest);
-                    retry_or_give_up(event.attempts, seconds)
+                    let next = retry_or_give_up(event.attempts, seconds);
+                    waits_ms.push(seconds * 1000);
+                    // The refused event is due a little after the pause.
+                    if let DeliveryOutcome::Again { in_ms } = next {
+                        waits_ms.push(in_ms);
+                    }
+                    next
                 }
             };
             if verdict == DeliveryVerdict::Gone {
@@ -231,7 +250,8 @@ impl DeliverWebhooks {
                  webhook enable`"
             );
         }
-        webhook::answered(&self.db, &noted).await
+        webhook::answered(&self.db, &noted).await?;
+        Ok(waits_ms.into_iter().filter(|ms| *ms < SHORT_PAUSE_MS).max().unwrap_or(0))
     }
 }
 

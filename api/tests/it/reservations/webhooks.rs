@@ -17,6 +17,8 @@ tests!(both [
     a_webhook_that_answered_410_loses_no_event,
     send_again_does_not_wait_for_retry_after,
     an_event_outlasts_ten_429s_and_a_500,
+    a_run_goes_on_after_a_short_pause,
+    a_gateway_error_pauses_the_webhook,
     an_event_that_always_fails_is_given_up_and_can_be_sent_again,
     a_second_webhook_for_an_account_and_url_gets_a_warning,
     a_webhook_for_another_account_or_url_gets_no_warning,
@@ -458,6 +460,43 @@ async fn deliver_to_the_end(case: &Case, upstream: &Upstream) {
         run_job(case, upstream, "webhooks").await;
     }
     panic!("an event is retried without end");
+}
+
+/// Adds 40 events of different reservations. They wait, because no job runs.
+async fn add_backlog(case: &Case, receivers: &[Receiver]) -> Upstream {
+    let (upstream, service) = case.start_without_scheduler().await;
+    for receiver in receivers {
+        create(case, receiver).await;
+    }
+    for _ in 0..40 {
+        service.post(&case.key(), &case.body()).await.expect_created();
+    }
+    upstream
+}
+
+async fn a_run_goes_on_after_a_short_pause(case: &Case) {
+    let receiver = Receiver::start(|number| {
+        ReceiverAction::Say(if number == 0 {
+            "429 Slow Down\r\nRetry-After: 1"
+        } else {
+            "204 Fine"
+        })
+    })
+    .await;
+    let upstream = add_backlog(case, std::slice::from_ref(&receiver)).await;
+    run_job(case, &upstream, "webhooks").await;
+    assert_eq!((receiver.requests().len(), receiver.accepted().len()), (41, 40));
+}
+
+async fn a_gateway_error_pauses_the_webhook(case: &Case) {
+    let mut receivers = Vec::new();
+    for status in ["502 Bad Gateway", "503 Away", "504 Timeout", "500 Oops"] {
+        receivers.push(Receiver::start(move |_| ReceiverAction::Say(status)).await);
+    }
+    let upstream = add_backlog(case, &receivers).await;
+    run_job(case, &upstream, "webhooks").await;
+    let got_all = Vec::from_iter(receivers.iter().map(|it| it.requests().len() >= 40));
+    assert_eq!(got_all, [false, false, false, true]);
 }
 
 async fn an_event_outlasts_ten_429s_and_a_500(case: &Case) {
