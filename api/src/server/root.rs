@@ -60,7 +60,10 @@ impl<E: Endpoint> Endpoint for Root<E> {
         );
         let traced = sends_spans();
         if traced {
-            span.record("otel.name", method_label(&method)).record("otel.kind", "server");
+            let method = method_label(&method);
+            let name =
+                self.route(&path).map_or_else(|| method.into(), |it| format!("{method} {it}"));
+            span.record("otel.name", name).record("otel.kind", "server");
             continue_trace(
                 &span,
                 request.headers().get("traceparent").and_then(|value| value.to_str().ok()),

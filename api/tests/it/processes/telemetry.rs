@@ -15,6 +15,7 @@ tests!(both [
     a_collector_that_hangs_delays_neither_requests_nor_the_stop,
     a_collector_that_refuses_is_warned_about_once,
     only_a_5xx_marks_its_span_as_an_error,
+    a_failed_call_marks_its_span_as_an_error,
     the_resource_attributes_can_name_the_service,
     other_attributes_leave_the_name_of_the_service,
     the_variable_for_the_name_beats_the_attribute,
@@ -172,9 +173,27 @@ async fn a_collector_that_refuses_is_warned_about_once(case: &Case) {
     assert!(!log.contains("Sesame"), "{log}");
 }
 
+/// `status { code: STATUS_CODE_ERROR }` of a span, in protobuf.
+const ERROR_STATUS: &[u8] = &[0x7a, 2, 0x18, 2];
+
+/// No request ends with a 5xx here, so only a call can be marked.
+async fn a_failed_call_marks_its_span_as_an_error(case: &Case) {
+    for (first, is_marked) in
+        [(vec![Status(409)], false), (vec![Book, Status(500)], true), (vec![Book, Silence], true)]
+    {
+        let settings = [("BOOKING_TIMEOUT", "2s"), ("ANSWER_WITHIN", "20s")];
+        let (spans, _) = record(case, &settings, async |upstream, service| {
+            let body = case.body();
+            upstream.on_post(&body, [first, vec![Answer]]);
+            let reply = service.post(&case.key(), &body).await;
+            assert!(reply.status < 500, "{reply:?}");
+        })
+        .await;
+        assert_eq!(contains(&spans, ERROR_STATUS), is_marked);
+    }
+}
+
 async fn only_a_5xx_marks_its_span_as_an_error(case: &Case) {
-    /// `status { code: STATUS_CODE_ERROR }` of a span, in protobuf.
-    const ERROR_STATUS: &[u8] = &[0x7a, 2, 0x18, 2];
     let (address, spans) = collector(false).await;
     let upstream = case.upstream().await;
     let setup = case.api(&upstream).set("OTEL_EXPORTER_OTLP_ENDPOINT", &address);
@@ -347,7 +366,10 @@ async fn a_span_keeps_its_name_and_its_fields_in_the_log(case: &Case) {
         service.post(&case.key(), &case.body()).await.expect_created();
     })
     .await;
-    assert!(contains(&spans, &field(NAME, b"POST")) && contains(&spans, &field(1, b"status")));
+    assert!(
+        contains(&spans, &field(NAME, b"POST /reservations"))
+            && contains(&spans, &field(1, b"status"))
+    );
     let line = log.lines().find(|line| line.contains(r#""status":201"#)).expect(&log);
     let line: Value = serde_json::from_str(line).unwrap();
     let mut fields = Vec::from_iter(line["span"].as_object().unwrap().keys());
