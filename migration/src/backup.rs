@@ -3,6 +3,7 @@
 //! SQLite keeps its newest commits in a write-ahead log beside the file. So a plain copy of the
 //! file lacks them, and a log that stays behind when the file is replaced damages the new one.
 
+use std::ffi::OsString;
 use std::fs::{File, Permissions};
 use std::io;
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, chown};
@@ -45,10 +46,11 @@ pub enum BackupError {
 /// What lies beside a database: the write-ahead log, its index, and the journal of a database
 /// without such a log.
 pub(crate) const SIDE_FILES: [&str; 3] = ["-wal", "-shm", "-journal"];
+const PART: &str = ".part";
 const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Saves the database as it is now in the new file `to`, and checks it. Other processes read and
-/// write meanwhile. A crash leaves no file `to`.
+/// write meanwhile. A crash leaves no file `to`, but may leave its part.
 ///
 /// # Errors
 /// [`BackupError`]; there is no file `to`, or it is as it was.
@@ -66,7 +68,8 @@ pub async fn backup(database_url: &str, to: &Path) -> Result<(), BackupError> {
     let at = |error| BackupError::File(to.to_owned(), error);
     let folder = parent_dir(to);
     // Only its owner may read this file, as it holds personal data.
-    let part = tempfile::Builder::new().prefix(".backup-").tempfile_in(folder).map_err(at)?;
+    let part = tempfile::Builder::new().prefix(&part_prefix(to)).suffix(PART).tempfile_in(folder);
+    let part = part.map_err(at)?;
     let path = part
         .path()
         .to_str()
@@ -119,7 +122,8 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
 
     // The backup is copied into the same file system, so that one rename puts it in place.
     let part =
-        tempfile::Builder::new().prefix(".restore-").tempdir_in(folder).map_err(at(folder))?;
+        tempfile::Builder::new().prefix(&part_prefix(&database)).suffix(PART).tempdir_in(folder);
+    let part = part.map_err(at(folder))?;
     let new = part.path().join("new.db");
     // A copy of the files of a database that was running has its newest commits in the log.
     let backup = resolve_symlinks(from);
@@ -183,6 +187,14 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
     std::fs::rename(&new, &database).map_err(at(&database))?;
     sync_folder(folder).map_err(at(folder))?;
     Ok(replaced)
+}
+
+/// Names an unfinished copy after its file. A killed command leaves it behind with guests' names,
+/// so the operator must see it. Nothing deletes old parts, because their command may be running.
+fn part_prefix(file: &Path) -> OsString {
+    let mut prefix = file.file_name().unwrap_or_default().to_owned();
+    prefix.push(".");
+    prefix
 }
 
 fn sqlite_file(database_url: &str) -> Result<PathBuf, BackupError> {

@@ -11,6 +11,7 @@ tests!(sqlite [
     a_restore_keeps_a_symbolic_link,
     a_read_only_backup_is_restored,
     a_backup_without_room_names_its_own_file,
+    a_killed_backup_leaves_a_visible_part,
 ] postgres [
     postgresql_has_its_own_tools,
 ]);
@@ -182,4 +183,26 @@ async fn postgresql_has_its_own_tools(case: &Case) {
         let refused = run(case, command, &case.folder().join("backup.db")).await;
         assert!(refused.expect_refusal().stderr.contains("pg_dump"), "{refused:?}");
     }
+}
+
+async fn a_killed_backup_leaves_a_visible_part(case: &Case) {
+    case.program("jobs").arguments(["migration", "up"]).run().await.expect_success();
+    let folder = case.folder().join("backups");
+    std::fs::create_dir(&folder).unwrap();
+    let file = folder.join("monday.db");
+    let names = || {
+        let entries = std::fs::read_dir(&folder).unwrap();
+        Vec::from_iter(entries.map(|it| it.unwrap().file_name().into_string().unwrap()))
+    };
+    // The backup waits for this lock after it has made its part.
+    let lock =
+        case.database.hold_lock("COMMIT; PRAGMA journal_mode = DELETE; BEGIN EXCLUSIVE").await;
+    let backup = case.program("jobs").arguments(["database", "backup", file.to_str().unwrap()]);
+    let backup = backup.spawn();
+    let part = eventually("the part exists", async || names().pop()).await;
+    backup.kill_9();
+    lock.release().await;
+    assert!(part.starts_with("monday.db.") && part.ends_with(".part"), "{part}");
+    run(case, "backup", &file).await.expect_success();
+    assert!(names().contains(&part), "it may be the part of a backup that is running");
 }
