@@ -109,7 +109,9 @@ async fn with_a_filter_the_search_recovers_a_lost_response(case: &Case) {
     let id = service.settle(&key, &request()).await.expect_reserved().id();
     assert_eq!((django.gateway.pending(), django.count().await), (0, 31));
     let too_many = changed(&request(), json!({"quantity": 5}));
-    service.settle(&case.key(), &too_many).await.expect_problem(422, "booking-rejected");
+    let refused = service.settle(&case.key(), &too_many).await;
+    refused.expect_problem(422, "booking-rejected");
+    assert!(refused.text().contains("less than or equal to 4"), "{refused:?}");
     service.delete(&id).until_final().await.expect_no_content();
     assert_eq!(django.count().await, 30);
 }

@@ -11,6 +11,7 @@ mod look_up;
 mod output;
 mod pace;
 mod page_size;
+mod simpler_requests;
 mod trial;
 
 use entity::extras::Extras;
@@ -30,7 +31,6 @@ use trial::TrialBooking;
 /// The guest of the bookings. The name is not ASCII, because some systems return it in another
 /// character set.
 pub(crate) const GUEST: &str = "Connection Check Jörg";
-const ASCII_GUEST: &str = "Connection Check";
 
 /// What a check that has passed has to add.
 #[derive(Default)]
@@ -89,7 +89,7 @@ pub(crate) async fn run(
 ) -> Result<CheckFindings, Vec<String>> {
     let BookingCheck { system, mapping, .. } = *check;
     let mut trials =
-        book.map(|(details, extras)| [(); 5].map(|()| TrialBooking::new(details, extras)));
+        book.map(|(details, extras)| [(); 7].map(|()| TrialBooking::new(details, extras)));
     let mut findings = CheckFindings::default();
     let (mut wrong, mut noticed) = transcript::record(async {
         let mut may_have_pages = false;
@@ -166,6 +166,8 @@ pub(crate) struct BookingCheck<'a> {
     pub(crate) pace: &'a Pace,
     /// A mapping lists the changes that the system can make, and sends no others.
     pub(crate) mapping: Option<&'a Mapping>,
+    /// The user has not named the quantity, so the check may lower it.
+    pub(crate) chooses_quantity: bool,
 }
 
 impl BookingCheck<'_> {
@@ -229,28 +231,14 @@ impl BookingCheck<'_> {
 
     async fn run_writing_checks(
         &self,
-        [first, in_ascii, rival, successor, second]: &mut [TrialBooking; 5],
+        [tries @ .., rival, successor, second]: &mut [TrialBooking; 7],
         clash: bool,
         findings: &mut CheckFindings,
     ) -> Result<(), String> {
-        let booked = match self.book_and_verify(first).await {
-            Err(why) if first.was_refused && first.details.reserved_by == GUEST => {
-                print_step(format_args!("For \"{GUEST}\", {why}. Trying a name in ASCII"));
-                for trial in [&mut *in_ascii, &mut *rival, &mut *successor, &mut *second] {
-                    trial.details.reserved_by = ASCII_GUEST.into();
-                }
-                self.book_and_verify(in_ascii).await?;
-                // The search has shown a later booking, so it would show this one too.
-                if self.settings.capabilities.lookup
-                    && !is_absent_or_inactive(&self.look_up(first).await)
-                {
-                    return Err(format!("{why}, but the lookup does not confirm that"));
-                }
-                findings.needs_ascii = true;
-                in_ascii
-            }
-            result => result.map(|()| first)?,
-        };
+        let booked = self.book_until_accepted(tries, findings).await?;
+        for trial in [&mut *rival, &mut *successor, &mut *second] {
+            trial.details.clone_from(&booked.details);
+        }
         // A booking that waits need not block its slot.
         if clash && !booked.is_pending {
             findings.clash_refused_in_ms = self.try_conflicting_booking(rival).await?;

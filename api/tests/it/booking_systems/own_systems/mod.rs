@@ -6,6 +6,7 @@ mod health;
 mod pace;
 mod page_size;
 mod paging;
+mod refused_checks;
 mod requests;
 mod responses;
 mod searches;
