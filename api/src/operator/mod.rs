@@ -284,7 +284,7 @@ impl OperatorApi {
         booking_id_column: Query<Option<String>>,
         /// Name of the column with the status. Others that only look like one are then ignored.
         status_column: Query<Option<String>>,
-        /// Status of an active booking, if it is not `confirmed`.
+        /// Statuses of an active booking other than `confirmed`, separated by commas.
         confirmed_status: Query<Option<String>>,
         list: Binary<Vec<u8>>,
     ) -> Result<Json<ListReadingBody>> {
@@ -319,7 +319,7 @@ impl OperatorApi {
         booking_id_column: Query<Option<String>>,
         /// Name of the column with the status. Others that only look like one are then ignored.
         status_column: Query<Option<String>>,
-        /// Status of an active booking, if it is not `confirmed`.
+        /// Statuses of an active booking other than `confirmed`, separated by commas.
         confirmed_status: Query<Option<String>>,
         /// Only keys of this account.
         account: Query<Option<String>>,
@@ -447,9 +447,11 @@ fn list_format(
 ) -> Result<ExportFormat, Problem> {
     let encoding = encoding.map(|name| booking_list::encoding(&name)).transpose();
     let encoding = encoding.map_err(|error| invalid_request(format!("`encoding` is {error}.")))?;
+    let confirmed_status = Vec::from_iter(confirmed_status);
     Ok(ExportFormat {
         list: ListFormat { encoding, reference_column, booking_id_column, confirmed_status },
         status_column,
+        max_rows: Some(upload::MAX_ROWS),
     })
 }
 

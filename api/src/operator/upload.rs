@@ -1,4 +1,4 @@
-//! Reads uploaded booking lists, one at a time, because one list may take hundreds of MiB.
+//! Reads uploaded booking lists, one at a time, because one list may take 150 MiB.
 
 use std::sync::Arc;
 
@@ -9,6 +9,9 @@ use tokio::sync::OwnedMutexGuard;
 use super::{invalid_request, problem};
 use crate::problem::Problem;
 use crate::state::Service;
+
+/// Keeps a list of tiny rows within that memory. An upload of 8 MiB has room for fewer UUIDs.
+pub(super) const MAX_ROWS: usize = 250_000;
 
 /// Reads a list and hands it to `examine`. Other uploads wait until both have ended. An upload
 /// whose caller leaves gives up its place in that queue.

@@ -330,6 +330,11 @@ async fn operators_compare_adopt_and_settle_by_the_form_of_a_reference(case: &Ca
         "missing  forgottenguest  2\n2 compared, 1 need attention, 1 of other",
     )
     .await;
+    // Only its status tells an operator that such a booking needs no adoption.
+    let whole_list = std::fs::read(&list).unwrap();
+    std::fs::write(&list, "reference,id,status\nforgottenguest,2,c\n").unwrap();
+    says("bookings compare LIST", "missing  forgottenguest  2  status c\n").await;
+    std::fs::write(&list, whole_list).unwrap();
     let adopt =
         "--account local --item-code ROOM-101 --quantity 2 --reserved-by jiro --reason test";
     command(&format!("keys adopt {form} --booking-id 1 {adopt}")).await.expect_refusal();

@@ -8,6 +8,9 @@ use crate::support::prelude::*;
 tests!(sqlite [
     no_shape_of_json_fills_the_memory: "needs Linux",
     concurrent_uploads_take_the_memory_of_one: "slow",
+    small_objects_and_cells_take_little_memory: "needs Linux",
+    an_absurd_row_is_refused,
+    an_upload_of_countless_tiny_rows_is_refused: "slow",
     a_command_refuses_a_huge_file_before_reading_it,
     a_list_with_another_status_key_in_each_row_is_read,
 ] postgres [
@@ -40,6 +43,62 @@ async fn no_shape_of_json_fills_the_memory(case: &Case) {
         assert_eq!(reading["ours"], ours, "{shape}: {reading}");
         let grown_kib = service.peak_memory_kib().unwrap().saturating_sub(idle_kib);
         assert!(grown_kib < 64 * 1024, "{shape}: {grown_kib} KiB");
+    }
+}
+
+async fn preview(service: &Service, list: String) -> Reply {
+    let request = service.request("POST", "/operator/lists/preview");
+    request.header("Content-Type", "application/octet-stream").bytes(list).unchecked().await
+}
+
+/// An upload of 8 MiB may take 150 MiB, so these lists of 1 MiB get an eighth of that.
+async fn small_objects_and_cells_take_little_memory(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let ours = booking(1);
+    preview(&service, ours.to_string()).await;
+    let idle_kib = service.peak_memory_kib().unwrap();
+    let small = vec![r#"{"a":1}"#; 130_000].join(",");
+    let cells = ",1".repeat(500);
+    let rows = format!("{},BK-1{cells}\n", ours["reference"]).repeat(1000);
+    for (shape, list) in [
+        ("beside the bookings", format!(r#"{{"bookings":[{ours}],"rooms":[{small}]}}"#)),
+        ("in a booking", format!(r#"[{ours},{{"reference":"","rooms":[{small}]}}]"#)),
+        ("CSV", format!("reference,booking_id{cells}\n{rows}")),
+    ] {
+        let reply = preview(&service, list).await;
+        assert_eq!(reply.status, 200, "{shape}: {}", reply.text());
+        let grown_kib = service.peak_memory_kib().unwrap().saturating_sub(idle_kib);
+        assert!(grown_kib < 150 * 1024 / 8, "{shape}: {grown_kib} KiB");
+    }
+}
+
+async fn an_absurd_row_is_refused(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let csv =
+        |row: String| format!("reference,booking_id\n{},BK-1\n{row}\n", booking(1)["reference"]);
+    let wide = Value::from_iter((0..16_385).map(|number| (number.to_string(), 1)));
+    for (list, place) in [
+        (csv("1,".repeat(16_384)), "line 3"),
+        (csv(",".repeat(4 << 20)), "line 3"),
+        (format!("{} BK-1\n{}", booking(1)["reference"], "x".repeat(2 << 20)), "line 2"),
+        // If the reader stopped silently at its limit, the rows below would count as not booked.
+        (csv(format!("x,\"{}\"", "a long note\n".repeat(100_000))), "line 3"),
+        (json!([booking(1), wide]).to_string(), "object 2"),
+    ] {
+        let reply = preview(&service, list).await;
+        assert!(reply.text().contains(&format!("{place} has more than 16384")), "{}", reply.text());
+    }
+}
+
+async fn an_upload_of_countless_tiny_rows_is_refused(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let ours = booking(1);
+    for list in [
+        format!("[{}{ours}]", "{},".repeat(250_000)),
+        format!("reference,booking_id\n{}{},BK-1", ",1\n".repeat(250_000), ours["reference"]),
+    ] {
+        let reply = preview(&service, list).await;
+        assert!(reply.text().contains("more than 250000 rows"), "{}", reply.text());
     }
 }
 

@@ -6,6 +6,7 @@ tests!(sqlite [
     a_japanese_cancellation_is_unclear,
     a_rate_a_deadline_and_a_plain_note_are_booked,
     a_reference_in_a_long_note_is_named_as_a_cause,
+    several_statuses_may_be_active,
 ]);
 
 /// Makes an unknown key. The result previews a list that has its booking and one further column.
@@ -57,4 +58,19 @@ async fn a_rate_a_deadline_and_a_plain_note_are_booked(case: &Case) {
 async fn a_reference_in_a_long_note_is_named_as_a_cause(case: &Case) {
     let said = previewer(case).await("note", "late\nsee @, please", "").await;
     assert!(said.contains("line 2 is never closed, or a note of several lines"), "{said}");
+}
+
+async fn several_statuses_may_be_active(case: &Case) {
+    let preview = previewer(case).await;
+    for (column, cell, words, verdict) in [
+        ("status", "fest", "fest,bezahlt", "booked as BK-1"),
+        ("status", "Bezahlt", "fest,bezahlt", "booked as BK-1"),
+        ("status", "bezahlt", "fest --confirmed-status bezahlt", "booked as BK-1"),
+        ("status", "fest, bezahlt", "fest,bezahlt", "booked as BK-1"),
+        ("status", "offen", "fest,bezahlt", "unclear: "),
+        ("confirmed", "", "fest,", "unclear: "),
+    ] {
+        let said = preview(column, cell, &format!("--confirmed-status {words}")).await;
+        assert!(said.contains(verdict), "{cell}: {said}");
+    }
 }

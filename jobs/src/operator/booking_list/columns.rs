@@ -132,16 +132,16 @@ pub(super) struct ColumnLayout {
     objections: SharedObjections,
     /// Some row has a status, so a row without one says nothing.
     is_filled: bool,
-    confirmed: Option<String>,
+    confirmed: Vec<String>,
 }
 
 /// The indexes of the columns that have the `given` name, or else the best of the `usual` ones.
-pub(super) fn column_indexes<'a>(
-    names: impl IntoIterator<Item = &'a String>,
+pub(super) fn column_indexes(
+    names: impl IntoIterator<Item: AsRef<str>>,
     given: Option<&str>,
     usual: &[&str],
 ) -> Vec<usize> {
-    let names: Vec<_> = names.into_iter().map(|name| normalize_name(name)).collect();
+    let names: Vec<_> = names.into_iter().map(|name| normalize_name(name.as_ref())).collect();
     let called = |wanted: &str| {
         (0..names.len()).filter(|at| !wanted.is_empty() && names[*at] == wanted).collect::<Vec<_>>()
     };
@@ -155,14 +155,17 @@ pub(super) fn column_indexes<'a>(
     }
 }
 
-pub(super) fn has_reference_column<'a>(
-    names: impl IntoIterator<Item = &'a String>,
+pub(super) fn has_reference_column(
+    names: impl IntoIterator<Item: AsRef<str>>,
     format: &ExportFormat,
 ) -> bool {
     !column_indexes(names, format.list.reference_column.as_deref(), &REFERENCE_HEADERS).is_empty()
 }
 
-pub(super) fn has_booking_id_column(names: &[String], format: &ExportFormat) -> bool {
+pub(super) fn has_booking_id_column(
+    names: impl IntoIterator<Item: AsRef<str>>,
+    format: &ExportFormat,
+) -> bool {
     !column_indexes(names, format.list.booking_id_column.as_deref(), &BOOKING_ID_HEADERS).is_empty()
 }
 
@@ -255,7 +258,7 @@ impl ColumnLayout {
             statuses,
             objections: SharedObjections::default(),
             is_filled,
-            confirmed: format.list.confirmed_status.clone(),
+            confirmed: format.list.confirmed_words(),
         };
         let objections = SharedObjections::find(table, |at, cell| layout.objection(at, cell));
         Ok(Self { objections, ..layout })
@@ -332,9 +335,10 @@ impl ColumnLayout {
     fn read_status<'a>(&self, kind: ColumnKind, cell: &'a str) -> ListedStatus<'a> {
         let word = &*normalize_name(cell);
         // A mark such as ✓ has no letters, so it is compared as it is.
-        let is_named = self.confirmed.as_deref().is_some_and(|named| {
-            named == cell || (!word.is_empty() && normalize_name(named) == word)
-        });
+        let is_named = self
+            .confirmed
+            .iter()
+            .any(|named| named == cell || (!word.is_empty() && normalize_name(named) == word));
         match kind {
             ColumnKind::Status if matches!(word, "cancelled" | "canceled") => {
                 ListedStatus::Cancelled

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use super::table::{MAX_CELLS, MAX_LINE_BYTES};
 use crate::operator::{Cause, CauseCode};
 use crate::process::text_file::DecodeError;
 
@@ -42,6 +43,23 @@ pub enum ListError {
          7); see --reference-column"
     )]
     NothingOfOurs(usize),
+    #[error(
+        "{0} has more than {MAX_CELLS} fields, or more than {mib} MiB of CSV; look there for missing \
+         line breaks, or for a quotation mark that is never closed",
+        mib = MAX_LINE_BYTES >> 20
+    )]
+    RowTooLarge(RowPosition),
+    #[error(
+        "the list has more than {0} rows or columns; export a shorter period, or give it to \
+         `reservation-ctl keys settle --bookings`"
+    )]
+    TooManyRows(usize),
+}
+
+impl From<serde_json::Error> for ListError {
+    fn from(error: serde_json::Error) -> Self {
+        Self::Json(error.to_string())
+    }
 }
 
 /// Why [`examine`](super::examine) cannot use a list.
@@ -87,6 +105,9 @@ impl From<&ExportError> for Cause {
                 }
                 ListError::NothingOfOurs(_) => Self::new(CauseCode::NothingOfOurs, text),
                 ListError::Columns => Self::new(CauseCode::NoColumns, text),
+                ListError::RowTooLarge(_) | ListError::TooManyRows(_) => {
+                    Self::new(CauseCode::Other, text)
+                }
                 // Only `read` fails for a single row.
                 ListError::BookingId { .. }
                 | ListError::Rounded { .. }

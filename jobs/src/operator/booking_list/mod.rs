@@ -15,6 +15,7 @@ mod error;
 mod forms;
 mod json;
 mod objections;
+mod raw_json;
 mod reservations;
 mod rows;
 mod table;
@@ -54,9 +55,18 @@ pub struct ListFormat {
     /// Name of the column with the booking ids, if it is not `booking_id`
     #[arg(long, value_name = "NAME")]
     pub booking_id_column: Option<String>,
-    /// Status of an active booking, if it is not `confirmed`
-    #[arg(long, value_name = "WORD")]
-    pub confirmed_status: Option<String>,
+    /// Statuses of an active booking other than `confirmed`, separated by commas
+    #[arg(long, value_name = "WORDS")]
+    pub confirmed_status: Vec<String>,
+}
+
+impl ListFormat {
+    /// A status may contain a comma, so the whole text counts too.
+    fn confirmed_words(&self) -> Vec<String> {
+        let texts = self.confirmed_status.iter();
+        let words = texts.flat_map(|text| text.split([',', '、']).chain([text.as_str()]));
+        words.map(str::trim).filter(|word| !word.is_empty()).map(Into::into).collect()
+    }
 }
 
 /// Everything that an operator can say about a list.
@@ -68,6 +78,16 @@ pub struct ExportFormat {
     /// then ignored
     #[arg(long, value_name = "NAME")]
     pub status_column: Option<String>,
+    /// The most rows that the list may have. It also limits the columns of JSON, and the objects
+    /// around its rows, because each takes many times its size in memory.
+    #[arg(skip)]
+    pub max_rows: Option<usize>,
+}
+
+impl ExportFormat {
+    fn check_count(&self, count: usize) -> Result<(), ListError> {
+        self.max_rows.filter(|max| count > *max).map(ListError::TooManyRows).map_or(Ok(()), Err)
+    }
 }
 
 /// Finds an encoding by any of its names.
@@ -121,8 +141,8 @@ pub struct Export {
     /// References that appear in a skipped row, or only outside the column of references.
     pub unread: BTreeSet<String>,
     /// Bookings that are not cancelled, and whose reference has the look of a [form](Forms) that we
-    /// do not know, as after a restore.
-    pub forgotten: Vec<ListedBooking>,
+    /// do not know, as after a restore. Each has its status, if that is unclear.
+    pub forgotten: Vec<(ListedBooking, Option<String>)>,
     /// The quantities, by reference. A booking with several rows has none.
     pub quantities: BTreeMap<String, i32>,
     /// The quantities that cannot be read, of bookings that are not cancelled.
@@ -152,13 +172,11 @@ pub fn examine_with(
     forms: &ReferenceForms,
 ) -> Result<Export, ExportError> {
     let text = decode(bytes, format.list.encoding.unwrap_or(UTF_8))?;
-    let mut anywhere: BTreeSet<String> =
-        text.lines().flat_map(|line| forms.extract_references(line)).collect();
     let table = read_table(&text, format, complete, CellForm::Plain)?;
     let columns = ColumnLayout::find(&table, format)?;
     let mut export = columns.empty_export();
-    let mut not_cancelled = BTreeSet::new();
-    let mut listed = BTreeSet::new();
+    // Whether the reference has a row that is not cancelled.
+    let mut listed = BTreeMap::<String, bool>::new();
     let mut skipped_rows = Vec::new();
     for (place, row) in &table.rows {
         match columns.parse_row(row, forms) {
@@ -174,7 +192,11 @@ pub fn examine_with(
             Ok(ParsedRow::Ours { booking, standing, .. })
                 if forms.looks_like_hashed_reference(&booking.reference) =>
             {
-                export.forgotten.extend((standing != ListedStatus::Cancelled).then_some(booking));
+                export.forgotten.extend(match standing {
+                    ListedStatus::Confirmed => Some((booking, None)),
+                    ListedStatus::Unclear(status) => Some((booking, Some(status.to_owned()))),
+                    ListedStatus::Cancelled => None,
+                });
             }
             Ok(ParsedRow::Ours { booking, standing, quantity }) => {
                 let reference = &booking.reference;
@@ -185,14 +207,14 @@ pub fn examine_with(
                     }
                     ListedStatus::Confirmed => {}
                 }
-                if standing != ListedStatus::Cancelled {
-                    not_cancelled.insert(reference.clone());
-                }
+                let is_first = !listed.contains_key(reference);
+                *listed.entry(reference.clone()).or_default() |=
+                    standing != ListedStatus::Cancelled;
                 let number = cells::whole_number(quantity);
                 if number.is_none() && !quantity.is_empty() && standing != ListedStatus::Cancelled {
                     export.unread_quantities.push((*place, quantity.to_owned()));
                 }
-                match (listed.insert(reference.clone()), number) {
+                match (is_first, number) {
                     (true, Some(quantity)) => export.quantities.insert(reference.clone(), quantity),
                     _ => export.quantities.remove(reference),
                 };
@@ -200,16 +222,20 @@ pub fn examine_with(
             }
         }
     }
+    let mut add_unlisted = |text: &str| {
+        let references = forms.extract_references(text).into_iter();
+        export.unread.extend(references.filter(|reference| !listed.contains_key(reference)));
+    };
+    text.lines().for_each(&mut add_unlisted);
     // JSON may escape a reference, so the text does not show all of them.
-    table.for_each_cell(|_, cell| anywhere.extend(forms.extract_references(cell)));
+    table.for_each_cell(|_, cell| add_unlisted(cell));
     table.for_each_cell_of(skipped_rows, |_, cell| {
         export.unread.extend(forms.extract_references(cell))
     });
-    export.unread.extend(anywhere.difference(&listed).cloned());
     let list = &mut export.list;
     // The list may have a row for each guest, and only some of them have cancelled.
-    for reference in not_cancelled.into_iter().filter(|reference| list.cancelled.remove(reference))
-    {
+    let not_cancelled = listed.into_iter().filter_map(|(reference, is)| is.then_some(reference));
+    for reference in not_cancelled.filter(|reference| list.cancelled.remove(reference)) {
         list.unconfirmed.entry(reference).or_insert_with(|| PARTLY_CANCELLED.into());
     }
     match (
@@ -233,7 +259,7 @@ pub(super) const PARTLY_CANCELLED: &str = "partly cancelled";
 pub fn read(bytes: &[u8], format: &ListFormat) -> Result<BookingList, ListError> {
     let export = examine_with(
         bytes,
-        &ExportFormat { list: format.clone(), status_column: None },
+        &ExportFormat { list: format.clone(), ..ExportFormat::default() },
         true,
         &ReferenceForms::default(),
     )

@@ -76,6 +76,7 @@ mod tests {
     use std::cell::Cell;
     use std::rc::Rc;
 
+    use super::super::ExportFormat;
     use super::*;
 
     /// The second column must not be empty.
@@ -85,6 +86,11 @@ mod tests {
             (_, "failed") | (1, "") => Some(Objection::Doubt(at)),
             _ => None,
         }
+    }
+
+    #[allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+    fn table_of(objects: impl Iterator<Item = Fields>) -> Table {
+        Table::of_objects(objects.collect(), &ExportFormat::default()).unwrap()
     }
 
     /// Every object with up to two fields.
@@ -99,7 +105,7 @@ mod tests {
     #[test]
     fn the_result_is_that_of_reading_every_column() {
         let orders = all_objects(None).into_iter().map(Some).flat_map(all_objects);
-        let table = Table::of_objects(orders.map(Some).flat_map(all_objects).collect());
+        let table = table_of(orders.map(Some).flat_map(all_objects));
         let names = table.names.clone().unwrap_or_default();
         let shared = SharedObjections::find(&table, judge);
         for (place, row) in &table.rows {
@@ -116,7 +122,7 @@ mod tests {
             let field = |number: usize| (format!("status {number}"), cell.to_owned());
             let outer = Some(Rc::new(Fields::new((ROWS..2 * ROWS).map(field), None)));
             let rows = (0..ROWS).map(|number| Fields::new([field(number)], outer.clone()));
-            let table = Table::of_objects(rows.collect());
+            let table = table_of(rows);
             let names = table.names.clone().unwrap_or_default();
             let calls = Cell::new(0);
             let counting = |at, cell: &str| {

@@ -111,7 +111,12 @@ fn read_table(bytes: &[u8], encoding: Option<&'static Encoding>) -> Result<Table
         ..ListFormat::default()
     };
     let text = super::decode(bytes, encoding.unwrap_or(UTF_8))?;
-    super::read_table(&text, &ExportFormat { list, status_column: None }, true, CellForm::AsWritten)
+    super::read_table(
+        &text,
+        &ExportFormat { list, ..ExportFormat::default() },
+        true,
+        CellForm::AsWritten,
+    )
 }
 
 fn missing_header() -> String {

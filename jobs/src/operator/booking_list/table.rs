@@ -3,10 +3,16 @@
 //! Memory must follow the size of the file. So a row of JSON stores only the fields that it has,
 //! and shares those of the objects around it with its neighbours.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::rc::Rc;
 
-use super::RowPosition;
+use super::{ExportFormat, ListError, RowPosition};
+
+/// The most cells in a row, as in Excel.
+pub(super) const MAX_CELLS: usize = 16_384;
+/// The longest row of a list that is no JSON.
+pub(super) const MAX_LINE_BYTES: usize = 1 << 20;
 
 /// A row reads only this much of a shared field, because each row may copy it as its status. No
 /// booking id and no known status is this long.
@@ -31,15 +37,57 @@ pub(super) struct Table {
 
 pub(super) enum Row {
     /// A line of text, with its cells in the order of the columns.
-    Line(Vec<String>),
+    Line(Cells),
     Object(Fields),
+}
+
+/// Several texts in one allocation. A `String` each would take over 50 bytes per cell.
+#[derive(Default, PartialEq, Eq)]
+pub(super) struct Cells {
+    text: Box<str>,
+    ends: Box<[u32]>,
+}
+
+impl<T: AsRef<str>> FromIterator<T> for Cells {
+    fn from_iter<I: IntoIterator<Item = T>>(cells: I) -> Self {
+        let mut text = String::new();
+        let push = |cell: T| {
+            text.push_str(cell.as_ref());
+            // The largest list has 512 MiB.
+            u32::try_from(text.len()).unwrap_or(u32::MAX)
+        };
+        let ends = Vec::from_iter(cells.into_iter().map(push));
+        // Copies leave no gaps behind, as shrinking would.
+        Self { text: text.as_str().into(), ends: ends.as_slice().into() }
+    }
+}
+
+impl Cells {
+    pub(super) const fn len(&self) -> usize {
+        self.ends.len()
+    }
+
+    /// Returns an empty text beyond the last cell.
+    pub(super) fn get(&self, at: usize) -> &str {
+        let Some(end) = self.ends.get(at) else { return "" };
+        let start = at.checked_sub(1).map_or(0, |before| self.ends[before]);
+        &self.text[start as usize..*end as usize]
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &str> {
+        (0..self.len()).map(|at| self.get(at))
+    }
+
+    pub(super) fn concat(&self) -> &str {
+        &self.text
+    }
 }
 
 /// The fields of a JSON object, and those that it inherits from the objects around it.
 #[derive(Default)]
 pub(super) struct Fields {
-    /// Sorted by name.
-    own: Box<[(String, String)]>,
+    /// Each name, followed by its cell. Sorted by name.
+    own: Cells,
     outer: Option<Rc<Self>>,
 }
 
@@ -49,12 +97,25 @@ impl Fields {
         own: impl IntoIterator<Item = (String, String)>,
         outer: Option<Rc<Self>>,
     ) -> Self {
-        Self { own: BTreeMap::from_iter(own).into_iter().collect(), outer }
+        let sorted = BTreeMap::from_iter(own);
+        Self { own: sorted.iter().flat_map(|(name, cell)| [name, cell]).collect(), outer }
+    }
+
+    fn own(&self) -> impl Iterator<Item = (&str, &str)> {
+        (0..self.own.len()).step_by(2).map(|at| (self.own.get(at), self.own.get(at + 1)))
     }
 
     fn get_own(&self, name: &str) -> Option<&str> {
-        let at = self.own.binary_search_by_key(&name, |(name, _)| name.as_str()).ok()?;
-        Some(&self.own[at].1)
+        let (mut low, mut high) = (0, self.own.len() / 2);
+        while low < high {
+            let middle = low.midpoint(high);
+            match self.own.get(2 * middle).cmp(name) {
+                Ordering::Less => low = middle + 1,
+                Ordering::Equal => return Some(self.own.get(2 * middle + 1)),
+                Ordering::Greater => high = middle,
+            }
+        }
+        None
     }
 
     fn get(&self, name: &str) -> Option<&str> {
@@ -64,7 +125,7 @@ impl Fields {
 
     /// Returns its own cells with their columns, as a row inside it reads them.
     pub(super) fn shared_cells(&self, names: &[String]) -> impl Iterator<Item = (usize, &str)> {
-        self.own.iter().map(|(name, cell)| (column_of(name, names), shared_part(cell)))
+        self.own().map(|(name, cell)| (column_of(name, names), shared_part(cell)))
     }
 
     fn ancestors(&self) -> impl Iterator<Item = &Self> {
@@ -75,9 +136,9 @@ impl Fields {
     fn unseen<'a>(
         &'a self,
         seen: &mut HashSet<*const Self>,
-    ) -> impl Iterator<Item = &'a (String, String)> {
+    ) -> impl Iterator<Item = (&'a str, &'a str)> {
         let new = self.ancestors().take_while(|outer| seen.insert(std::ptr::from_ref(*outer)));
-        self.own.iter().chain(new.flat_map(|outer| &outer.own))
+        self.own().chain(new.flat_map(Self::own))
     }
 }
 
@@ -95,9 +156,7 @@ impl Row {
     pub(super) fn own_columns(&self, names: &[String]) -> Vec<usize> {
         match self {
             Self::Line(cells) => (0..cells.len().min(names.len())).collect(),
-            Self::Object(fields) => {
-                fields.own.iter().map(|(name, _)| column_of(name, names)).collect()
-            }
+            Self::Object(fields) => fields.own().map(|(name, _)| column_of(name, names)).collect(),
         }
     }
 
@@ -121,7 +180,7 @@ impl Row {
     /// Returns the cell in the column with this index and name, or an empty text.
     pub(super) fn cell(&self, at: usize, name: &str) -> &str {
         match self {
-            Self::Line(cells) => cells.get(at).map_or("", String::as_str),
+            Self::Line(cells) => cells.get(at),
             Self::Object(fields) => fields.get(name).unwrap_or_default(),
         }
     }
@@ -129,15 +188,19 @@ impl Row {
 
 impl Table {
     /// Makes a column for each name that any object has, in sorted order.
-    pub(super) fn of_objects(objects: Vec<Fields>) -> Self {
+    pub(super) fn of_objects(
+        objects: Vec<Fields>,
+        format: &ExportFormat,
+    ) -> Result<Self, ListError> {
         let mut seen = HashSet::new();
         let mut names = BTreeSet::new();
         for object in &objects {
             names.extend(object.unseen(&mut seen).map(|(name, _)| name));
+            format.check_count(names.len())?;
         }
-        let names = Some(names.into_iter().cloned().collect());
+        let names = Some(names.into_iter().map(Into::into).collect());
         let rows = (1..).map(RowPosition::Object).zip(objects.into_iter().map(Row::Object));
-        Self { names, rows: rows.collect(), is_split_at_spaces: false }
+        Ok(Self { names, rows: rows.collect(), is_split_at_spaces: false })
     }
 
     /// Calls `visit` with the column and the whole text of each cell, once for a shared cell.

@@ -121,7 +121,7 @@ fn only_a_booking_that_is_active_counts_as_confirmed() {
         (true, None)
     );
     let format =
-        ListFormat { confirmed_status: Some("bestätigt".into()), ..ListFormat::default() };
+        ListFormat { confirmed_status: vec!["bestätigt".into()], ..ListFormat::default() };
     let list = format!("reference,booking_id,status\n{ID},BK 1,Bestätigt");
     assert_eq!(read(list.as_bytes(), &format).unwrap().unconfirmed, BTreeMap::new());
 }
@@ -268,6 +268,7 @@ fn a_column_is_known_by_its_name_or_named() {
                 ..Default::default()
             },
             status_column: status.map(Into::into),
+            max_rows: None,
         };
     let german = "Referenz,Gast,Buchung\n@,Hanako,BK-2";
     let json = r#"{"results":[{"ref":"@","code":"BK-2"}]}"#;
@@ -417,4 +418,41 @@ fn the_status_of_a_list_without_a_header_is_named_by_its_number() {
             "{text}"
         );
     }
+}
+
+#[test]
+fn the_limit_counts_rows_columns_and_the_objects_around_rows() {
+    let format = ExportFormat { max_rows: Some(3), ..ExportFormat::default() };
+    let examine = |text: &str| {
+        let text = text.replace('@', &format!(r#"{{"reference":"{ID}","id":"BK-1"}}"#));
+        examine_with(text.as_bytes(), &format, false, &ReferenceForms::default()).err()
+    };
+    assert_eq!(examine("[@,@,@]"), None);
+    for text in [
+        "[@,@,@,@]",
+        r#"[@,{"a":1,"b":1}]"#,
+        r#"{"a":1,"b":1,"c":1,"d":[@]}"#,
+        r#"[{"s":1,"a":{"s":1,"a":{"s":1,"a":{"s":1,"a":@}}}}]"#,
+    ] {
+        assert_eq!(examine(text), Some(ListError::TooManyRows(3).into()), "{text}");
+    }
+}
+
+#[test]
+fn json_of_any_depth_leaves_the_stack_intact() {
+    let deep = format!("{}{}", "[".repeat(100_000), "]".repeat(100_000));
+    assert!(matches!(read_text(&deep), Err(ListError::Json(_))));
+}
+
+#[test]
+fn a_nested_value_hides_no_escaped_reference() {
+    let hidden = format!("\\u0030{}", ID[1..].replace("398f", "3990"));
+    let list = format!(r#"[{{"reference":"@","id":"BK-1","moved": {{ "from": ["{hidden}"] }}}}]"#);
+    assert_eq!(read_text(&list).unwrap().unconfirmed.len(), 1);
+}
+
+#[test]
+fn the_last_field_of_a_name_counts() {
+    let list = r#"[{"status":"confirmed","reference":"@","id":"BK-1","status":"cancelled"}]"#;
+    assert!(read_text(list).unwrap().cancelled.contains(ID));
 }

@@ -88,9 +88,10 @@ pub async fn run(
             "",
         );
     }
-    for ListedBooking { reference, booking_id } in &forgotten {
+    for (ListedBooking { reference, booking_id }, status) in &forgotten {
         differences += 1;
-        line("missing", reference, booking_id, "");
+        let status = status.as_ref().map(|status| format!("  status {status}"));
+        line("missing", reference, booking_id, &status.unwrap_or_default());
     }
     let mut has_unclear_status = false;
     for batch in list.ours.chunks(BATCH_SIZE) {
@@ -111,7 +112,7 @@ pub async fn run(
     if has_unclear_status {
         print_warning(format_args!(
             "warning: a status is unclear in `{}`; --status-column NAME chooses the right column, \
-             and --confirmed-status WORD names the status of an active booking",
+             and --confirmed-status WORDS names the statuses of an active booking",
             status_columns.join("` or `")
         ));
     }
