@@ -28,6 +28,9 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const SHORT_PAUSE_MS: i64 = 5000;
 /// How often a run looks for events while it waits for the end of a pause.
 const PAUSE_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// How long a receiver's request for a pause holds without the database. Events that are taken
+/// while the pause is being stored would be refused too, and their retries would come ever later.
+const STORING_PAUSE: Duration = Duration::from_millis(500);
 /// An event that was taken becomes due again after this time, unless its result was stored.
 const REDELIVER_AFTER: Duration = CALL_TIMEOUT.saturating_mul(2);
 /// The batch size for postponing events that must wait for an earlier one.
@@ -62,6 +65,8 @@ pub struct DeliveryReport {
 struct WebhookClient {
     receiver: Result<Receiver, String>,
     free: Arc<Semaphore>,
+    /// When the receiver last asked for a pause.
+    busy_at: Arc<Mutex<Option<BootInstant>>>,
 }
 
 type RunningDeliveries = JoinSet<(Event, ReceiverResponse)>;
@@ -135,7 +140,11 @@ impl DeliverWebhooks {
                 )
             };
             while postpones && postpone().await? > u64::from(POSTPONE_BATCH_SIZE / 2) {}
-            let WebhookClient { receiver, free } = self.client_for(webhook);
+            let WebhookClient { receiver, free, busy_at } = self.client_for(webhook);
+            let last_busy = *busy_at.lock().unwrap_or_else(PoisonError::into_inner);
+            if last_busy.is_some_and(|at| at.elapsed() < STORING_PAUSE) {
+                continue;
+            }
             // Wait until half of the permits are free, because taking a batch costs the database no
             // more than taking one event.
             if free.available_permits() < CALLS_PER_WEBHOOK / 2 {
@@ -145,7 +154,7 @@ impl DeliverWebhooks {
                 webhook::take(&self.db, id, free.available_permits(), millis(REDELIVER_AFTER))
                     .await?
             {
-                let receiver = receiver.clone();
+                let (receiver, busy_at) = (receiver.clone(), Arc::clone(&busy_at));
                 let permit = Arc::clone(&free).acquire_owned().await;
                 calls.spawn(async move {
                     let _permit = permit;
@@ -155,6 +164,10 @@ impl DeliverWebhooks {
                             ReceiverResponse { text: why, verdict: DeliveryVerdict::Failed }
                         }
                     };
+                    if matches!(answer.verdict, DeliveryVerdict::Busy { .. }) {
+                        *busy_at.lock().unwrap_or_else(PoisonError::into_inner) =
+                            Some(BootInstant::now());
+                    }
                     (event, answer)
                 });
             }
@@ -171,12 +184,13 @@ impl DeliverWebhooks {
             || Arc::new(Semaphore::new(CALLS_PER_WEBHOOK)),
             |before| Arc::clone(&before.free),
         );
+        let busy_at = before.map(|before| Arc::clone(&before.busy_at)).unwrap_or_default();
         let id = webhook.id;
         let receiver = match before {
             Some(WebhookClient { receiver: Ok(receiver), .. }) => Ok(receiver.with(webhook)),
             Some(_) | None => Receiver::new(webhook),
         };
-        let now = WebhookClient { receiver, free };
+        let now = WebhookClient { receiver, free, busy_at };
         called.insert(id, now.clone());
         now
     }
