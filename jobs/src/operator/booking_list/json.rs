@@ -19,8 +19,14 @@ pub(super) fn read(
     form: CellForm,
 ) -> Result<Table, ExportError> {
     let whole = Level::of_document(text).map_err(ListError::from)?;
-    let mut walk =
-        JsonWalker { format, form, bookings: Vec::new(), envelopes: 0, markers: Vec::new() };
+    let mut walk = JsonWalker {
+        format,
+        form,
+        complete,
+        bookings: Vec::new(),
+        envelopes: 0,
+        markers: Vec::new(),
+    };
     if walk.level_contains_bookings(&whole)? {
         walk.visit(whole, None)?;
     } else {
@@ -31,9 +37,7 @@ pub(super) fn read(
         walk.add_booking(&first_element(whole)?.ok_or_else(unnamed)?, Vec::new(), None)?;
     }
     let JsonWalker { bookings, markers, .. } = walk;
-    if complete
-        && let Some(sign) = markers.into_iter().find(|marker| marker.rows > bookings.len() as u64)
-    {
+    if let Some(sign) = markers.into_iter().find(|marker| marker.rows > bookings.len() as u64) {
         return Err(ExportError::Page(sign.text));
     }
     Ok(Table::of_objects(bookings, format)?)
@@ -58,6 +62,8 @@ struct PaginationMarker {
 struct JsonWalker<'a> {
     format: &'a ExportFormat,
     form: CellForm,
+    /// The list must have every booking, so markers matter.
+    complete: bool,
     bookings: Vec<Fields>,
     /// The number of objects around the bookings whose fields are kept.
     envelopes: usize,
@@ -159,7 +165,9 @@ impl JsonWalker<'_> {
                 inner.push((name, value));
             } else {
                 shared.push((format!("outer {name}"), cell(value, CellForm::Plain)?));
-                self.find_pagination_markers(&name, value)?;
+                if self.complete {
+                    self.find_pagination_markers(&name, value)?;
+                }
             }
         }
         let shared = self.add_envelope(shared, around.cloned())?;
