@@ -361,17 +361,17 @@ async fn an_error_in_the_settings_stops_the_start(case: &Case) {
     for (setup, expected) in [
         (
             api(&[("= reserved_by", "= reservedby")]),
-            "line 16: `create.json.guest` uses `reservedby`",
+            "line 17: `create.json.guest` uses `reservedby`",
         ),
         (
             api(&[("404, is = \"misconfigured\"", "409, is = \"refused\"")]),
-            "line 21: `create.rules` says that 409 is `refused`",
+            "line 22: `create.rules` says that 409 is `refused`",
         ),
         (
             api(&[("deduplicates = false", "deduplicates = \"10s\"")]),
             "must be more than BOOKING_TIMEOUT + `absent_after`",
         ),
-        (api(&[("= item.room", "= item.room ~ secret.ROOM_KEY")]), "ROOM_KEY is not set; line 15"),
+        (api(&[("= item.room", "= item.room ~ secret.ROOM_KEY")]), "ROOM_KEY is not set; line 16"),
         (
             api(&[]).set("BOOKING_URL", format!("http://127.0.0.1:{}/v1", server.gateway.port)),
             "answers 404",
@@ -564,7 +564,7 @@ async fn the_check_passes_and_leaves_nothing(case: &Case) {
         "> POST ",
         "key=***",
         "\"key\": \"***\"",
-        "rule in line 23: booked",
+        "rule in line 24: booked",
         "> PATCH",
         "> DELETE",
         "second page",
@@ -672,6 +672,7 @@ async fn the_check_works_for_every_protocol(case: &Case) {
         let supplier = Supplier::start(case, system).await;
         let exit = supplier
             .program(case, "jobs")
+            .set("BOOKING_IDEMPOTENT", true)
             .set("BOOKING_TIMEOUT", "10s")
             .arguments(arguments)
             .run()
@@ -810,10 +811,10 @@ async fn the_check_names_a_wrong_url(case: &Case) {
         let setup = case.program("jobs").set("BOOKING_URL", url).set("BOOKING_TIMEOUT", "10s");
         setup.arguments(["booking", "check"]).run().await
     };
-    // json-server answers every path with a 404 in JSON, as our protocol does for "absent".
+    // json-server answers every path with a bare 404.
     let wrong_path = format!("http://127.0.0.1:{}/wrong", server.gateway.port);
     let exit = check(&wrong_path).await;
-    assert!(exit.stdout.contains(&format!("NOT PROVEN: {wrong_path}")), "{exit:?}");
+    assert!(exit.status == Some(1) && exit.stderr.contains("BOOKING_URL or the route"), "{exit:?}");
     let closed = format!("http://127.0.0.1:{}", free_port());
     let exit = check(&closed).await;
     assert!(exit.stderr.contains(&format!("{closed}: Connection refused")), "{exit:?}");
