@@ -136,6 +136,10 @@ impl Authenticator {
         }
     }
 
+    pub(crate) const fn is_open(&self) -> bool {
+        self.open
+    }
+
     pub(crate) async fn authenticate(&self, request: &Request) -> Result<Caller, Problem> {
         let token = bearer_token(request);
         // An open server checks tokens, too: the first one may have been created since the start.

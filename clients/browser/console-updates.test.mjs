@@ -85,6 +85,7 @@ test("a late error names its key, and a key that is still loading stays away fro
     await failDecision("abort");
     await page.locator("#message", { hasText: `${a}: ` }).waitFor();
 
+    await page.fill("#settle [name=reason]", "checked");
     const endLoading = await hold(page, a, () => rowOf(page, a).getByRole("button").click());
     await page.click("#settle-no");
     await endLoading("continue");
@@ -242,6 +243,8 @@ async function searchKey(page, name) {
 
 test("a gateway's 404 is an outage, and does not deny the key", async (t) => {
     const { page, a } = await twoUnknownKeys(t);
+    // The search appears only after the first good reading.
+    await rowOf(page, a).waitFor();
     let gateway;
     await page.route("**/operator/**", (route) => (gateway ? route.fulfill({ status: 404, ...gateway }) : route.fallback()));
     for (gateway of [{ body: "<h1>Not Found</h1>" }, { json: { code: "not-found", detail: "Not Found" } }]) {

@@ -79,6 +79,7 @@ test("an operator finds the stuck keys and settles them", async () => {
     await page.locator("#name", { hasText: reference }).waitFor();
     assert.equal(await page.locator("#settle").getByLabel("Booking id").inputValue(), "");
   }
+  await page.locator("#settle").getByLabel("Reason, for the audit").fill("seen in the booking system");
   await page.locator("#settle").getByLabel("Booking id").fill(id);
   await page.getByRole("button", { name: "It was booked" }).click();
   await page.getByText(`Record that this was booked as ${id}?`).waitFor();
@@ -195,7 +196,7 @@ test("it works on a phone, in the dark and in Japanese", async () => {
     ]);
   });
   assert.match(lines.pop(), /its own words/);
-  assert.match(lines.pop(), /予約を作成したという応答だった可能性/);
+  assert.match(lines.pop(), /このキーの予約が作成されている可能性/);
   assert.equal(lines.length, 2);
   assert.match(lines[0], /^2 件: .*:01 .*より後に/);
   assert.match(lines[1], /^1 件: .*「完了」/);

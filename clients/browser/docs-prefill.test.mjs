@@ -188,7 +188,7 @@ test("a gateway's text or redirect does not read as a success", async (t) => {
     }
 });
 
-test("each error of a gateway keeps the warning about a reload, until the service responds", async (t) => {
+test("each error of a gateway keeps its warning, until the service responds", async (t) => {
     const page = await openForms(t, browser, service.url, [CREATE]);
     const lineFor = async (status) => {
         await page.click(`${CREATE} .execute`);
@@ -197,14 +197,14 @@ test("each error of a gateway keeps the warning about a reload, until the servic
     for (const response of [{ status: 502 }, { status: 404, body: "no route" }, { status: 429, json: { code: "QUOTA" } }]) {
         // The service books, and the gateway loses its response.
         await page.route("**/reservations", (route) => route.fetch().then(() => route.fulfill(response)), { times: 1 });
-        assert.match(await lineFor(response.status), /from a gateway.*Do not reload/);
+        assert.match(await lineFor(response.status), /from a gateway.*Stay in this tab/);
     }
     assert.equal(await lineFor(201), "201 · a replay of the stored response");
 });
 
-for (const [locale, sameKey, ask, reload] of [
-    ["en-GB", /send it again unchanged/, /make no new key.*later, or ask the operator/, /Do not reload/],
-    ["ja-JP", /内容を変えずに再送/, /新しいキーは作らないで.*運用担当者/, /再読み込みはしないで/],
+for (const [locale, sameKey, ask, tab] of [
+    ["en-GB", /send it again unchanged/, /make no new key.*later, or ask the operator/, /Stay in this tab/],
+    ["ja-JP", /内容を変えずに再送/, /新しいキーは作らないで.*運用担当者/, /このタブで操作/],
 ]) {
     test(`a problem that leaves the outcome open says how to retry, in ${locale}`, async (t) => {
         const page = await openForms(t, browser, service.url, [CREATE, ENSURE], locale);
@@ -214,7 +214,7 @@ for (const [locale, sameKey, ask, reload] of [
                 await page.click(`${form} .execute`);
                 const line = await page.locator(`${form} .result-line`, { hasText: code }).textContent();
                 assert.match(line, advice);
-                assert.equal(reload.test(line), form === CREATE, line);
+                assert.match(line, tab);
             }
         }
         await field(page, CREATE, "Idempotency-Key").fill("");
@@ -237,7 +237,7 @@ test("the warnings are in Japanese where the guide is", async (t) => {
     const line = page.locator(`${CHANGE} .result-line:lang(ja)`);
     await book(page);
     await respondWith(page, CHANGE, { status: 502 });
-    assert.match(await page.textContent(`${CHANGE} .result-line`), /^ゲートウェイからの 502 · 応答がありません.*再読み込みはしないで/);
+    assert.match(await page.textContent(`${CHANGE} .result-line`), /^ゲートウェイからの 502 · 応答がありません.*このタブで操作/);
     await book(page);
     assert.match(await noteOf(page, CHANGE).textContent(), /id を残したため、以前の予約/);
     await field(page, CHANGE, "Idempotency-Key").fill("テスト");

@@ -103,7 +103,7 @@ test("the line beside Execute describes only the latest click", async (t) => {
   await clickShows("422 · booking-rejected · not a replay");
   await clickShows("422 · booking-rejected · a replay of the stored response");
   for (const [response, line] of [
-    [{ status: 504, body: "<h1>Gateway Timeout</h1>" }, "504 from a gateway · No response.*send it again unchanged.*Do not reload.*"],
+    [{ status: 504, body: "<h1>Gateway Timeout</h1>" }, "504 from a gateway · No response.*send it again unchanged.*Stay in this tab.*"],
     [{ status: 502, json: { code: { gateway: 7 } } }, "502 from a gateway · No response.*"],
     [{ status: 500, json: { code: "UPSTREAM" } }, "500 from a gateway · No response.*"],
     [{ status: 503, json: { code: "booking-system-busy", retry: "same_key" } }, "503 · booking-system-busy · .*send it again unchanged.*"],
@@ -115,7 +115,7 @@ test("the line beside Execute describes only the latest click", async (t) => {
   const held = new Promise((resolve) => page.route("**/reservations", resolve, { times: 1 }));
   await clickShows("");
   await (await held).abort();
-  await lineIs("No response.*Do not reload.*");
+  await lineIs("No response.*Stay in this tab.*");
   await page.click(`${CREATE} .new-key`);
   await setBody(page, { item_code: "ROOM-101" });
   await clickShows("201 · not a replay");
@@ -182,7 +182,7 @@ test("the steps suggested on the page work", async () => {
   try {
     const { page, faults } = await open(`${service.url}/docs`);
     await picture(page, "docs-light");
-    assert.match(await page.innerText(".try"), /^(?!.*really books).*A reload makes a new key, which books again.*SLOW-/s);
+    assert.match(await page.innerText(".try"), /^(?!.*really books).*After a 201, a reload makes a new key, which books again.*SLOW-/s);
     await authorize(page);
     await tryItOut(page);
 
@@ -216,14 +216,16 @@ test("the steps suggested on the page work", async () => {
     const prefer = page.locator(`${CREATE} input[placeholder="Prefer"]`);
     await prefer.fill(/Prefer to ([\w=-]+)/.exec(step)[1]);
     assert.equal((await execute(page)).status, 202);
-    await page.waitForTimeout(10_000); // a person reads the response
     const busy = await execute(page);
     assert.equal(busy.status, 409);
     assert.match(busy.text, /key-in-progress/);
     assert.match(busy.text, /retry-after: \d/);
     assert.match((await execute(page, KEY)).text, new RegExp(`${await keyInput(page).inputValue()}.*"in_progress"`, "s"));
     let settled = busy;
-    for (let tries = 0; [409, 202].includes(settled.status) && tries < 60; tries += 1) settled = await execute(page);
+    for (let tries = 0; [409, 202, 503].includes(settled.status) && tries < 60; tries += 1) {
+      await page.waitForTimeout(1000);
+      settled = await execute(page);
+    }
     assert.equal(settled.status, 201);
     await tryItOut(page, CHANGE);
     assert.equal((await execute(page, CHANGE)).status, 200);

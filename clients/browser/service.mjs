@@ -21,8 +21,8 @@ export function freePort() {
   });
 }
 
-/** Runs `api` on SQLite in a temporary folder, with one token. */
-export async function startService(settings = {}) {
+/** Runs `api` on SQLite in a temporary folder, with one token unless it `isOpen`. */
+export async function startService(settings = {}, { isOpen = false } = {}) {
   const [port, sandboxPort] = [await freePort(), await freePort()];
   const folder = await mkdtemp(join(tmpdir(), "docs."));
   const env = {
@@ -30,11 +30,11 @@ export async function startService(settings = {}) {
     DATABASE_URL: `sqlite://${folder}/reservations.db?mode=rwc`,
     LISTEN: `127.0.0.1:${port}`,
     SANDBOX_LISTEN: `127.0.0.1:${sandboxPort}`,
-    API_TOKENS: `acme:${TOKEN}`,
+    ...(!isOpen && { API_TOKENS: `acme:${TOKEN}` }),
     ...settings,
   };
   const run = (...command) => execFileSync(join(API, "../reservation-ctl"), command, { env, stdio: ["ignore", "pipe", "ignore"] }).toString().trim();
-  const operatorToken = run("token", "create", "--account", "ops", "--role", "operator");
+  const operatorToken = isOpen ? undefined : run("token", "create", "--account", "ops", "--role", "operator");
   const url = `http://127.0.0.1:${port}`;
   let child, ended;
   const start = async (changes) => {

@@ -85,14 +85,29 @@ function item(entry, listed, changed) {
     return row;
 }
 
+/** The server counts no further. */
+const MOST_LATE_EVENTS = 1000;
+
+/** @param {number} n */
+function lateEventsItem(n) {
+    const onclick = () => {
+        Object.assign($("webhooks"), { open: true });
+        $("webhooks").querySelector("summary")?.focus();
+    };
+    const text = element("strong", fill("lateEvents", { n: n < MOST_LATE_EVENTS ? n : `${n}+` }));
+    const row = group("li", "", [text, element("button", t("showDeliveries"), { type: "button", onclick })]);
+    row.dataset.id = "late events";
+    return row;
+}
+
 /**
  * Without a list, it says that none could be read.
- * @type {(list: Attention | undefined, changed: () => unknown) => void}
+ * @type {(list: Attention | undefined, changed: () => unknown, lateEvents?: number) => void}
  */
-export function showAttention(list, changed) {
+export function showAttention(list, changed, lateEvents = 0) {
     const items = list?.items ?? [];
     const shown = showsAll ? items : items.slice(0, FIRST_ENTRIES);
-    update($("attention"), shown.map((entry) => item(entry, items, changed)));
+    update($("attention"), [...shown.map((entry) => item(entry, items, changed)), ...(lateEvents ? [lateEventsItem(lateEvents)] : [])]);
     setHidden($("all-attention"), items.length <= FIRST_ENTRIES);
     const more = list?.more ? fill("showFirst", { n: items.length }) : fill("showMore", { n: items.length - FIRST_ENTRIES });
     Object.assign($("all-attention"), {
@@ -100,11 +115,11 @@ export function showAttention(list, changed) {
         textContent: showsAll ? t("showFewer") : more,
         onclick: () => {
             showsAll = !showsAll;
-            showAttention(list, changed);
+            showAttention(list, changed, lateEvents);
         },
     });
-    $("person").classList.toggle("calm", list?.items.length === 0);
-    $("attention-note").hidden = items.length > 0 && !(list?.more && shown.length === items.length);
+    $("person").classList.toggle("calm", list?.items.length === 0 && !lateEvents);
+    $("attention-note").hidden = (items.length > 0 || Boolean(list && lateEvents)) && !(list?.more && shown.length === items.length);
     const note = t(list ? (list.more ? "needsMore" : "needsNobody") : "listNotRead");
     const n = list?.more_broken_promises;
     $("attention-note").textContent = n ? fill("needsMorePromises", { n }) : note;

@@ -133,6 +133,7 @@ function keepSelected(visible) {
 function showSelection() {
   $("many-no").textContent = sharedWording([...selected.values()], "no") ?? t("noneTookEffect");
   setHidden($("many"), selected.size === 0);
+  if (selected.size === 0) $("many").reset();
   $("selected").textContent = fill("selected", { n: selected.size });
 }
 
@@ -168,10 +169,17 @@ function showDeliveries(events) {
   setHidden($("deliveries"), !events?.length);
 }
 
+function deliveryState({ state, webhook: id, next_attempt_at: nextAt, webhook_disabled_at: disabledAt, webhook_paused_until: pausedUntil }) {
+  if (!nextAt) return t(state);
+  if (disabledAt) return fill("webhookDisabled", { id });
+  if (pausedUntil) return fill("webhookPaused", { id, left: duration((Date.parse(pausedUntil) - Date.now()) / 1000) });
+  return fill("nextTry", { when: until(nextAt) });
+}
+
 function deliveryRow(event) {
   const cells = [
     t(event.event_type.replace("reservation.", "")), button(event.client_reference ?? event.reservation_id, () => show(event.reservation_id)), `${event.webhook} · ${event.account}`, age(event.created_at),
-    event.next_attempt_at ? fill("nextTry", { when: until(event.next_attempt_at) }) : t(event.state), t(event.last_answer ?? ""),
+    deliveryState(event), t(event.last_answer ?? ""),
     button(t("sendAgain"), () => sendAgain(`${event.id}/send-again`, {}).catch((error) => say(error.message))),
   ];
   const row = group("tr", "", cells.map((content) => group("td", "", [content])));
@@ -217,8 +225,8 @@ async function show(name) {
   try {
     const detail = await ask(`keys/${encodeURIComponent(name)}`).then(withReservation);
     if (signal.aborted) return;
-    // The id would belong to the key that was shown before.
-    if (!isOpen(detail.reference)) $("settle").elements.booking.value = "";
+    // The id and the reason would belong to the key that was shown before.
+    if (!isOpen(detail.reference)) $("settle").reset();
     [shownDetail, openedAs] = [detail, name];
     addKeyToAddress(detail.reference);
     drawKey(detail);
@@ -306,7 +314,7 @@ async function refresh() {
     $("main").hidden = false;
     showSummary(summary ?? {}, listState);
     await Promise.all([
-      part(read("attention")).then((list) => showAttention(list, refresh)),
+      part(read("attention")).then((list) => showAttention(list, refresh, summary?.late_events)),
       part(readKeys(), showUnreadKeys),
       part(readLatest(), () => { showLatest(); showFirstBooking(false); }),
       part(readDeliveries(), showDeliveries),

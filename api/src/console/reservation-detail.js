@@ -253,6 +253,7 @@ async function readAndDraw() {
     const state = (one) => `${one?.version} ${one?.reservation.status}`;
     if (detail && isAgain && state(detail) !== state(lastRead)) changed();
     if (detail) sayUnread("", "detail");
+    if (!open && (detail || !id)) endPendingMessage(detail);
     [shown, lastRead] = [detail, detail ?? lastRead];
     drawDetail();
     if (detail ? open : isAgain) timer = setTimeout(read, AGAIN_MS);
@@ -365,6 +366,15 @@ function follow(here, there) {
 
 /** @type {(result: { state: string }) => Message} */
 const describeCancelled = ({ state }) => [word(`now_${state}`), state === "cancelled"];
+
+/**
+ * The message about a cancellation under way must not outlast it, or the readings that watch it.
+ * @param {Detail} [detail]
+ */
+function endPendingMessage(detail) {
+    if (!$("message").textContent?.startsWith(word("now_pending"))) return;
+    say(detail?.reservation.status === "cancelled" ? word("now_cancelled") : "", true);
+}
 
 /** @param {Detail} detail */
 function cancel({ version, reservation: one }) {

@@ -3,8 +3,12 @@ import { explainProblem } from "./causes.js";
 import { $, element, language, ROOT, save, saved, switchLanguage, t } from "./page.js";
 
 let token = saved("token");
-/** An action met an invalid token. The readings after it must not hide that. */
-let hasLostAction = false;
+/** The name of the text that says why the session has ended. It outlasts the reload, and the readings after it. */
+let endedBecause = saved("endedBecause") ?? "";
+save("endedBecause", "");
+/** Whether this page has got any data from the operator API. */
+let hasData = false;
+let writesUnderWay = 0;
 
 export const hasToken = () => Boolean(token);
 
@@ -47,6 +51,30 @@ export function showSignedIn(yes) {
     $("sign-out").hidden = !yes || !token;
 }
 
+/** Only a new page has nothing left of what was shown or typed. The history entries lose their searches. */
+function clearPage(address = location.href) {
+    save("token", "");
+    save("signedOutAt", `${Date.now()}`);
+    document.body.hidden = true;
+    history.replaceState(null, "", address);
+    location.reload();
+}
+
+/**
+ * Forgets a token that the server has refused, and all that it has loaded.
+ * @type {(status: number, isAction: boolean) => void}
+ */
+function endSession(status, isAction) {
+    const invalid = isAction ? "actionLost" : writesUnderWay > 0 ? "actionUnknown" : "tokenInvalid";
+    if (token) endedBecause = status === 403 ? "notOperator" : invalid;
+    token = "";
+    save("token", "");
+    showSignedIn(false);
+    if (!hasData) return;
+    save("endedBecause", endedBecause);
+    clearPage();
+}
+
 /** The service did not respond: the request failed, or a gateway responded in its place. */
 export class NoResponse extends Error {}
 
@@ -56,6 +84,7 @@ export class NoResponse extends Error {}
  * @type {(path: string, body?: object, signal?: AbortSignal) => Promise<any>}
  */
 export async function ask(path, body, signal) {
+    const sentToken = token;
     const headers = new Headers(token ? { Authorization: `Bearer ${token}` } : {});
     const isFile = body instanceof Blob;
     if (body) headers.set("Content-Type", isFile ? "application/octet-stream" : "application/json");
@@ -63,15 +92,17 @@ export async function ask(path, body, signal) {
     const request = fetch(`${ROOT}/operator/${path}`, { headers, signal, ...post });
     const isWrite = body && !isFile && path !== "search" && !("dry_run" in body && body.dry_run);
     const doubt = isWrite ? ` ${t("mayBeDone")}` : "";
-    const response = await request.catch(() => Promise.reject(new NoResponse(t("away") + doubt)));
+    if (isWrite) writesUnderWay += 1;
+    const response = await request.catch(() => Promise.reject(new NoResponse(t("away") + doubt))).finally(() => {
+        if (isWrite) writesUnderWay -= 1;
+    });
     const answer = await response.json().catch(() => null);
+    hasData ||= response.ok;
     if (response.ok && answer) return answer;
-    if ([401, 403].includes(response.status)) showSignedIn(false);
-    if (response.status === 403 && token) throw new Error(t("notOperator"));
-    if (response.status === 401 && !token) throw new Error(t("signInFirst"));
-    if (response.status === 401) {
-        hasLostAction ||= Boolean(body) && path !== "search";
-        throw new Error(t(hasLostAction ? "actionLost" : "tokenInvalid"));
+    if ([401, 403].includes(response.status)) {
+        // A late refusal says nothing about the token that was entered since.
+        if (sentToken === token) endSession(response.status, Boolean(body) && path !== "search");
+        if (response.status === 401 || sentToken) throw new Error(t(endedBecause || "signInFirst"));
     }
     // A gateway's own JSON may have a `detail` too, but it has no `retry`.
     if (answer?.detail && answer.retry) {
@@ -113,13 +144,7 @@ function translate(texts) {
 export function start(texts, { signedIn, translated }) {
     const signOut = element("button", undefined, { id: "sign-out", type: "button", hidden: true });
     signOut.dataset.text = "signOut";
-    signOut.addEventListener("click", () => {
-        save("token", "");
-        save("signedOutAt", `${Date.now()}`);
-        // Only a new page has nothing left of what was shown.
-        history.replaceState(null, "", location.pathname);
-        location.reload();
-    });
+    signOut.addEventListener("click", () => clearPage(location.pathname));
     $("language").after(signOut);
     // *Back* may bring a page from the browser's cache, with the token of before.
     addEventListener("pageshow", ({ persisted }) => {
@@ -132,7 +157,7 @@ export function start(texts, { signedIn, translated }) {
         // A pasted token may bring invisible marks along, and no header can hold them.
         token = `${new FormData(login).get("token")}`.replace(/[^ -~]/g, "").trim();
         save("token", token);
-        hasLostAction = false;
+        endedBecause = "";
         say("");
         login.hidden = true;
         login.reset();

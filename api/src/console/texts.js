@@ -81,6 +81,16 @@ export const TEXTS = {
   deliveries: ["Webhook deliveries", "Webhook の配信"], undelivered: ["not delivered", "未配信"], all: ["all", "すべて"],
   noDeliveries: ["None.", "ありません。"], event: ["Event", "イベント"], webhook: ["Webhook", "Webhook"], lastAnswer: ["Last answer", "最後の応答"],
   nextTry: ["next try: {when}", "次の試行: {when}"], changed: ["changed", "変更済み"], delivered: ["delivered", "配信済み"], "given up": ["given up", "断念"],
+  webhookDisabled: [
+    "The webhook is disabled, because its receiver answered 410. To resume it, run: reservation-ctl webhook enable {id}",
+    "受信側が 410 を返したため、Webhook は無効になっています。再開するには reservation-ctl webhook enable {id} を実行してください",
+  ],
+  webhookPaused: [
+    "The webhook is paused for {left}, because its receiver is busy or down. To resume it now, run: reservation-ctl webhook enable {id}",
+    "受信側の混雑または障害のため、Webhook は一時停止中です（残り {left}）。すぐに再開するには reservation-ctl webhook enable {id} を実行してください",
+  ],
+  lateEvents: ["Webhook events that are not delivered after a minute: {n}", "1 分以上配信できていない Webhook のイベント: {n} 件"],
+  showDeliveries: ["Show the deliveries", "配信を表示"],
   "no answer in time": ["no answer in time", "時間内に応答なし"], sendAgain: ["Send again", "再送"],
   sendSince: ["Send all events of a webhook again", "ある Webhook のイベントをまとめて再送"], webhookNumber: ["Number of the webhook", "Webhook の番号"], since: ["Created since", "この日時以降に作成"],
   alsoDelivered: ["This also sends the events that were delivered.", "配信済みのイベントも再送します。"],
@@ -94,6 +104,10 @@ export const TEXTS = {
   notOperator: ["The console needs a token with the role operator.", "コンソールには運用担当者用（operator）のトークンが必要です。"],
   tokenInvalid: ["The token is wrong or no longer valid. Sign in again.", "トークンが間違っているか、無効になっています。もう一度ログインしてください。"],
   actionLost: ["Your action was not done, because the token is no longer valid. Sign in, and do it again.", "トークンが無効になったため、操作は行われていません。ログインして、もう一度操作してください。"],
+  actionUnknown: [
+    "The token is no longer valid. Sign in, and check whether your last action has taken effect.",
+    "トークンが無効になりました。ログインして、直前の操作が反映されたか確認してください。",
+  ],
   notSetUp: ["The service is not set up to ask the booking system for this. Look there yourself.", "この照会ができる設定になっていません。予約システムで直接確認してください。"],
   notAsked: ["The booking system cannot be asked now.", "現在、予約システムに照会できません。"],
   databaseAway: ["The server cannot use its database now.", "現在、サーバーがデータベースを利用できません。"],

@@ -1,7 +1,7 @@
 // Draws the life of a key. Every step comes from the key or its call log, so a step without a stored time shows none.
 import { resultOf } from "./causes.js";
 import { refusalParts, requestResult, resultText, secondsUntil } from "./key.js";
-import { capitalized, duration, element, fill, t, time } from "./page.js";
+import { capitalized, duration, element, fill, language, t, time } from "./page.js";
 import { CANCELLATION, CREATION } from "./question.js";
 
 /** @typedef {import("./key.js").Key} Key */
@@ -64,6 +64,34 @@ const STEPS = {
 
 /** @type {(name: string, values?: Record<string, string | number>) => string} */
 const text = (name, values = {}) => fill(name, values, STEPS);
+
+/** @type {Record<string, string>} How a line of the audit log begins, and that in Japanese. Values and reasons stay as they were typed. */
+const AUDIT_WORDS = {
+    "booked as ": "予約ありとして登録、ID ",
+    "not booked:": "予約なしとして登録:",
+    "changed:": "変更済みとして登録:",
+    "not changed:": "未変更として登録:",
+    "cancelled:": "キャンセル済みとして登録:",
+    "not cancelled:": "未キャンセルとして登録:",
+    "look again:": "再確認を指示:",
+    "parked:": "保留:",
+    "adopted:": "予約を取り込み:",
+    "order number added:": "注文番号を追加:",
+    "adoption corrected:": "取り込み内容を修正:",
+    "cancel requested:": "キャンセルを指示:",
+    "cancelled here:": "このサービスでのみキャンセル:",
+    "refresh:": "予約システムでのキャンセルを反映:",
+    "followed:": "予約システムでの変更を反映:",
+    "booking not found:": "予約システムに予約なし:",
+    "dismissed:": "一覧から除外:",
+    "erased:": "個人データを消去:",
+};
+
+/** @param {string} line */
+function operatorLine(line) {
+    const said = language === "ja" && Object.keys(AUDIT_WORDS).find((words) => line.startsWith(words));
+    return said ? AUDIT_WORDS[said] + line.slice(said.length) : line;
+}
 
 /**
  * Whether the caller chose this key. Orders and cancellations have other rules for retries, and an earlier server does
@@ -128,7 +156,7 @@ function loggedSteps(history) {
     for (const entry of withEndsLast(history)) {
         const { at, attempt: n, result_code: code } = entry;
         if (entry.what === "operator") {
-            steps.push({ title: text("operator", { name: entry.by }), at, lines: [entry.result] });
+            steps.push({ title: text("operator", { name: entry.by }), at, lines: [operatorLine(entry.result)] });
         } else if (code === "interrupted" || code === "unfinished") {
             steps.push({ title: text(code, { n }), lines: [text("mayHaveCalled")], look: code === "interrupted" ? "bad" : undefined });
         } else {

@@ -1,6 +1,6 @@
 // Starts Swagger UI, and adds what the steps of the page need.
 // The server sends swagger_ui_prefill.js and this file as one module.
-/* global SwaggerUIBundle, BODY, beginRequest, formOf, offer, prefillOf, prefills, problemCode, resetBody */
+/* global SwaggerUIBundle, BODY, beginRequest, formOf, namesEarlier, parseJson, prefillOf, prefills, problemCode, resetBody, restoreUnfinished */
 const newKey = () => '"' + (crypto.randomUUID ? crypto.randomUUID() : Date.now() + '-' + Math.random().toString(36).slice(2)) + '"';
 const ui = document.getElementById('ui');
 const language = navigator.language.startsWith('ja') ? 'ja' : 'en';
@@ -14,22 +14,26 @@ const TEXTS = {
     noResponse: 'No response. It may have taken effect, so send it again unchanged.',
     sameKey: 'Wait a moment, and send it again unchanged.',
     ask: 'It may have taken effect, so make no new key. Send it again later, or ask the operator.',
-    doNotReload: ' Do not reload, because that makes a new key.',
+    sameTab: ' Stay in this tab, because no other one has this request.',
     fromGateway: '{status} from a gateway',
     replay: 'a replay of the stored response',
     noReplay: 'not a replay',
     keptField: 'This form kept its {field} for a retry, so it may name an earlier reservation. Check that before a new request.',
+    namesEarlier: 'A creation has no final response yet. This form names an earlier reservation, not that one.',
+    restored: 'This form has a request from before the reload. It may have taken effect, so send it again unchanged.',
   },
   ja: {
     notSent: '今回の試行は送信されていません。{header} には ASCII 文字だけを使ってください。',
     noResponse: '応答がありません。反映されている可能性があるため、内容を変えずに再送してください。',
     sameKey: '少し待ってから、内容を変えずに再送してください。',
     ask: '反映されている可能性があるため、新しいキーは作らないでください。時間をおいて再送するか、運用担当者に問い合わせてください。',
-    doNotReload: 'キーが変わってしまうので、再読み込みはしないでください。',
+    sameTab: 'ほかのタブには引き継がれないため、このタブで操作してください。',
     fromGateway: 'ゲートウェイからの {status}',
     replay: '保存済みのレスポンス',
     noReplay: '新しいレスポンス',
     keptField: 'このフォームは再送に備えて {field} を残したため、以前の予約を指している可能性があります。新しいリクエストを送る前に確認してください。',
+    namesEarlier: '結果が確定していない予約リクエストがあります。このフォームが指しているのは、それより前の別の予約です。',
+    restored: '再読み込みの前に送ったリクエストを復元しました。反映されている可能性があるため、内容を変えずに再送してください。',
   },
 }[language];
 
@@ -51,11 +55,16 @@ function unsendableHeader(headers = {}) {
   });
 }
 
-// The key comes from the request, so that its state can be read before the response arrives.
-function rememberKey(request) {
-  const key = request.method === 'POST' && request.headers['Idempotency-Key'];
-  if (key && !unsendableHeader(request.headers)) offer({ key: key.replace(/^"([\w-]+)"$/, '$1') });
-  return request;
+// A request that the browser cannot send must not replace an unfinished one.
+function interceptors({ pathName, method, requestInterceptor }) {
+  let onResponse;
+  return {
+    requestInterceptor(request) {
+      if (!unsendableHeader(request.headers)) onResponse = beginRequest(pathName, method, request);
+      return requestInterceptor(request);
+    },
+    responseInterceptor: (response) => onResponse(response),
+  };
 }
 
 // The field that says which reservation an operation is about, if it has one.
@@ -76,18 +85,25 @@ function fillIn({ pathMethod, parameters, specSelectors, specActions, oas3Select
   if (value && value !== oas3Selectors.requestBodyValue(...pathMethod)) oas3Actions.setRequestBodyValue({ value, pathMethod });
 }
 
+// What the user must know about the prefilled values before Execute.
+function remarkOn(form, field) {
+  if (form.isRestored) return TEXTS.restored;
+  if (form.skipped.has(field) && !(field in form.edited)) return TEXTS.keptField.replace('{field}', field);
+  return field && namesEarlier(form, field) ? TEXTS.namesEarlier : '';
+}
+
 function prefilling({ React, fn: { execute } }) {
   const FormContext = React.createContext();
   return {
-    fn: { execute: (request) => execute({ ...request, responseInterceptor: beginRequest(request.pathName, request.method) }) },
+    fn: { execute: (request) => execute({ ...request, ...interceptors(request) }) },
     wrapComponents: {
       parameters: (Parameters) => (props) => {
         const form = formOf(...props.pathMethod);
         const field = reservationField(props.pathMethod[0]);
-        const [hasSkipped, setSkipped] = React.useState(false);
+        const [remark, setRemark] = React.useState('');
         const refill = () => {
           fillIn(props);
-          setSkipped(form.skipped.has(field) && !(field in form.edited));
+          setRemark(remarkOn(form, field));
         };
         React.useEffect(() => {
           refill();
@@ -98,14 +114,13 @@ function prefilling({ React, fn: { execute } }) {
         const onInput = ({ target }) => {
           const name = target.matches('.body-param__text') ? BODY : target.closest('[data-param-name]')?.dataset.paramName;
           if (name) form.edited[name] = target.value;
-          if (name === 'id') refill();
+          if (name === field) refill();
         };
         const onResetClick = (pathMethod) => {
           resetBody(form);
           props.onResetClick(pathMethod);
         };
-        const note = hasSkipped && React.createElement('p', { className: 'earlier-reservation', role: 'status', lang: language },
-          TEXTS.keptField.replace('{field}', field));
+        const note = remark && React.createElement('p', { className: 'earlier-reservation', role: 'status', lang: language }, remark);
         return React.createElement(FormContext.Provider, { value: form },
           React.createElement('div', { onInput }, React.createElement(Parameters, { ...props, onResetClick }), note));
       },
@@ -160,23 +175,23 @@ function retryAdvice(response) {
   return problemCode(text) && { same_key: TEXTS.sameKey, ask: TEXTS.ask }[JSON.parse(text).retry];
 }
 
-const withReloadWarning = (text, hasKey) => text + (hasKey ? TEXTS.doNotReload : '');
-
-function describeFailure(request, hasKey) {
+function describeFailure(request) {
   const header = unsendableHeader(request?.toJS().headers);
   if (header) return TEXTS.notSent.replace('{header}', header);
-  return withReloadWarning(TEXTS.noResponse, hasKey);
+  return TEXTS.noResponse + TEXTS.sameTab;
 }
 
-function describeResponse(response, request, hasKey) {
+// `link` makes a link of a problem's code.
+function describeResponse(response, request, hasKey, link) {
   const status = response?.get('status');
-  if (!status) return response?.get('error') ? describeFailure(request, hasKey) : '';
-  if (!isAnswered(response)) return `${TEXTS.fromGateway.replace('{status}', status)} · ${describeFailure(request, hasKey)}`;
+  if (!status) return response?.get('error') ? describeFailure(request) : '';
+  if (!isAnswered(response)) return `${TEXTS.fromGateway.replace('{status}', status)} · ${describeFailure(request)}`;
   const isReplay = String(response.getIn(['headers', 'idempotent-replayed'])) === 'true';
   const replay = isReplay ? TEXTS.replay : hasKey && TEXTS.noReplay;
   const advice = retryAdvice(response);
-  const remark = advice ? withReloadWarning(advice, hasKey) : replay;
-  return [status, status >= 400 && problemCode(response.get('text')), remark].filter(Boolean).join(' · ');
+  const remark = advice ? advice + TEXTS.sameTab : replay;
+  const code = status >= 400 && problemCode(response.get('text'));
+  return [status, code && link(code), remark].filter(Boolean).flatMap((part) => [' · ', part]).slice(1);
 }
 
 // The response appears below the window, so one line beside Execute gives its status.
@@ -201,7 +216,9 @@ const resultLine = () => ({
       };
       const hasKey = props.operation.get('parameters')?.some((parameter) => parameter.get('name') === 'Idempotency-Key');
       const request = props.specSelectors.mutatedRequestFor(props.path, props.method);
-      const text = response === form.outdated ? '' : describeResponse(response, request, hasKey);
+      // A new tab leaves the forms as they are.
+      const link = (code) => React.createElement('a', { key: code, href: `${root}problems/${encodeURIComponent(code)}`, target: '_blank' }, code);
+      const text = response === form.outdated ? '' : describeResponse(response, request, hasKey, link);
       return React.createElement(React.Fragment, null,
         React.createElement(Execute, { ...props, onExecute, specActions: { ...props.specActions, validateParams } }),
         React.createElement('output', { className: 'result-line', translate: 'no', lang: language }, text));
@@ -237,6 +254,16 @@ function renumberOrders(spec) {
   CancelOrder.example = { client_reference: order };
 }
 
+// Swagger UI begins each form with its examples. A new key or order number would book a second time.
+function showUnfinished(spec) {
+  for (const { path, method, sent } of restoreUnfinished()) {
+    const { parameters = [], requestBody } = spec.paths[path]?.[method] ?? {};
+    const key = parameters.find(({ name }) => name === 'Idempotency-Key');
+    if (key) key.schema.example = sent['Idempotency-Key'];
+    for (const content of Object.values(requestBody?.content ?? {})) content.example = parseJson(sent[BODY]) ?? sent[BODY];
+  }
+}
+
 const root = new URL('..', import.meta.url).href;
 fetch(`${root}openapi.json`).then((response) => response.json()).then((spec) => {
   spec.servers = [{ url: root.replace(/\/$/, '') }];
@@ -259,8 +286,9 @@ fetch(`${root}openapi.json`).then((response) => response.json()).then((spec) => 
       }
     }
   }
+  showUnfinished(spec);
   SwaggerUIBundle({
-    domNode: ui, spec, plugins: [prefilling, newKeyButton, folds, resultLine], requestInterceptor: rememberKey,
+    domNode: ui, spec, plugins: [prefilling, newKeyButton, folds, resultLine],
     operationsSorter: (one, other) => place(one) - place(other),
     deepLinking: true, persistAuthorization: true, displayRequestDuration: true,
   });

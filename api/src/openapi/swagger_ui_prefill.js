@@ -1,5 +1,5 @@
 // Decides what the page fills into the forms of Swagger UI. A wrong value can cancel another booking, so two rules hold:
-// what the user has edited stays, and a request that may need a retry stays as it was sent.
+// what the user has edited stays, and a request that may need a retry stays as it was sent, also through a reload.
 
 /** @typedef {Record<string, string | undefined>} Values By the name of the parameter, or `BODY`. */
 /**
@@ -7,6 +7,7 @@
  * @property {Values} offered The latest values that have reached this form.
  * @property {Values} edited What the user has typed or pasted, even if it is empty or equals our value.
  * @property {Values} [sent] The values of a write that has no final response yet.
+ * @property {boolean} [isRestored] That write was sent before a reload.
  * @property {Set<string>} skipped The fields that missed a value meanwhile, and have had no new one since.
  * @property {object} [outdated] The response to the click before, which Swagger UI keeps until the next one arrives.
  */
@@ -59,6 +60,82 @@ export function offer(values) {
   prefills.dispatchEvent(new Event('change'));
 }
 
+const CREATIONS = ['/reservations', '/reservations/ensure'];
+/** @type {Values | undefined} The values of the creation that was sent last. */
+let lastCreation;
+
+/**
+ * Whether this form names another reservation or order than a creation that has no final response.
+ * @type {(form: Form, field: string) => boolean}
+ */
+export function namesEarlier(form, field) {
+  const unfinished = CREATIONS.map((path) => formOf(path, 'post').sent).filter((sent) => sent !== undefined);
+  const shown = prefillOf(form, field);
+  return Boolean(shown) && unfinished.some((sent) => shown !== (field === BODY ? orderIn(sent[BODY]) : sent.id));
+}
+
+/** @param {string} client_reference */
+const orderBody = (client_reference) => JSON.stringify({ client_reference }, null, 2);
+
+/** @type {(text?: string | null) => any} A user may type any text, and a gateway may send any. */
+export function parseJson(text) {
+  try {
+    return JSON.parse(text ?? '');
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * The body that cancels the order of this creation, if it has one.
+ * @param {string} [creation]
+ */
+function orderIn(creation) {
+  const order = parseJson(creation)?.client_reference;
+  return order && typeof order === 'string' ? orderBody(order) : undefined;
+}
+
+/** Several services may share an origin. */
+const STORAGE_NAME = `unfinished writes ${new URL('..', import.meta.url).pathname}`;
+
+/** A browser that blocks cookies blocks this too. The page must still work, but a reload then forgets. */
+function tabStorage() {
+  try {
+    return sessionStorage;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Keeps the unfinished writes in this tab, the last creation at the end. */
+function saveUnfinished() {
+  const writes = [...forms].flatMap(([name, { sent }]) => (sent ? [{ name, sent }] : []));
+  writes.sort((one, other) => Number(one.sent === lastCreation) - Number(other.sent === lastCreation));
+  tabStorage()?.setItem(STORAGE_NAME, JSON.stringify(writes));
+}
+
+/** Gives each form its unfinished write back. The caller fills in the key and the body of each. */
+export function restoreUnfinished() {
+  /** @type {{ name: string, sent: Values }[]} */
+  const writes = parseJson(tabStorage()?.getItem(STORAGE_NAME)) ?? [];
+  return writes.map(({ name, sent }) => {
+    const [method, path] = name.split(' ');
+    const offered = { id: sent.id, [BODY]: sent[BODY] };
+    Object.assign(formOf(path, method), { sent, offered, isRestored: true });
+    if (CREATIONS.includes(path)) beginCreation(sent);
+    return { path, method, sent };
+  });
+}
+
+/** @param {Values} sent */
+function beginCreation(sent) {
+  lastCreation = sent;
+  const order = orderIn(sent[BODY]);
+  const key = sent['Idempotency-Key']?.replace(/^"([\w-]+)"$/, '$1');
+  // These come from the request, so the user can cancel its order or read its key before a response arrives.
+  offer({ ...(order && { [BODY]: order }), ...(key && { key }) });
+}
+
 /** @param {Form} form */
 const idIn = ({ edited, offered }) => edited.id ?? offered.id;
 
@@ -83,26 +160,22 @@ export function prefillOf(form, name) {
  */
 const withoutProxyMarks = (etag) => `${etag}`.replace(/^(?:W\/)?"([0-9a-f]{32})(?![0-9a-f]).*$/, '"$1"');
 
-/** @param {Received} response */
-function remember({ ok, body, headers }) {
+/** @type {(response: Received, isOvertaken: boolean) => void} */
+function remember({ ok, body, headers }, isOvertaken) {
   if (!ok || !body?.id || !headers.etag) return;
   const { id, client_reference } = body;
   const [known, updatedAt] = [versions.get(id), Date.parse(body.updated_at)];
   // A replay repeats the ETag of its first response, although the reservation may have changed since.
   const isOutdated = headers['idempotent-replayed'] === 'true' && known && updatedAt < known.updatedAt;
   if (!isOutdated) versions.set(id, { etag: headers.etag, updatedAt });
-  offer(client_reference ? { id, [BODY]: JSON.stringify({ client_reference }, null, 2) } : { id });
+  if (!isOvertaken) offer(client_reference ? { id, [BODY]: orderBody(client_reference) } : { id });
 }
 
 /** @type {(text: string) => string | undefined} */
 export function problemCode(text) {
-  try {
-    // A gateway's own JSON may have a `code` too.
-    const { code, retry } = JSON.parse(text);
-    return typeof code === 'string' && retry ? code : undefined;
-  } catch {
-    return undefined; // a gateway may send any text
-  }
+  // A gateway's own JSON may have a `code` too.
+  const { code, retry } = parseJson(text) ?? {};
+  return typeof code === 'string' && retry ? code : undefined;
 }
 
 /**
@@ -129,19 +202,26 @@ export function resetBody(form) {
 
 /**
  * Notes that a form is being sent, and returns the interceptor of its response.
- * @type {(path: string, method: string) => (response: Received) => Received}
+ * @type {(path: string, method: string, request: { headers: Values, body?: string }) => (response: Received) => Received}
  */
-export function beginRequest(path, method) {
+export function beginRequest(path, method, { headers, body }) {
   const form = formOf(path, method);
-  const sent = { id: idIn(form), 'If-Match': etagFor(form), [BODY]: form.edited[BODY] ?? form.offered[BODY] };
+  const isCreation = method === 'post' && CREATIONS.includes(path);
+  /** @type {Values} */
+  const sent = { id: isCreation ? undefined : idIn(form), 'If-Match': headers['If-Match'] ?? '', 'Idempotency-Key': headers['Idempotency-Key'], [BODY]: body };
   const isRetry = Boolean(form.sent);
-  if (method !== 'get') form.sent = sent;
+  if (method !== 'get') Object.assign(form, { sent, isRestored: false });
+  if (isCreation) beginCreation(sent);
+  saveUnfinished();
   return (response) => {
     // The late response to an earlier click says nothing about the latest request.
     if (form.sent === sent && isFinal(response, isRetry)) delete form.sent;
+    if (isCreation && response.ok) sent.id = response.body?.id;
+    saveUnfinished();
     // The page shows this header too, and users copy it from there.
     response.headers.etag &&= withoutProxyMarks(response.headers.etag);
-    remember(response);
+    remember(response, isCreation && sent !== lastCreation);
+    prefills.dispatchEvent(new Event('change'));
     return response;
   };
 }

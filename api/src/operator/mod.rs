@@ -114,11 +114,13 @@ impl OperatorApi {
         let (service, _) = lenient_operator_context(request)?;
         let keys = service.keys.clone();
         let db = service.db().clone();
-        let read =
-            async move { Ok((keys.backlog().await?, entity::tables::job_run::all(&db).await?)) };
-        let (backlog, runs) = service.storage(read).await?;
+        let read = async move {
+            let late_events = entity::tables::webhook::trouble::count_late_events(&db).await?;
+            Ok((keys.backlog().await?, entity::tables::job_run::all(&db).await?, late_events))
+        };
+        let (backlog, runs, late_events) = service.storage(read).await?;
         let has_lookups = service.operator.settings.capabilities.lookup;
-        Ok(Json(SummaryBody::new(&backlog, runs, has_lookups)))
+        Ok(Json(SummaryBody::new(&backlog, runs, has_lookups, late_events)))
     }
 
     /// List keys, oldest first
@@ -435,6 +437,7 @@ fn filter(
         older_than_ms,
         after: after.map(|text| operator_id(&text).unwrap_or(text)),
         limit: u64::from(limit.unwrap_or(100)).min(LIST_LIMIT),
+        only_refused: false,
     }
 }
 

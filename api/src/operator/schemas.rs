@@ -67,6 +67,8 @@ pub struct SummaryBody {
     /// In seconds since it expired.
     oldest_expired_s: Option<i64>,
     jobs: Vec<JobBody>,
+    /// Events for webhooks that are older than a minute and not delivered; at most 1,000 are counted.
+    late_events: usize,
     /// Present if the booking system has no lookups, so a released key gets no final check.
     #[oai(skip_serializing_if_is_none)]
     without_lookups: Option<bool>,
@@ -81,7 +83,12 @@ pub struct JobBody {
 }
 
 impl SummaryBody {
-    pub(super) fn new(backlog: &Backlog, runs: Vec<LastSuccess>, has_lookups: bool) -> Self {
+    pub(super) fn new(
+        backlog: &Backlog,
+        runs: Vec<LastSuccess>,
+        has_lookups: bool,
+        late_events: usize,
+    ) -> Self {
         let seconds = |ms: Option<i64>| ms.map(|ms| ms / 1000);
         Self {
             in_progress: backlog.in_progress - backlog.lapsed,
@@ -95,6 +102,7 @@ impl SummaryBody {
                 .into_iter()
                 .map(|run| JobBody { job: run.job, last_success_s: run.age_ms / 1000 })
                 .collect(),
+            late_events,
             without_lookups: (!has_lookups).then_some(true),
         }
     }

@@ -1,5 +1,6 @@
 //! The deliveries of webhooks, for the console.
 
+use entity::tables::webhook::trouble::{self, Halted};
 use entity::tables::webhook::{self, Event, EventFilter, ResendSelection};
 use entity::timestamp::Timestamp;
 use poem::{Request, Result};
@@ -31,6 +32,12 @@ pub struct DeliveryBody {
     next_attempt_at: Option<String>,
     /// A status, or why there is none.
     last_answer: Option<String>,
+    /// Present if a 410 has disabled the webhook. Its events wait for `webhook enable`.
+    #[oai(skip_serializing_if_is_none)]
+    webhook_disabled_at: Option<String>,
+    /// Present while the webhook is paused. No event is sent before this time.
+    #[oai(skip_serializing_if_is_none)]
+    webhook_paused_until: Option<String>,
 }
 
 #[derive(Debug, Object)]
@@ -48,8 +55,10 @@ pub struct SentAgainBody {
     count: u64,
 }
 
-impl From<Event> for DeliveryBody {
-    fn from(event: Event) -> Self {
+impl DeliveryBody {
+    fn new(event: Event, halted: &[Halted]) -> Self {
+        let halt = halted.iter().find(|webhook| webhook.id == event.webhook_id);
+        let pause = halt.filter(|halt| halt.disabled_at_ms.is_none());
         let at = |ms| Timestamp::from_millis(ms).to_string();
         Self {
             state: event.state().into(),
@@ -63,6 +72,8 @@ impl From<Event> for DeliveryBody {
             attempts: event.attempts,
             next_attempt_at: event.next_attempt_at_ms.map(at),
             last_answer: event.last_answer,
+            webhook_disabled_at: halt.and_then(|halt| halt.disabled_at_ms).map(at),
+            webhook_paused_until: pause.and_then(|halt| halt.paused_until_ms).map(at),
         }
     }
 }
@@ -93,8 +104,10 @@ impl WebhooksApi {
             limit,
         };
         let db = service.db().clone();
-        let found = service.storage(async move { webhook::events(&db, &filter).await }).await?;
-        Ok(Json(found.into_iter().map(DeliveryBody::from).collect()))
+        let read =
+            async move { Ok((webhook::events(&db, &filter).await?, trouble::halted(&db).await?)) };
+        let (found, halted) = service.storage(read).await?;
+        Ok(Json(found.into_iter().map(|event| DeliveryBody::new(event, &halted)).collect()))
     }
 
     /// Send an event again

@@ -226,7 +226,13 @@ fn problem_page(
         .lang
         .and_then(|tag| tag.parse().ok())
         .unwrap_or_else(|| Language::of(request.headers()));
-    let page = page::page(code, language, &server_url(request, &service.public_base));
+    let server = page::Server {
+        url: &server_url(request, &service.public_base),
+        is_open: service.authenticator.is_open(),
+        limits: request.data().copied().unwrap_or_default(),
+        uses_sandbox: matches!(request.data(), Some(swagger_ui::UsesSandbox(true))),
+    };
+    let page = page::page(code, language, server);
     Ok(Response::builder()
         .content_type("text/html; charset=utf-8")
         .header(header::CONTENT_LANGUAGE, language.tag())

@@ -21,6 +21,8 @@ use crate::tables::idempotency_key::row::{Column, Entity};
 /// Selects keys for an operator.
 #[derive(Debug, Clone, Default)]
 pub struct KeyFilter {
+    /// Only keys whose stored response is a refusal.
+    pub only_refused: bool,
     pub state: Option<KeyState>,
     pub account: Option<String>,
     /// Only keys that were first claimed at least this long ago.
@@ -274,6 +276,7 @@ impl Keys {
         let conditions = Condition::all()
             .add_option(filter.state.map(|state| Column::State.into_expr().eq(sql_literal(&state))))
             .add_option(filter.account.as_ref().map(|account| Column::Account.eq(account)))
+            .add_option(filter.only_refused.then(|| Column::AnswerStatus.eq(422)))
             .add_option(
                 filter
                     .older_than_ms
@@ -292,7 +295,7 @@ impl Keys {
         // Completed keys have no index for these filters, so such a list must queue with the other
         // scans.
         let may_scan = matches!(filter.state, None | Some(KeyState::Completed))
-            && (filter.account.is_some() || filter.older_than_ms.is_some());
+            && (filter.account.is_some() || filter.older_than_ms.is_some() || filter.only_refused);
         if may_scan { self.db.with_scan_permit(read).await } else { read.await }
     }
 

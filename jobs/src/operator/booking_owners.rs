@@ -1,17 +1,18 @@
 //! Notices a mistyped booking id that belongs to another reservation.
 //!
-//! Without lookups, the booking system cannot verify the id that an operator enters, and a later
-//! `DELETE` would cancel the other guest. The check takes no lock, so it misses an id that is
-//! stored after its scan.
+//! Unless a lookup shows the id for this key, nothing else verifies it, and a later `DELETE` could
+//! cancel the other guest. The check takes no lock, so it misses an id that is stored after its
+//! scan.
 
 use std::collections::{BTreeSet, HashMap};
 
-use entity::database::StoreError;
+use entity::database::{Database, StoreError};
 use entity::key::{Operation, Record};
 use entity::tables::reservation;
+use tokio::sync::OnceCell;
 
 use super::bookings::with_lowercase_uuid;
-use super::{Cause, CauseCode, DeclinedAction, Finding, Operator, OperatorError};
+use super::{Cause, CauseCode, DeclinedAction, Finding, OperatorError};
 
 /// An operator or a list says that this reservation has this booking.
 pub(super) struct Assignment<'a> {
@@ -31,61 +32,68 @@ impl<'a> Assignment<'a> {
     }
 }
 
+/// The ids of reservations, by booking id.
+type Owners = HashMap<String, BTreeSet<String>>;
+
 /// The reservations that have each entered booking id, or would get it.
 #[derive(Debug, Default)]
-pub(super) struct BookingOwners(HashMap<String, Owners>);
-
-#[derive(Debug, Default)]
-struct Owners {
-    confirmed: BTreeSet<String>,
-    assigned: BTreeSet<String>,
+pub(super) struct BookingOwners {
+    assigned: Owners,
+    /// One scan reads them for all ids. It runs only if a lookup leaves an id unverified.
+    confirmed: OnceCell<Owners>,
 }
 
 impl BookingOwners {
-    /// Returns the refusal of a finding whose booking id belongs to another reservation.
-    pub(super) fn refusal_of(&self, key: &Record, finding: &Finding) -> Option<DeclinedAction> {
-        let Assignment { reservation_id, booking_id } = Assignment::of(key, finding)?;
-        let owners = self.0.get(&normalize_booking_id(booking_id))?;
-        let is_other = |id: &&String| *id != reservation_id;
-        let cause = if let Some(other) = owners.confirmed.iter().find(is_other) {
-            let text = format!("the confirmed reservation {other} has this booking id already");
-            Cause::with_value(CauseCode::BookingIdTaken, other, text)
-        } else {
-            let other = owners.assigned.iter().find(is_other)?;
-            let text = format!("the list has this booking id for the reservation {other} too");
-            Cause::with_value(CauseCode::BookingIdRepeated, other, text)
+    pub(super) fn of(assignments: &[Assignment<'_>]) -> Self {
+        let mut assigned = Owners::new();
+        for assignment in assignments {
+            let owners = assigned.entry(normalize_booking_id(assignment.booking_id)).or_default();
+            owners.insert(assignment.reservation_id.to_owned());
+        }
+        Self { assigned, confirmed: OnceCell::new() }
+    }
+
+    /// Refuses a finding whose booking id belongs to another reservation.
+    pub(super) async fn check(
+        &self,
+        db: &Database,
+        key: &Record,
+        finding: &Finding,
+    ) -> Result<(), DeclinedAction> {
+        let Some(Assignment { reservation_id, booking_id }) = Assignment::of(key, finding) else {
+            return Ok(());
         };
-        Some(DeclinedAction::with_cause(OperatorError::Taken, cause))
+        let confirmed = self.confirmed.get_or_try_init(|| self.read_confirmed(db)).await?;
+        let booking_id = normalize_booking_id(booking_id);
+        let other_in = |owners: &Owners| {
+            owners.get(&booking_id)?.iter().find(|id| *id != reservation_id).cloned()
+        };
+        let cause = if let Some(other) = other_in(confirmed) {
+            let text = format!("the confirmed reservation {other} has this booking id already");
+            Cause::with_value(CauseCode::BookingIdTaken, &other, text)
+        } else if let Some(other) = other_in(&self.assigned) {
+            let text = format!("the list has this booking id for the reservation {other} too");
+            Cause::with_value(CauseCode::BookingIdRepeated, &other, text)
+        } else {
+            return Ok(());
+        };
+        Err(DeclinedAction::with_cause(OperatorError::Taken, cause))
+    }
+
+    async fn read_confirmed(&self, db: &Database) -> Result<Owners, StoreError> {
+        let mut confirmed = Owners::new();
+        reservation::for_each_confirmed(db, |id, booking_id| {
+            let booking_id = normalize_booking_id(&booking_id);
+            if self.assigned.contains_key(&booking_id) {
+                confirmed.entry(booking_id).or_default().insert(id);
+            }
+        })
+        .await?;
+        Ok(confirmed)
     }
 }
 
 /// Also drops spaces around an id, because a system may read `37 ` as 37.
 fn normalize_booking_id(booking_id: &str) -> String {
     with_lowercase_uuid(booking_id.trim()).into_owned()
-}
-
-impl Operator {
-    /// Finds the owners of all these booking ids in one scan. It finds none if a lookup verifies
-    /// each id, or if two bookings may have the same id.
-    pub(super) async fn read_booking_owners(
-        &self,
-        assignments: &[Assignment<'_>],
-    ) -> Result<BookingOwners, StoreError> {
-        let has_unique_ids = self.adapter().is_ok_and(|system| system.properties().has_unique_ids);
-        if assignments.is_empty() || self.settings.capabilities.lookup || !has_unique_ids {
-            return Ok(BookingOwners::default());
-        }
-        let mut by_booking = HashMap::<_, Owners>::new();
-        for assignment in assignments {
-            let owners = by_booking.entry(normalize_booking_id(assignment.booking_id)).or_default();
-            owners.assigned.insert(assignment.reservation_id.to_owned());
-        }
-        reservation::for_each_confirmed(self.keys.db(), |id, booking_id| {
-            if let Some(owners) = by_booking.get_mut(&normalize_booking_id(&booking_id)) {
-                owners.confirmed.insert(id);
-            }
-        })
-        .await?;
-        Ok(BookingOwners(by_booking))
-    }
 }

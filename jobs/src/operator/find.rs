@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use entity::database::StoreError;
 use entity::key::{KeyDigest, KeyState, Operation, Record};
+use entity::lifecycle::KeyFilter;
 use entity::spelling::operator_id;
 use entity::tables::api_token;
 use entity::tables::attempt_journal;
@@ -199,7 +200,10 @@ impl Operator {
                     .iter()
                     .map(|account| KeyDigest::of_unsent_order(account, name))
                     .collect();
-                attempt_journal::find(db, None, &digests).await?.ok_or(OperatorError::NotFound)?
+                let unsent = attempt_journal::find(db, None, &digests).await?;
+                // References begin with their time, so this is the later request.
+                let refused = self.last_refusal_of_order(None, name).await?;
+                unsent.max(refused).ok_or(OperatorError::NotFound)?
             }
         };
         self.find_reference(&id).await?.ok_or(OperatorError::NotFound)
@@ -235,9 +239,11 @@ impl Operator {
             // After an ambiguous name, an operator repeats the same command with a reference.
             None => {
                 let key = self.keys.find_by_reference(&id).await?;
-                key.filter(|key| key.account == account && key.operation == operation)
-                    .ok_or(OperatorError::NotFound)?
-                    .reference
+                match key.filter(|key| key.account == account && key.operation == operation) {
+                    Some(key) => key.reference,
+                    None if may_be_order => self.only_refused_order(account, name).await?,
+                    None => return Err(OperatorError::NotFound),
+                }
             }
         };
         self.find_reference(&reference).await?.ok_or(OperatorError::NotFound)
@@ -280,17 +286,44 @@ impl Operator {
     ) -> Result<Vec<Record>, OperatorError> {
         let mut found = Vec::new();
         let note = |key: Record| {
-            let details = representation::stored_details(&key)
-                .ok()
-                .filter(|_| key.operation == Operation::Create);
-            if details.is_some_and(|details| {
-                details.client_reference.as_deref() == Some(client_reference)
-            }) {
+            if is_creation_of_order(&key, client_reference) {
                 found.push(key);
             }
         };
         self.for_each_key_in(states, note).await?;
         Ok(found)
+    }
+
+    /// Returns the reference of the last refused creation with this `client_reference`. It has left
+    /// no reservation, so the database reads all keys.
+    async fn last_refusal_of_order(
+        &self,
+        account: Option<&str>,
+        client_reference: &str,
+    ) -> Result<Option<String>, OperatorError> {
+        let mut filter = KeyFilter {
+            account: account.map(str::to_owned),
+            only_refused: true,
+            ..KeyFilter::default()
+        };
+        let mut last = None;
+        loop {
+            let page = self.next_page(&mut filter).await?;
+            if page.is_empty() {
+                return Ok(last);
+            }
+            let found = page.into_iter().rfind(|key| is_creation_of_order(key, client_reference));
+            last = found.map(|key| key.reference).or(last);
+        }
+    }
+
+    /// A refusal must not stand for an order that another request may still book.
+    async fn only_refused_order(&self, account: &str, name: &str) -> Result<String, OperatorError> {
+        let uncompleted = self.keys_of_order(name, UNCOMPLETED_STATES).await?;
+        if uncompleted.iter().any(|key| key.account == account) {
+            return Err(OperatorError::NotFound);
+        }
+        self.last_refusal_of_order(Some(account), name).await?.ok_or(OperatorError::NotFound)
     }
 
     async fn find_reference(&self, reference: &str) -> Result<Option<KeyTrace>, StoreError> {
@@ -329,6 +362,12 @@ impl Operator {
         }
         Ok(history)
     }
+}
+
+fn is_creation_of_order(key: &Record, client_reference: &str) -> bool {
+    key.operation == Operation::Create
+        && representation::stored_details(key)
+            .is_ok_and(|details| details.client_reference.as_deref() == Some(client_reference))
 }
 
 /// Returns the digests that a caller's key would have in these accounts and operations.

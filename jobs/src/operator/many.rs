@@ -205,7 +205,7 @@ impl Operator {
             booking_id: &listed.booking_id,
         }));
         Ok(Evidence {
-            owners: self.read_booking_owners(&assignments).await?,
+            owners: BookingOwners::of(&assignments),
             bookings,
             cancelled,
             unconfirmed,
@@ -249,7 +249,7 @@ impl Operator {
         decision: &Decision,
         by: Option<(&str, &str)>,
     ) -> Result<KeyState, DeclinedAction> {
-        let owners = self.read_booking_owners(decision.assignment(seen).as_slice()).await?;
+        let owners = BookingOwners::of(decision.assignment(seen).as_slice());
         self.apply_with_owners(seen, decision, by, &owners).await
     }
 
@@ -288,12 +288,9 @@ impl Operator {
     ) -> Vec<(Record, Result<KeyState, DeclinedAction>)> {
         let assignments =
             Vec::from_iter(decisions.iter().filter_map(|(key, decision)| decision.assignment(key)));
-        let owners = &self.read_booking_owners(&assignments).await;
+        let owners = &BookingOwners::of(&assignments);
         let decide = |(key, decision): (Record, Decision)| async move {
-            let done = match owners {
-                Ok(owners) => self.apply_with_owners(&key, &decision, by, owners).await,
-                Err(error) => Err(error.clone().into()),
-            };
+            let done = self.apply_with_owners(&key, &decision, by, owners).await;
             (key, done)
         };
         stream::iter(decisions).map(decide).buffered(CONCURRENT_CALLS).collect().await

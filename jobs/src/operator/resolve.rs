@@ -108,12 +108,17 @@ impl Operator {
         Ok(())
     }
 
-    /// Compares what the operator found out with the booking system.
+    /// Compares what the operator found out with the booking system. Returns whether a lookup has
+    /// shown the booking of this key, which then has the entered id.
     ///
     /// # Errors
     /// - [`OperatorError::MayStillArrive`]: it is too early to tell.
     /// - [`OperatorError::Contradicted`]: the booking system says otherwise, or says nothing.
-    async fn verify_finding(&self, key: &Record, finding: &Finding) -> Result<(), DeclinedAction> {
+    async fn verify_finding(
+        &self,
+        key: &Record,
+        finding: &Finding,
+    ) -> Result<bool, DeclinedAction> {
         match self.ensure_no_conflicting_call(key, *finding != Finding::NotBooked).await {
             Err(error @ OperatorError::MayStillArrive { seconds }) => {
                 return Err(match self.advise_on_repetition(key, seconds).await? {
@@ -125,7 +130,7 @@ impl Operator {
         }
         let answers_lookups = self.settings.capabilities.lookup;
         if self.booking.is_none() && !answers_lookups {
-            return Ok(());
+            return Ok(false);
         }
         let found = self.look_up_rejecting_stale(&key.reservation_id).await?;
         match (&found, finding) {
@@ -135,7 +140,7 @@ impl Operator {
                 return Err(Contradiction::INCONCLUSIVE.error(&why.to_string()));
             }
             // Without BOOKING_LOOKUP, only a booking that it shows means something.
-            _ if !answers_lookups && !matches!(found, Lookup::Found(_)) => return Ok(()),
+            _ if !answers_lookups && !matches!(found, Lookup::Found(_)) => return Ok(false),
             (Lookup::Held, _) => return Err(Contradiction::HELD.error("")),
             (Lookup::Unknown(why), _) => {
                 return Err(Contradiction::INCONCLUSIVE.error(&why.to_string()));
@@ -160,7 +165,7 @@ impl Operator {
                     _ => Contradiction::NOT_BOOKED.error(""),
                 })
             }
-            Some(_) | None => Ok(()),
+            Some(_) | None => Ok(matches!(found, Lookup::Found(_))),
         }
     }
 
@@ -247,12 +252,11 @@ impl Operator {
         action: Option<&OperatorAction>,
         force: bool,
     ) -> Result<KeyState, DeclinedAction> {
-        let assignment = Assignment::of(seen, finding).filter(|_| !force);
-        let owners = self.read_booking_owners(assignment.as_slice()).await?;
+        let owners = BookingOwners::of(Assignment::of(seen, finding).as_slice());
         self.settle_with_owners(seen, finding, action, force, &owners).await
     }
 
-    /// Like [`Operator::settle`], for a caller that has read the `owners` of many ids in one scan.
+    /// Like [`Operator::settle`], for a caller whose `owners` cover many ids with one scan.
     pub(super) async fn settle_with_owners(
         &self,
         seen: &Record,
@@ -261,10 +265,7 @@ impl Operator {
         force: bool,
         owners: &BookingOwners,
     ) -> Result<KeyState, DeclinedAction> {
-        let state = self.validate_resolution(seen, finding, force).await?;
-        if let Some(refusal) = owners.refusal_of(seen, finding) {
-            return Err(refusal);
-        }
+        let state = self.validate_resolution(seen, finding, force, owners).await?;
         let Some(action) = action else { return Ok(state) };
         if self.store_resolution(seen, finding, action).await? == Transition::NotApplied {
             return Err(OperatorError::Changed.into());
@@ -292,6 +293,7 @@ impl Operator {
         seen: &Record,
         finding: &Finding,
         force: bool,
+        owners: &BookingOwners,
     ) -> Result<KeyState, DeclinedAction> {
         let state = match (seen.key_state(), finding, seen.operation) {
             (KeyState::OutcomeUnknown, Finding::NotBooked, Operation::Create) => KeyState::Released,
@@ -302,8 +304,8 @@ impl Operator {
             }
             (state, ..) => return Err(OperatorError::NotUnknown(state).into()),
         };
-        if !force {
-            self.verify_finding(seen, finding).await?;
+        if !force && !self.verify_finding(seen, finding).await? {
+            owners.check(self.keys.db(), seen, finding).await?;
         }
         Ok(state)
     }

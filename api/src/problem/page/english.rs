@@ -30,6 +30,7 @@ pub(super) fn labels(retry: Retry) -> ProblemPageLabels {
         happened: "What happened",
         to_do: "What to do",
         example: "See it",
+        set_token: "First set `TOKEN` to a caller's token.",
         all_docs: "API documentation",
         other_language: "\u{65e5}\u{672c}\u{8a9e}",
     }
@@ -71,8 +72,9 @@ pub(super) fn text(code: Code) -> ProblemPageText {
                  machine, and this request may come from elsewhere. Or the address is for \
                  operators, and the token is not an operator's. This attempt did nothing.",
             to_do: "Call the server directly as `localhost` or `127.0.0.1`. To call it from \
-                 elsewhere, create a token with `reservation-ctl token create` (in the repository: \
-                 `cargo run --bin api token create`), start the server again, and send the token. \
+                 elsewhere, create a token with `reservation-ctl token create --account local` (in \
+                 the repository: `cargo run --bin api token create --account local`), start the \
+                 server again, and send the token. The account `local` has the keys made so far. \
                  An operator's token needs `--role operator`.",
         },
         Code::NotFound => ProblemPageText {

@@ -27,6 +27,7 @@ pub(super) fn labels(retry: Retry) -> ProblemPageLabels {
         happened: "何が起きたか",
         to_do: "どうすればよいか",
         example: "試してみる",
+        set_token: "先に、呼び出し元のトークンを `TOKEN` に設定してください。",
         all_docs: "API ドキュメント",
         other_language: "English",
     }
@@ -64,8 +65,8 @@ pub(super) fn text(code: Code) -> ProblemPageText {
                  やループバックアドレス以外のホスト名を指定したか、プロキシを経由しています。または、運用担当者用の URL \
                  に、運用担当者用ではないトークンでアクセスしています。今回の試行では何も行われていません。",
             to_do: "`localhost` または `127.0.0.1` で、サーバーを直接呼び出してください。ほかの場所から呼び出す場合は、`reservation-ctl \
-                 token create`（リポジトリでは `cargo run --bin api token \
-                 create`）でトークンを作り、サーバーを起動し直し、トークンを付けて送ってください。運用担当者用のトークンは `--role operator` \
+                 token create --account local`（リポジトリでは `cargo run --bin api token \
+                 create --account local`）でトークンを作り、サーバーを起動し直し、トークンを付けて送ってください。これまでのキーは、アカウント `local` に属しています。運用担当者用のトークンは `--role operator` \
                  を付けて作ります。",
         },
         Code::NotFound => ProblemPageText {

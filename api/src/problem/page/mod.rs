@@ -1,11 +1,13 @@
-//! The page at a problem's `type`. It says what happened and what to do, and has a command that
-//! shows the problem.
+//! The page at a problem's `type`. It says what happened and what to do, and may have a command
+//! that shows the problem.
 
 mod english;
 mod examples;
 mod japanese;
 
 use crate::problem::{Code, language::Language};
+
+pub use examples::Server;
 
 /// Words between backticks are shown as code.
 struct ProblemPageText {
@@ -21,14 +23,14 @@ struct ProblemPageLabels {
     happened: &'static str,
     to_do: &'static str,
     example: &'static str,
+    set_token: &'static str,
     all_docs: &'static str,
     other_language: &'static str,
 }
 
 /// Returns a self-contained HTML page without scripts. Its relative links work under any sub-path.
-/// `server` is the URL in its command.
 #[must_use]
-pub fn page(code: Code, language: Language, server: &str) -> String {
+pub fn page(code: Code, language: Language, server: Server<'_>) -> String {
     let (text, frame, other) = match language {
         Language::English => {
             (english::text(code), english::labels(code.retry()), Language::Japanese)
@@ -38,6 +40,14 @@ pub fn page(code: Code, language: Language, server: &str) -> String {
         }
     };
     let status = code.status();
+    let example = server.command(code).map_or_else(String::new, |command| {
+        let mut parts = vec![format!("<h2>{}</h2>", frame.example)];
+        if command.contains(examples::TOKEN_VARIABLE) {
+            parts.push(format!("<p>{}</p>", render_inline_code(frame.set_token)));
+        }
+        parts.push(format!("<pre><code>{}</code></pre>\n", escape(&command)));
+        parts.join("\n")
+    });
     format!(
         r#"<!doctype html>
 <html lang="{lang}">
@@ -68,9 +78,7 @@ nav {{ margin-top: 2rem; }}
 <p>{happened}</p>
 <h2>{to_do_heading}</h2>
 <p>{to_do}</p>
-<h2>{example_heading}</h2>
-<pre><code>{example}</code></pre>
-</main>
+{example}</main>
 <nav><a href="../docs">{all_docs}</a> &middot; <a href="?lang={other_tag}" lang="{other_tag}" hreflang="{other_tag}">{other_language}</a></nav>
 </body>
 </html>
@@ -85,8 +93,6 @@ nav {{ margin-top: 2rem; }}
         happened = render_inline_code(text.happened),
         to_do_heading = frame.to_do,
         to_do = render_inline_code(text.to_do),
-        example_heading = frame.example,
-        example = escape(&examples::curl(code, server)),
         all_docs = frame.all_docs,
         other_tag = other.tag(),
         other_language = frame.other_language,
@@ -109,6 +115,7 @@ pub(crate) fn escape(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::body::BodyLimits;
     use strum::VariantArray;
 
     #[test]
@@ -118,7 +125,14 @@ mod tests {
                 (Language::English, english::text(code)),
                 (Language::Japanese, japanese::text(code)),
             ] {
-                let html = page(code, language, "https://shop.example/booking");
+                let url = "https://shop.example/booking";
+                let server = Server {
+                    url,
+                    is_open: true,
+                    uses_sandbox: true,
+                    limits: BodyLimits::default(),
+                };
+                let html = page(code, language, server);
                 assert!(
                     html.starts_with("<!doctype html>")
                         && html.contains(&format!("<html lang=\"{}\">", language.tag()))
@@ -129,16 +143,13 @@ mod tests {
                         && html.contains(code.status().as_str())
                 );
                 assert!(
-                    html.contains("https://shop.example/booking/")
+                    html.contains("https://shop.example/booking/") == html.contains("curl ")
                         && !html.contains("://127.0.0.1"),
                     "{code:?}"
                 );
-                assert!(
-                    html.contains("curl ") && !html.contains("<script") && !html.contains("src="),
-                    "{code:?}"
-                );
+                assert!(!html.contains("<script") && !html.contains("src="), "{code:?}");
                 // Interactive zsh would take a comment for a command.
-                assert!(!examples::curl(code, "").contains('#'), "{code:?}");
+                assert!(!server.command(code).unwrap_or_default().contains('#'), "{code:?}");
                 for words in [text.happened, text.to_do] {
                     assert!(words.matches('`').count() % 2 == 0, "{code:?}: {words}");
                     assert_eq!(

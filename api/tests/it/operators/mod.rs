@@ -12,6 +12,7 @@ mod altered_ids;
 mod attention;
 mod command_line;
 mod compare;
+mod console_reads;
 pub(crate) mod desk;
 mod erase_ended;
 mod erase_files;

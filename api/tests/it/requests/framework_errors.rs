@@ -8,6 +8,7 @@ tests!(sqlite [
     titles_use_the_language_of_the_caller,
     invalid_http_ends_the_connection,
     every_problem_code_has_a_page,
+    no_page_of_a_real_system_has_a_command_that_books,
     every_error_is_a_problem_document,
     a_refusal_is_readable_while_the_body_is_still_being_sent,
     a_body_that_is_too_large_or_too_slow_is_refused,
@@ -288,6 +289,15 @@ async fn every_problem_code_has_a_page(case: &Case) {
         assert!(page.text().contains(code), "{code}: {page:?}");
     }
     service.get("/problems/no-such-code").await.expect_problem(404, "not-found");
+}
+
+/// `clients/browser/problem-pages.test.mjs` runs the commands.
+async fn no_page_of_a_real_system_has_a_command_that_books(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    for code in ["key-reused", "reference-reused", "version-stale", "outcome-pending", "internal"] {
+        let page = service.get(&format!("/problems/{code}")).await.text();
+        assert!(!page.contains("curl"), "{page}");
+    }
 }
 
 async fn a_patch_of_another_type_gets_the_accepted_one(case: &Case) {

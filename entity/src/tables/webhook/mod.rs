@@ -5,6 +5,7 @@ mod bulk;
 mod cleanup;
 mod delivery;
 pub mod event;
+pub mod trouble;
 
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::{ExprTrait as _, Query, SelectStatement};

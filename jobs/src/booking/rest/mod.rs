@@ -638,7 +638,6 @@ impl Adapter for RestBookingSystem {
             delays_lookups: false,
             never_cancels: !self.mapping.has_cancel(),
             never_changes: self.mapping.change.is_none(),
-            has_unique_ids: self.mapping.has_unique_ids,
             searches_by_period: self.mapping.find.iter().any(|find| find.sends.has("window")),
             has_stable_ids: self.mapping.stable_ids,
             composes_names: false,

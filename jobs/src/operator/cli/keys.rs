@@ -207,6 +207,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                 older_than_ms,
                 after,
                 limit: limit.saturating_add(1),
+                only_refused: false,
             };
             let mut keys = operator.keys.list(&filter).await?;
             if keys.len() as u64 > *limit {

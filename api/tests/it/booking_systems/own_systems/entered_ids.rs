@@ -6,7 +6,7 @@ use crate::support::prelude::*;
 
 tests!(both [the_id_of_a_confirmed_reservation_is_refused] sqlite [
     a_list_settles_only_the_ids_that_have_one_owner,
-    an_id_passes_if_it_is_forced_cancelled_or_may_be_reused,
+    an_id_passes_if_it_is_forced_or_cancelled,
 ]);
 
 /// Confirms the booking 1, and leaves `unknown` further bookings to an operator. Returns the ids of
@@ -76,7 +76,7 @@ async fn a_list_settles_only_the_ids_that_have_one_owner(case: &Case) {
     assert_eq!(case.database.texts(stored).await, ["1", "5"]);
 }
 
-async fn an_id_passes_if_it_is_forced_cancelled_or_may_be_reused(case: &Case) {
+async fn an_id_passes_if_it_is_forced_or_cancelled(case: &Case) {
     let system = OwnSystem::start(case, CancelById).await;
     let (service, ids) = book(&system, 2).await;
     service.delete(&ids[0]).until_final().await.expect_no_content();
@@ -91,5 +91,5 @@ async fn an_id_passes_if_it_is_forced_cancelled_or_may_be_reused(case: &Case) {
     let key = case.key();
     system.kill_during(&service, service.post(&key, &request())).await;
     system.cron(&edits).await;
-    system.run(&resolve(&key, 1), &edits).await.expect_success();
+    expect_failure(&system.run(&resolve(&key, 1), &edits).await, "has this booking id already");
 }

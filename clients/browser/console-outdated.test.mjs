@@ -1,0 +1,102 @@
+/** The console shows nothing that belongs to an ended session, an earlier key or a finished request, and hides no failing webhook. */
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { createServer } from "node:http";
+import { after, before, test } from "node:test";
+
+import { startBookingSystem } from "./booking-system.mjs";
+import { launch } from "./chromium.mjs";
+import { eventually, expectNoViolations, SHORT_WINDOW, startConsole } from "./console-fixture.mjs";
+
+let browser;
+before(async () => {
+    browser = await launch();
+});
+after(() => browser?.close());
+
+const GUEST = { item_code: "ROOM-101", quantity: 1, reserved_by: "Hanako Yamada" };
+const PHONE = { viewport: { width: 375, height: 740 } };
+
+for (const path of ["", "/reservations"]) {
+    test(`a revoked token leaves no guest and no dialog in /console${path}`, async (t) => {
+        const { service, send, open } = await startConsole(t, browser);
+        const { id } = await (await send("POST", "/reservations", GUEST)).json();
+        const page = await open({}, `${path}#${id}`);
+        await page.locator("#facts, #name").getByText(GUEST.reserved_by).waitFor();
+        service.run("token", "revoke", createHash("sha256").update(service.operatorToken).digest("hex").slice(0, 8));
+        await eventually(async () => (await send("GET", "/operator/summary")).status === 401);
+        if (path) await page.getByRole("button", { name: "Cancel…" }).click();
+        await page.locator("#message:visible", { hasText: "no longer valid" }).waitFor();
+        assert.equal(await page.locator("dialog").count(), 0);
+        assert.ok(!(await page.content()).includes(GUEST.reserved_by));
+        await page.context().setOffline(true);
+        await page.locator("#login input").fill("any text");
+        await page.keyboard.press("Enter");
+        await page.getByText("The server does not answer").waitFor();
+        assert.ok(!(await page.content()).includes(GUEST.reserved_by));
+    });
+}
+
+test("a disabled and a paused webhook say so, also on a phone, and the first screen counts their events", async (t) => {
+    const receiver = createServer((request, response) => response.writeHead(Number(request.url.slice(1)), { "Retry-After": "600" }).end());
+    await new Promise((resolve) => receiver.listen(0, "127.0.0.1", resolve));
+    t.after(() => (receiver.closeAllConnections(), receiver.close()));
+    const { service, send, open } = await startConsole(t, browser);
+    for (const status of [410, 429]) {
+        service.run("webhook", "create", "--account", "acme", `http://127.0.0.1:${receiver.address().port}/${status}`);
+    }
+    await send("POST", "/reservations", { ...GUEST, client_reference: "order-1041" });
+    const page = await open(PHONE);
+    await page.getByText("Nothing needs a person").waitFor();
+    await page.locator("#webhooks summary").click();
+    const rowWith = (text) => page.locator("#deliveries tr", { hasText: text });
+    assert.match(await rowWith(/disabled.*410.*webhook enable 1/).innerText(), /order-1041\s+1 · acme/);
+    assert.match(await rowWith(/paused for \d+ min.*webhook enable 2/).innerText(), /order-1041\s+2 · acme/);
+    await expectNoViolations(page);
+    await page.locator("#webhooks summary").click();
+
+    // An event is late after a minute.
+    await page.locator("#person").getByText("not delivered after a minute: 2").waitFor({ timeout: 120_000 });
+    assert.ok(!await page.getByText("Nothing needs a person").isVisible());
+    await page.getByRole("button", { name: "Show the deliveries" }).click();
+    await rowWith("webhook enable 1").waitFor();
+});
+
+test("a key gets neither the reason of the last one nor another guest's id, and its timeline is in Japanese", async (t) => {
+    const system = await startBookingSystem({ hasLookups: false });
+    t.after(system.stop);
+    const { send, open, get } = await startConsole(t, browser, { ...system.settings, ...SHORT_WINDOW });
+    system.fault = "after";
+    for (let n = 0; n < 2; n += 1) await send("POST", "/reservations", GUEST);
+    const [one, other] = await eventually(() => get("/operator/keys?state=outcome_unknown").then((keys) => keys.length === 2 && keys));
+    const page = await open({ locale: "ja-JP" }, `#${one.reference}`);
+    const settle = async () => {
+        await page.locator("#settle [name=reason]").fill("電話で確認");
+        await page.locator("#settle [name=booking]").fill("BK-1");
+        await page.click("#settle-yes");
+    };
+    await settle();
+    await page.click("#yes");
+    assert.match(await page.locator("#history li", { hasText: "電話で確認" }).textContent(), /予約ありとして登録、ID BK-1: 電話で確認/);
+    await page.getByRole("button", { name: other.reference }).click();
+    await page.locator("#name", { hasText: other.reference }).waitFor();
+    assert.equal(await page.locator("#settle [name=reason]").inputValue(), "");
+    await settle();
+    await page.locator("dialog .refusal", { hasText: one.reference }).waitFor();
+});
+
+test("the message about a cancellation under way ends with it", async (t) => {
+    const system = await startBookingSystem({ hasLookups: true });
+    t.after(system.stop);
+    const { send, open } = await startConsole(t, browser, { ...system.settings, ...SHORT_WINDOW });
+    const { id } = await (await send("POST", "/reservations", GUEST)).json();
+    const page = await open({}, `/reservations#${id}`);
+    await page.getByRole("button", { name: "Cancel…" }).click();
+    await page.getByLabel("Reason, for the audit").fill("called");
+    system.fault = "before";
+    await page.click("#yes");
+    await page.locator("#message", { hasText: "The service keeps trying" }).waitFor();
+    system.fault = undefined;
+    await page.locator("#status", { hasText: "cancelled" }).waitFor();
+    assert.equal(await page.textContent("#message"), "The reservation is cancelled.");
+});
