@@ -9,7 +9,7 @@ use super::fragments::{SAME_ATTEMPT, next_attempt_sql};
 use super::meaning::KeyDisposition;
 use super::new_key::{CommitDecision, NewKey, Precondition};
 use super::order::has_no_reservation_sql;
-use super::other_case::has_no_other_case_sql;
+use super::other_case::{has_no_other_case_sql, other_case_is_idle_sql};
 use super::shared_write::{BatchedWrite, ClaimRow};
 use super::{Keys, Lease, LeaseOrigin, LeasedKey};
 use crate::database::StoreError;
@@ -202,6 +202,7 @@ impl Keys {
             order.map(str::to_owned).into(),
             order.and_then(other_case).into(),
             new.digests().both().find(|digest| *digest != seen.digest).into(),
+            seen.digest.into(),
         ];
         self.commit_claim(sql, values, decision).await
     }
@@ -290,7 +291,8 @@ statement!(
 statement!(TAKE_RELEASED as Sql, {
     let [postgres, sqlite] = stays_open_sql("$5", "idempotency_key.digest", "$7").map(|is_open| {
         let is_kept = "(expires_at_ms IS NULL OR expires_at_ms > {now})";
-        claim_existing_sql(Event::Claim, &format!("{is_kept} AND {is_open}"))
+        let is_alone = other_case_is_idle_sql("$8", "$7");
+        claim_existing_sql(Event::Claim, &format!("{is_kept} AND {is_open} AND {is_alone}"))
     });
     Sql::per_backend(Event::Claim.as_str(), &postgres, &sqlite)
 });

@@ -17,6 +17,21 @@ pub(super) fn has_no_other_case_sql(own: &str, other: &str) -> [String; 2] {
         .map(|is_free| format!("CASE WHEN {other} IS NULL THEN true ELSE {is_free} END"))
 }
 
+/// Returns the condition that the key with the digest `other` is released, expired or absent. A null
+/// always passes.
+///
+/// If both spellings are released, two retries may claim one each. So the condition locks both rows,
+/// in one order, and the later claim sees the earlier one.
+pub(super) fn other_case_is_idle_sql(own: &str, other: &str) -> String {
+    format!(
+        "CASE WHEN {other} IS NULL THEN true ELSE (SELECT count(CASE WHEN spelling.digest = {other} \
+         AND spelling.state <> 'released' \
+         AND (spelling.expires_at_ms IS NULL OR spelling.expires_at_ms > {{now}}) THEN 1 END) \
+         FROM (SELECT digest, state, expires_at_ms FROM idempotency_key \
+         WHERE digest IN ({own}, {other}) ORDER BY digest {{for_update}}) AS spelling) = 0 END"
+    )
+}
+
 /// Returns the condition that no key had this digest when the statement began.
 pub(super) fn has_no_key_sql(digest: &str) -> String {
     format!("(SELECT 1 FROM idempotency_key WHERE digest = {digest}) IS NULL")

@@ -9,6 +9,7 @@ use sea_orm::ConnectionTrait as _;
 
 on_both_databases!(
     both_spellings_in_one_batch_get_one_lease,
+    of_two_released_spellings_one_is_claimed,
     a_closing_stores_both_spellings,
     a_released_order_is_not_claimed_if_its_other_case_is_closed_or_booked,
 );
@@ -46,6 +47,22 @@ async fn both_spellings_in_one_batch_get_one_lease(fresh: TestDatabase) {
         futures_util::future::join_all(new.iter().map(|new| claim(&fresh.keys, new))).await;
     let leases = claimed[1..].iter().filter(|result| matches!(result, ClaimResult::Leased(_)));
     assert_eq!(leases.count(), 1, "{claimed:?}");
+}
+
+/// Releases up to 0.17.0 have stored both.
+async fn of_two_released_spellings_one_is_claimed(fresh: TestDatabase) {
+    let keys = &fresh.keys;
+    for round in 0..10 {
+        let spellings = [SMALL, CAPITALS].map(|uuid| format!("{round}{}", &uuid[1..]));
+        for key in &spellings {
+            let leased = lease(keys, &new_key(key)).await;
+            keys.try_release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
+        }
+        let [one, other] = spellings.map(|key| uuid_key(&key));
+        let claimed = <[_; 2]>::from(tokio::join!(claim(keys, &one), claim(keys, &other)));
+        let leases = claimed.iter().filter(|result| matches!(result, ClaimResult::Leased(_)));
+        assert_eq!(leases.count(), 1, "{claimed:?}");
+    }
 }
 
 /// Releases up to 0.17.0 read only the row of the spelling that they get.
