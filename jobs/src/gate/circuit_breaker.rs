@@ -173,6 +173,13 @@ impl CircuitBreakers {
     /// Counts the lookup before a probing booking as a probe of lookups too. An outage then gets no
     /// more lookups than without it.
     pub(super) fn first_lookup_ended(&mut self, item: u64, ending: CallOutcome, now: Duration) {
+        if !ending.is_outage() {
+            // The booking may fail only because it follows the lookup so closely, as behind nginx's
+            // `limit_req`. So the next probe goes alone.
+            for scope in scopes(item, FirstWrites) {
+                self.open_breakers.entry(scope).and_modify(|pause| pause.booking_probe_at = now);
+            }
+        }
         if matches!(ending, CallOutcome::LookedUp(_)) {
             return self.call_ended((item, Lookups), true, ending, now);
         }

@@ -836,6 +836,17 @@ fn a_lookup_precedes_the_probe_of_an_outage_except_every_five_minutes() {
 }
 
 #[test]
+fn a_booking_probes_alone_after_it_has_failed_behind_a_successful_lookup() {
+    let mut schedule = SlotScheduler::new(&settings("auto", "off"));
+    (0..5).for_each(|_| _ = schedule.book("seat", CallOutcome::GatewayError(ms(1)), ms(0)));
+    let (breakers, item) = (&mut schedule.breakers, lane("seat").item);
+    assert!(breakers.needs_lookup_first(item, ms(1000)));
+    breakers.first_lookup_ended(item, LOOKED_UP, ms(1000));
+    assert!(!breakers.needs_lookup_first(item, ms(3000)));
+    assert!(breakers.needs_lookup_first(item, ms(7000)));
+}
+
+#[test]
 fn the_lookup_before_a_probe_replaces_the_probe_of_lookups() {
     let mut schedule = SlotScheduler::new(&settings("auto", "off"));
     let (lookups, failed) = (Lane::new("shop", "seat", CallKind::Lookup), CallOutcome::TimedOut);

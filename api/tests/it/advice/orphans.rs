@@ -250,6 +250,8 @@ async fn unsent_and_refused_requests_are_not_looked_up(case: &Case) {
     upstream.close().await;
     let unsent = service.post(&case.key(), &case.body()).prefer("respond-async").await.id();
     service.delete(&unsent).until_final().await.expect_no_content();
+    // Its worker would still probe the outage with a lookup.
+    service.kill_9();
     upstream.open().await;
     let_an_hour_pass(case).await;
     let before = upstream.request_count();

@@ -8,7 +8,7 @@ tests!(both [
 ] sqlite [
     an_accepted_request_is_not_sent_again,
     a_recheck_does_not_send_again,
-    a_booking_with_an_unknown_status_keeps_the_key,
+    a_booking_that_is_not_confirmed_keeps_the_key,
     after_any_other_lookup_the_key_is_deleted,
     no_booking_probes_an_outage_while_lookups_fail,
 ]);
@@ -50,18 +50,22 @@ async fn a_recheck_does_not_send_again(case: &Case) {
     assert_eq!(upstream.posts(&body).len(), 2);
 }
 
-async fn a_booking_with_an_unknown_status_keeps_the_key(case: &Case) {
+async fn a_booking_that_is_not_confirmed_keeps_the_key(case: &Case) {
     let (upstream, service) = start(case).await;
-    let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Barrier("scripted"), Book, Status(403)], vec![Answer]]);
-    let reply = service.post(&key, &body).in_flight();
-    let reference = upstream.wait_for_post(&body).await.body["reference"].clone();
-    let pending = json!({"booking_id": 1, "reference": reference, "status": "pending"});
-    let pending = Raw(200, "application/json", &[], pending.to_string());
-    upstream.on_lookup([vec![pending], vec![Answer]]);
-    upstream.open_barrier("scripted");
-    reply.await.unwrap().expect_problem(503, "outcome-pending");
-    service.settle(&key, &body).await.expect_reserved();
+    for (barrier, mut booking) in [
+        ("pending", json!({"booking_id": 1, "status": "pending"})),
+        ("unreadable", json!({"id": 1})),
+    ] {
+        let (key, body) = (case.key(), case.body());
+        upstream.on_post(&body, [vec![Barrier(barrier), Book, Status(403)], vec![Answer]]);
+        let reply = service.post(&key, &body).in_flight();
+        booking["reference"] = upstream.wait_for_post(&body).await.body["reference"].clone();
+        let lookup = Raw(200, "application/json", &[], booking.to_string());
+        upstream.on_lookup([vec![lookup], vec![Answer]]);
+        upstream.open_barrier(barrier);
+        reply.await.unwrap().expect_problem(503, "outcome-pending");
+        service.settle(&key, &body).await.expect_reserved();
+    }
 }
 
 async fn after_any_other_lookup_the_key_is_deleted(case: &Case) {

@@ -142,8 +142,10 @@ impl System {
             .replace("\"10m\"", "'1s'\nrules = [{ status = 403, is = 'misconfigured' }]")
             .replace("[create]", "[create]\njson.reserved_by = '= reserved_by'");
         let mapping = match self.state().protocol {
-            Protocol::Own => return setup,
-            Protocol::WithoutLookups => return setup.set("BOOKING_LOOKUP", false),
+            Protocol::Own => return setup.set("BOOKING_IDEMPOTENT", true),
+            Protocol::WithoutLookups => {
+                return setup.set("BOOKING_IDEMPOTENT", true).set("BOOKING_LOOKUP", false);
+            }
             Protocol::Octo => {
                 let items = "items.ROOM = { product = 'room', option = 'DEFAULT', unit = 'adult' }";
                 return setup.set("BOOKING_PROTOCOL", "octo").set("OCTO_ITEMS", file(items));
