@@ -110,6 +110,10 @@ UPDATE idempotency_key
   AND CASE WHEN $5 IS NULL THEN true ELSE order_is_open(idempotency_key.digest)
   AND (SELECT 1 FROM closed_order
   WHERE closed_order.digest = $7) IS NULL END
+  AND CASE WHEN $7 IS NULL THEN true ELSE (SELECT count(CASE WHEN spelling.digest = $7
+  AND spelling.state <> 'released'
+  AND (spelling.expires_at_ms IS NULL OR spelling.expires_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) THEN 1 END) FROM (SELECT digest, state, expires_at_ms FROM idempotency_key
+  WHERE digest IN ($8, $7) ORDER BY digest FOR UPDATE) AS spelling) = 0 END
   AND (SELECT 1 FROM reservation
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $5

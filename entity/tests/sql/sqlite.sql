@@ -107,6 +107,10 @@ UPDATE idempotency_key
   WHERE closed_order.digest = idempotency_key.digest) IS NULL
   AND (SELECT 1 FROM closed_order
   WHERE closed_order.digest = $7) IS NULL END
+  AND CASE WHEN $7 IS NULL THEN true ELSE (SELECT count(CASE WHEN spelling.digest = $7
+  AND spelling.state <> 'released'
+  AND (spelling.expires_at_ms IS NULL OR spelling.expires_at_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) THEN 1 END) FROM (SELECT digest, state, expires_at_ms FROM idempotency_key
+  WHERE digest IN ($8, $7) ORDER BY digest ) AS spelling) = 0 END
   AND (SELECT 1 FROM reservation
   WHERE reservation.account = idempotency_key.account
   AND reservation.client_reference = $5
