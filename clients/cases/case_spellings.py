@@ -1,4 +1,4 @@
-"""Cases: the server reads several spellings of a time or an id as one value, and so must the helpers."""
+"""Cases: the server reads several spellings of a time, an id or an order number as one value, and so must the helpers."""
 
 import json
 from typing import Any
@@ -20,6 +20,7 @@ SPELLINGS = [
     "2031-05-01T10:00+09:00[America/Port-au-Prince]",
 ]
 OTHER_TIMES = ["2031-05-01T10:00+08:00[Asia/Tokyo]", "2031-05-01 01:00:00.000001 UTC", "2031-05-01T06:30+0500", "2031-05-01 01:00"]
+UUID = "8e03978e-40d5-43e8-bc93-6894a57f9324"
 
 
 def order(c: Case, starts_at: str) -> dict[str, Any]:
@@ -100,3 +101,46 @@ def id_in_capitals_is_the_same_change(c: Case) -> None:
         assert (changed["result"], changed["attempts"]) == ("done", attempts), changed
     assert c.call(**change, id=c.call(intent="order/2")["id"])["result"] == "intent-mismatch"
     assert len([e for e in c.service.events("changed") if e["reference"] == made["id"]]) == 1
+
+
+@faults(p.cut_after, INVALID)
+def intent_that_is_a_uuid_is_found_in_small_letters(c: Case) -> None:
+    c.check(c.call(intent=UUID.upper()), "needs-correction", requests=2)
+    # The program must recognise its order when it resumes.
+    assert c.call(operation="unfinished")["intents"] == [UUID.upper()]
+    made = c.call(intent=UUID)
+    c.check(made, "done", requests=3)
+    assert json.loads(c.proxy.seen[-1].body)["client_reference"] == UUID.upper()
+    assert c.call(operation="look-up", intent=UUID)["id"] == made["id"]
+    assert not c.file(UUID).exists()
+
+
+@faults()
+def intent_that_is_a_uuid_is_found_in_capitals(c: Case) -> None:
+    c.check(c.call(intent=UUID), "done", requests=1)
+    c.check(c.call(intent=UUID.upper()), "done", requests=1)
+    c.check(c.call(intent=UUID.upper(), quantity=2), "intent-mismatch", requests=1)
+    # The caller's own reference has changed its case with the intent.
+    record = c.record(UUID)
+    record["request"]["body"]["client_reference"] = UUID.upper()
+    c.file(UUID).write_text(json.dumps(record))
+    c.check(c.call(intent=UUID.upper()), "done", requests=1)
+    c.file(UUID).write_text("{")
+    assert c.call(intent=UUID.upper())["result"] != "done"
+    assert c.bookings() == 1
+
+
+@faults()
+def intent_that_is_stored_in_both_cases_keeps_both_records(c: Case) -> None:
+    small, capitals = c.call(intent=UUID), c.call()
+    # An earlier release booked each spelling.
+    c.file(UUID.upper()).write_text(json.dumps(c.record() | {"intent": UUID.upper()}).replace("order/1", UUID.upper()))
+    assert [c.call(intent=intent)["id"] for intent in [UUID, UUID.upper()]] == [small["id"], capitals["id"]]
+    assert c.bookings() == 2
+
+
+@faults()
+def intent_that_is_no_uuid_in_one_case_keeps_its_case(c: Case) -> None:
+    mixed = UUID.replace("e", "E", 1)
+    intents = [each for intent in [UUID.replace("-", ""), f"{UUID}-a", mixed] for each in [intent, intent.swapcase()]]
+    assert len({c.call(intent=intent)["id"] for intent in [UUID, *intents]}) == 7

@@ -398,6 +398,7 @@ impl Client {
     }
 
     fn stored(&self, intent: &str) -> Result<Option<IntentRecord>, Error> {
+        let intent = &self.stored_name(intent)?;
         self.store
             .find_intent(intent)
             .transpose()

@@ -15,6 +15,7 @@ use crate::record::check;
 use crate::request::{is_same, reference, respell, with_reference};
 use crate::response::{Failure, Inconclusive};
 use crate::server::{Facts, is_old};
+use crate::spelling::other_case;
 use crate::{Answer, Client, Error, IntentRecord, Record, SavedAnswer, SavedRequest, State};
 
 const CHECK_IT: &str =
@@ -49,6 +50,7 @@ impl Client {
                 wanted: "a text, such as \"order-17\", not \"\"".to_owned(),
             });
         }
+        let intent = &self.stored_name(intent)?;
         let unsent = IntentRecord::from(Record {
             intent: intent.to_owned(),
             key: uuid::Uuid::new_v4().to_string(),
@@ -418,6 +420,23 @@ impl Client {
     /// final response.
     fn save(&self, record: &IntentRecord) -> Result<IntentRecord, Error> {
         self.checked(&record.intent, self.store.save_intent(record))
+    }
+
+    /// The spelling under which the store has the intent. A new one keeps the caller's: `resume`
+    /// and earlier releases need that.
+    pub(crate) fn stored_name(&self, intent: &str) -> Result<String, Error> {
+        if let Some(other) = other_case(intent) {
+            for name in [intent, &other] {
+                match self.store.find_intent(name) {
+                    Ok(Some(_)) => return Ok(name.to_owned()),
+                    Ok(None) => {}
+                    // The store has only `begin` and `save`.
+                    Err(error) if error.kind() == io::ErrorKind::Unsupported => break,
+                    Err(source) => return Err(Error::Store { intent: name.to_owned(), source }),
+                }
+            }
+        }
+        Ok(intent.to_owned())
     }
 
     pub(crate) fn checked(

@@ -39,9 +39,11 @@ pub(crate) fn with_reference(
 
 /// Whether two requests of an intent mean the same. The server compares them by the same rules.
 pub(crate) fn is_same(intent: &str, one: &SavedRequest, other: &SavedRequest) -> bool {
+    let respelled = spelling::other_case(intent);
+    let is_intent = |text: &str| text == intent || respelled.as_deref() == Some(text);
     let given = |request: &SavedRequest| {
         let mut body = request.body.clone();
-        if reference(request) == Some(intent) {
+        if reference(request).is_some_and(is_intent) {
             // The client may have added it.
             body.remove(REFERENCE);
         }

@@ -1,6 +1,18 @@
-//! Reads times in every spelling that the server accepts (`entity/src/spelling.rs`).
+//! Reads times and UUIDs in every spelling that the server accepts (`entity/src/spelling.rs`).
 
 use chrono::DateTime;
+use uuid::fmt::Hyphenated;
+
+/// Returns the other letter case of a UUID that is in small letters or in capitals.
+pub(crate) fn other_case(text: &str) -> Option<String> {
+    text.parse::<Hyphenated>().ok()?;
+    let (small, capitals) = (text.to_ascii_lowercase(), text.to_ascii_uppercase());
+    match (text == small, text == capitals) {
+        (true, false) => Some(capitals),
+        (false, true) => Some(small),
+        (true, true) | (false, false) => None,
+    }
+}
 
 /// Returns microseconds since 1970, because the server ignores further digits.
 pub(crate) fn instant(text: &str) -> Option<i64> {

@@ -6,7 +6,7 @@ import { encode } from "./json.js";
 import { createKey, fingerprint } from "./key.js";
 import { isReservation, type Reservation } from "./models.js";
 import { askForKey, findByReference, findOutcome, knows, pathToLookAt, readOutcome } from "./outcome.js";
-import { isSame, referenceOf, respelled, withReference } from "./request.js";
+import { isSame, referenceOf, respelled, spellings, withReference } from "./request.js";
 import { Inconclusive, type Success } from "./response.js";
 import { isOld, isRecent, Server, type ServerFacts } from "./server.js";
 import type { Settings } from "./settings.js";
@@ -51,6 +51,7 @@ export class Intents {
     // An order without a number would share its booking with the next one.
     if (typeof intent !== "string" || intent === "") throw new TypeError(`intent must be a text, such as "order-17", not ${JSON.stringify(intent)}`);
     return named(intent, async () => {
+      intent = await this.#storedName(intent);
       const key = createKey();
       const draft: IntentRecord = { intent, key, created_at_ms: 0, method, path, request, replaced: [], state: "correctable", answer: null };
       // Fails before anything is stored if the request is not valid JSON. Also drops undefined members, as stores do.
@@ -91,7 +92,7 @@ export class Intents {
   async lookUp(intent: string): Promise<Answer | undefined> {
     if (!this.#store.find) throw new TypeError("the store has no method find");
     return named(intent, async () => {
-      const record = await this.#find(intent);
+      const record = await this.#find(await this.#storedName(intent));
       if (record === undefined || isUnsent(record)) return undefined;
       if (record.answer !== null) return finish(record.answer, false, 0);
       const call = new Call(this.#settings);
@@ -277,6 +278,15 @@ export class Intents {
   /** The record as it is stored now. `begin` returns it too, for a store without `find`. */
   async #current({ record }: Task): Promise<IntentRecord> {
     return (await this.#find(record.intent)) ?? check(record.intent, await this.#store.begin(record.intent, record));
+  }
+
+  /** The spelling under which the store has the intent. A new one keeps the caller's: `resume` and earlier releases need that. */
+  async #storedName(intent: string): Promise<string> {
+    const names = spellings(intent);
+    if (names.length > 1) {
+      for (const name of names) if ((await this.#find(name)) !== undefined) return name;
+    }
+    return intent;
   }
 
   async #find(intent: string): Promise<IntentRecord | undefined> {

@@ -7,6 +7,13 @@ const TIMES = ["starts_at", "ends_at"];
 /** The spellings that the server accepts (entity/src/spelling.rs). The offset decides, so a zone does not count. */
 const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?::(\d\d)(?:\.(\d+))?)? ?(?:Z|UTC|([+-]\d\d):?(\d\d))(?:\[[\w/+:.-]+\])?$/i;
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[-+\u2212]\d\d:\d\d)$/i;
+const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
+
+/** The intent, and then its other letter case if it is a UUID in small letters or in capitals (entity/src/spelling.rs). */
+export function spellings(intent: string): string[] {
+  const others = UUID.test(intent) ? [intent.toLowerCase(), intent.toUpperCase()].filter((other) => other !== intent) : [];
+  return others.length === 1 ? [intent, ...others] : [intent];
+}
 
 /** The `client_reference` of a create request. */
 export function referenceOf({ body }: SavedRequest): string | undefined {
@@ -28,7 +35,7 @@ export function isSame(intent: string, one: SavedRequest, other: SavedRequest): 
 function meaning(intent: string, request: SavedRequest): string {
   const body = Object.entries(request.body).map(([name, value]) => [name, comparable(name, value)] as const);
   // The client may have added the intent as the reference.
-  const members = body.filter(([name]) => name !== "client_reference" || referenceOf(request) !== intent);
+  const members = body.filter(([name]) => name !== "client_reference" || !spellings(intent).some((own) => own === referenceOf(request)));
   return canonical({ if_match: request.if_match, body: Object.fromEntries(members) });
 }
 

@@ -17,7 +17,7 @@ from ._io import Io
 from ._json import decode, encode
 from ._lookup import CHECK_IT, find_out, is_old
 from ._models import Problem, Reservation
-from ._record import Record, SavedAnswer, SavedRequest, check, is_same, is_unsent, respelled, with_reference
+from ._record import Record, SavedAnswer, SavedRequest, check, is_same, is_unsent, respelled, spellings, with_reference
 from ._response import Inconclusive
 from ._settings import Settings
 from ._store import AnyStore
@@ -71,6 +71,7 @@ class Intents:
             raise ValueError("intent must name the operation, such as 'order-17', not ''")
         call = self.call()
         with _named(intent):
+            intent = await self._stored_name(intent)
             wanted = Record(
                 intent=intent,
                 key=str(uuid.uuid4()),
@@ -116,7 +117,7 @@ class Intents:
 
         with _named(intent):
             self._method("find")
-            found = await self._find(intent)
+            found = await self._find(await self._stored_name(intent))
             if found is None:
                 return None
             record = found
@@ -302,6 +303,15 @@ class Intents:
             return stored if _is_final(stored := check(record["intent"], saved)) else record
         except DamagedRecord:  # a store of an earlier release returns nothing, or the result of its driver
             return record
+
+    async def _stored_name(self, intent: str) -> str:
+        """The spelling under which the store has the intent. A new one keeps the caller's: `resume` and earlier releases need that."""
+        names = spellings(intent)
+        if len(names) > 1:
+            for name in names:
+                if await self._find(name) is not None:
+                    return name
+        return intent
 
     async def _find(self, intent: str) -> Record | None:
         if not hasattr(self._store, "find"):

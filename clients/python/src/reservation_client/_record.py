@@ -9,6 +9,7 @@ from ._errors import DamagedRecord
 from ._models import is_problem, is_reservation
 
 _KEY = re.compile(r"[!#-\[\]-~]{1,255}")
+_UUID = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}")
 _TIMES = ("starts_at", "ends_at")
 _RFC_3339 = re.compile(r"\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(\.\d+)?([Zz]|[-+\N{MINUS SIGN}]\d\d:\d\d)")
 _ZONE = re.compile(r"\[[A-Za-z0-9/_+:.-]+\]\Z")
@@ -73,10 +74,16 @@ def is_unsent(record: Record) -> bool:
     return record["state"] == "correctable" and record["created_at_ms"] == 0
 
 
+def spellings(intent: str) -> list[str]:
+    """The intent, and then its other letter case if it is a UUID in small letters or in capitals (entity/src/spelling.rs)."""
+    has_other = _UUID.fullmatch(intent) and (intent.islower() or intent.isupper())
+    return [intent, intent.swapcase()] if has_other else [intent]
+
+
 def is_same(intent: str, one: SavedRequest, other: SavedRequest) -> bool:
     """Whether the server would treat both as the same request. The client may have added the intent as the reference."""
     bodies = [
-        {name: value for name, value in body.items() if [name, value] != ["client_reference", intent]}
+        {name: value for name, value in body.items() if name != "client_reference" or value not in spellings(intent)}
         for body in (one["body"], other["body"])
     ]
     return one["if_match"] == other["if_match"] and has(bodies[0], bodies[1]) and has(bodies[1], bodies[0])
