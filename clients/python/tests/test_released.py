@@ -2,6 +2,7 @@
 
 import time
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import httpx
@@ -160,3 +161,17 @@ def test_a_store_that_never_updates_the_time_gets_it_at_the_beginning() -> None:
     with Shop(store) as shop:
         shop.create("order", ROOM)
     assert store.rows["order"]["created_at_ms"] >= int(before) * 1000
+
+
+def test_a_uuid_finds_its_record_in_the_other_case() -> None:
+    table, intent = Table(), "8E03978E-40D5-43E8-BC93-6894A57F9324"
+    with Shop(table) as shop:
+        assert [shop.create(each, ROOM).attempts for each in (intent, intent.lower())] == [1, 0]
+    assert list(table.rows) == [intent]
+
+
+def test_a_uuid_needs_no_find() -> None:
+    table, intent = Table(), "8E03978E-40D5-43E8-BC93-6894A57F9324"
+    store: Any = SimpleNamespace(begin=table.begin, save=table.save)
+    with Shop(store) as shop:
+        assert [shop.create(intent, ROOM).attempts for _ in range(2)] == [1, 0]

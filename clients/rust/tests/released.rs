@@ -226,3 +226,24 @@ async fn a_store_of_the_release_gets_no_record_without_a_time() {
         create_twice(Dated(Table::default()), 201, serde_json::json!(confirmed())).await;
     assert!(done.starts_with("r-1") && new.contains("unknown"), "{done} {new}");
 }
+
+#[tokio::test]
+async fn a_uuid_needs_no_find() {
+    struct Blind(Table);
+    impl Store for Blind {
+        fn begin(&self, intent: &str, record: &Record) -> io::Result<Record> {
+            self.0.begin(intent, record)
+        }
+
+        fn save(&self, intent: &str, record: &Record) -> io::Result<()> {
+            self.0.save(intent, record)
+        }
+    }
+    let (store, intent) = (Blind(Table::default()), "8E03978E-40D5-43E8-BC93-6894A57F9324");
+    let record = Record { intent: intent.into(), ..done(201, serde_json::json!(confirmed())) };
+    store.save(intent, &record).expect("saved");
+    let server = std::net::TcpListener::bind("127.0.0.1:0").expect("a port"); // never responds
+    let url = format!("http://{}", server.local_addr().expect("an address"));
+    let client = Client::new(&url, store).expect("a client").deadline(Duration::ZERO);
+    assert_eq!(describe(client.create(intent, &room()).await), "r-1 Confirmed None false 0");
+}

@@ -113,3 +113,9 @@ test("a store that never updates the time gets it at the beginning", async () =>
   await new Shop(store).create("order", room);
   assert.ok(store.rows.get("order")!.created_at_ms >= before);
 });
+
+test("a UUID needs no find", async () => {
+  const intent = "8E03978E-40D5-43E8-BC93-6894A57F9324";
+  const shop = new Shop(Object.assign(new Table(), { find: undefined }) as Store);
+  assert.deepEqual([(await shop.create(intent, room)).attempts, (await shop.create(intent, room)).attempts], [1, 0]);
+});
