@@ -502,6 +502,8 @@ async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: TestDatabase) {
     webhook::pause(&fresh.db, id, LONG_MS).await.unwrap();
     assert_eq!(due().await, 0);
     webhook::pause(&fresh.db, id, 0).await.unwrap();
+    assert_eq!(due().await, 0, "a shorter pause does not end a longer one");
+    fresh.raw.execute_unprepared("UPDATE webhook SET paused_until_ms = 1").await.unwrap();
     assert_eq!(due().await, 1);
     webhook::disable(&fresh.db, id).await.unwrap();
     settle("b").await;

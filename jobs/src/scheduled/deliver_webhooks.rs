@@ -5,6 +5,7 @@
 //! one reservation or order, an event is sent only after the earlier ones.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -31,6 +32,10 @@ const PAUSE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a receiver's request for a pause holds without the database. Events that are taken
 /// while the pause is being stored would be refused too, and their retries would come ever later.
 const STORING_PAUSE: Duration = Duration::from_millis(500);
+/// This many gateway errors without a delivery between them pause a webhook. A single one would
+/// throttle a receiver that mostly works.
+const GATEWAY_ERRORS_TO_PAUSE: u32 = 5;
+const GATEWAY_PAUSE_S: i64 = 5;
 /// An event that was taken becomes due again after this time, unless its result was stored.
 const REDELIVER_AFTER: Duration = CALL_TIMEOUT.saturating_mul(2);
 /// The batch size for postponing events that must wait for an earlier one.
@@ -67,6 +72,8 @@ struct WebhookClient {
     free: Arc<Semaphore>,
     /// When the receiver last asked for a pause.
     busy_at: Arc<Mutex<Option<BootInstant>>>,
+    /// The number of gateway errors since the last delivery.
+    gateway_errors: Arc<AtomicU32>,
 }
 
 type RunningDeliveries = JoinSet<(Event, ReceiverResponse)>;
@@ -140,7 +147,8 @@ impl DeliverWebhooks {
                 )
             };
             while postpones && postpone().await? > u64::from(POSTPONE_BATCH_SIZE / 2) {}
-            let WebhookClient { receiver, free, busy_at } = self.client_for(webhook);
+            let WebhookClient { receiver, free, busy_at, gateway_errors } =
+                self.client_for(webhook);
             let last_busy = *busy_at.lock().unwrap_or_else(PoisonError::into_inner);
             if last_busy.is_some_and(|at| at.elapsed() < STORING_PAUSE) {
                 continue;
@@ -155,15 +163,17 @@ impl DeliverWebhooks {
                     .await?
             {
                 let (receiver, busy_at) = (receiver.clone(), Arc::clone(&busy_at));
+                let gateway_errors = Arc::clone(&gateway_errors);
                 let permit = Arc::clone(&free).acquire_owned().await;
                 calls.spawn(async move {
                     let _permit = permit;
-                    let answer = match receiver {
+                    let mut answer = match receiver {
                         Ok(receiver) => receiver.send(&event).await,
                         Err(why) => {
                             ReceiverResponse { text: why, verdict: DeliveryVerdict::Failed }
                         }
                     };
+                    answer.verdict = count_gateway_errors(answer.verdict, &gateway_errors);
                     if matches!(answer.verdict, DeliveryVerdict::Busy { .. }) {
                         *busy_at.lock().unwrap_or_else(PoisonError::into_inner) =
                             Some(BootInstant::now());
@@ -185,12 +195,14 @@ impl DeliverWebhooks {
             |before| Arc::clone(&before.free),
         );
         let busy_at = before.map(|before| Arc::clone(&before.busy_at)).unwrap_or_default();
+        let gateway_errors =
+            before.map(|before| Arc::clone(&before.gateway_errors)).unwrap_or_default();
         let id = webhook.id;
         let receiver = match before {
             Some(WebhookClient { receiver: Ok(receiver), .. }) => Ok(receiver.with(webhook)),
             Some(_) | None => Receiver::new(webhook),
         };
-        let now = WebhookClient { receiver, free, busy_at };
+        let now = WebhookClient { receiver, free, busy_at, gateway_errors };
         called.insert(id, now.clone());
         now
     }
@@ -228,7 +240,9 @@ impl DeliverWebhooks {
             let next = match verdict {
                 DeliveryVerdict::Delivered => DeliveryOutcome::Delivered,
                 DeliveryVerdict::Gone => DeliveryOutcome::Again { in_ms: 0 },
-                DeliveryVerdict::Failed => retry_or_give_up(event.attempts, 0),
+                DeliveryVerdict::Failed | DeliveryVerdict::GatewayError => {
+                    retry_or_give_up(event.attempts, 0)
+                }
                 DeliveryVerdict::Busy { seconds } => {
                     let longest = busy_s.entry(event.webhook_id).or_default();
                     *longest = seconds.max(*longest);
@@ -269,6 +283,20 @@ impl DeliverWebhooks {
     }
 }
 
+/// Turns the last of several gateway errors in a row into a pause.
+fn count_gateway_errors(verdict: DeliveryVerdict, count: &AtomicU32) -> DeliveryVerdict {
+    match verdict {
+        DeliveryVerdict::Delivered => count.store(0, Ordering::Relaxed),
+        DeliveryVerdict::GatewayError
+            if count.fetch_add(1, Ordering::Relaxed) >= GATEWAY_ERRORS_TO_PAUSE - 1 =>
+        {
+            return DeliveryVerdict::Busy { seconds: GATEWAY_PAUSE_S };
+        }
+        _ => {}
+    }
+    verdict
+}
+
 /// Decides whether and when to retry after this failed attempt. `busy_s` is the receiver's
 /// `Retry-After`.
 fn retry_or_give_up(attempt: i64, busy_s: i64) -> DeliveryOutcome {
@@ -291,6 +319,17 @@ impl DeliveryReport {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_five_gateway_errors_in_a_row_pause_a_webhook() {
+        use DeliveryVerdict::{Busy, Delivered, GatewayError};
+        let count = AtomicU32::default();
+        let verdicts = [[GatewayError; 4].as_slice(), &[Delivered], &[GatewayError; 5]].concat();
+        let first_pause = verdicts
+            .into_iter()
+            .position(|verdict| matches!(count_gateway_errors(verdict, &count), Busy { .. }));
+        assert_eq!(first_pause, Some(9));
+    }
 
     #[test]
     fn the_pauses_grow_until_the_event_is_given_up() {

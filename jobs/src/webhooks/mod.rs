@@ -25,9 +25,6 @@ pub use self::{DeliveryVerdict as Verdict, ReceiverResponse as Answer};
 /// For one call, from the connection to the end of the response's head.
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The pause for a receiver that is down or overloaded, and sends no `Retry-After`.
-const OVERLOAD_PAUSE_S: i64 = 5;
-
 /// What a receiver answered.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReceiverResponse {
@@ -42,6 +39,8 @@ pub enum DeliveryVerdict {
     /// 410: the receiver wants no more events.
     Gone,
     Failed,
+    /// 502, 503 or 504 without `Retry-After`. The receiver may be down or overloaded.
+    GatewayError,
     /// Failed, and the receiver wants to be left alone for this long.
     Busy {
         seconds: i64,
@@ -128,7 +127,7 @@ impl Receiver {
                     status if status == 429 || headers.contains_key(RETRY_AFTER) => {
                         DeliveryVerdict::Busy { seconds: retry_after_s(headers).cast_signed() }
                     }
-                    502..=504 => DeliveryVerdict::Busy { seconds: OVERLOAD_PAUSE_S },
+                    502..=504 => DeliveryVerdict::GatewayError,
                     _ => DeliveryVerdict::Failed,
                 };
                 ReceiverResponse { text: status.as_u16().to_string(), verdict }

@@ -193,14 +193,14 @@ pub async fn disable(db: &Database, id: i64) -> Result<(), StoreError> {
     db.execute_uncounted("disable webhook", &disable.into_query()).await.map(drop)
 }
 
-/// Sends nothing to the webhook for a while.
+/// Sends nothing to the webhook for a while. A longer pause stays, because concurrent calls may ask
+/// for different ones.
 pub async fn pause(db: &Database, id: i64, ms: i64) -> Result<(), StoreError> {
-    db.execute_uncounted(
-        "pause webhook",
-        &update(id).col_expr(Column::PausedUntilMs, db.now().add(ms)).into_query(),
-    )
-    .await
-    .map(drop)
+    let until = || db.now().add(ms);
+    let is_longer =
+        Column::PausedUntilMs.is_null().or(Expr::col(Column::PausedUntilMs).lt(until()));
+    let pause = update(id).col_expr(Column::PausedUntilMs, until()).filter(is_longer);
+    db.execute_uncounted("pause webhook", &pause.into_query()).await.map(drop)
 }
 
 statement!(
