@@ -37,6 +37,14 @@ for (const path of ["", "/reservations"]) {
     });
 }
 
+test("a gateway's 403 does not end the session", async (t) => {
+    const { open } = await startConsole(t, browser);
+    const page = await open();
+    await page.route("**/operator/summary", (route) => route.fulfill({ status: 403, body: "<p>Blocked" }), { times: 1 });
+    await page.getByText("(403)").waitFor();
+    assert.ok((await page.waitForResponse("**/operator/summary")).ok());
+});
+
 test("a disabled and a paused webhook say so, also on a phone, and the first screen counts their events", async (t) => {
     const receiver = createServer((request, response) => response.writeHead(Number(request.url.slice(1)), { "Retry-After": "600" }).end());
     await new Promise((resolve) => receiver.listen(0, "127.0.0.1", resolve));

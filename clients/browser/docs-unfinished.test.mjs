@@ -40,7 +40,7 @@ test("the forms name the order that was last sent, or say that they name an earl
     await setBody(page, order, ENSURE);
     await loseResponse(page, ENSURE);
     assert.deepEqual(JSON.parse(await field(page, CANCEL, "body").inputValue()), order);
-    assert.match(await noteOf(page, DELETE).textContent(), /names an earlier reservation/);
+    assert.match(await noteOf(page, DELETE).textContent(), /names another reservation/);
     assert.equal(await noteOf(page, CANCEL).count(), 0);
     const { headers, text } = await execute(page, ENSURE);
     await noteOf(page, DELETE).waitFor({ state: "detached" });
@@ -61,6 +61,26 @@ for (const operation of [ENSURE, CREATE]) {
         assert.notDeepEqual(contentOf((await execute(page, operation)).request), contentOf(sent));
     });
 }
+
+test("a read of an earlier reservation leaves the unfinished order in the form that cancels it", async (t) => {
+    const READ = CHANGE.replace("changeReservation", "getReservation");
+    const page = await openForms(t, browser, service.url, [ENSURE, CANCEL, READ]);
+    await execute(page, ENSURE);
+    const order = { client_reference: randomUUID() };
+    await setBody(page, order, ENSURE);
+    await loseResponse(page, ENSURE);
+    assert.equal((await execute(page, READ)).status, 200);
+    assert.deepEqual((await execute(page, CANCEL)).request.postDataJSON(), order);
+});
+
+test("another body under the key of an unfinished creation does not finish it", async (t) => {
+    const page = await openForms(t, browser, service.url, [CREATE]);
+    const sent = await loseResponse(page, CREATE);
+    await setBody(page, { quantity: 3 });
+    assert.equal((await execute(page)).status, 422);
+    await reload(page, CREATE);
+    assert.deepEqual(contentOf((await execute(page)).request), contentOf(sent));
+});
 
 test("a change and a cancellation keep their reservation through a reload", async (t) => {
     const page = await openForms(t, browser, service.url, [ENSURE, CHANGE, CANCEL]);

@@ -99,7 +99,8 @@ export async function ask(path, body, signal) {
     const answer = await response.json().catch(() => null);
     hasData ||= response.ok;
     if (response.ok && answer) return answer;
-    if ([401, 403].includes(response.status)) {
+    // A gateway's own 401 or 403 says nothing about the token.
+    if ([401, 403].includes(response.status) && answer?.retry) {
         // A late refusal says nothing about the token that was entered since.
         if (sentToken === token) endSession(response.status, Boolean(body) && path !== "search");
         if (response.status === 401 || sentToken) throw new Error(t(endedBecause || "signInFirst"));

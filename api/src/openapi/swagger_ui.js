@@ -19,7 +19,7 @@ const TEXTS = {
     replay: 'a replay of the stored response',
     noReplay: 'not a replay',
     keptField: 'This form kept its {field} for a retry, so it may name an earlier reservation. Check that before a new request.',
-    namesEarlier: 'A creation has no final response yet. This form names an earlier reservation, not that one.',
+    namesEarlier: 'A creation has no final response yet. This form names another reservation, not that one.',
     restored: 'This form has a request from before the reload. It may have taken effect, so send it again unchanged.',
   },
   ja: {
@@ -32,7 +32,7 @@ const TEXTS = {
     replay: '保存済みのレスポンス',
     noReplay: '新しいレスポンス',
     keptField: 'このフォームは再送に備えて {field} を残したため、以前の予約を指している可能性があります。新しいリクエストを送る前に確認してください。',
-    namesEarlier: '結果が確定していない予約リクエストがあります。このフォームが指しているのは、それより前の別の予約です。',
+    namesEarlier: '結果が確定していない予約リクエストがあります。このフォームが指しているのは、それとは別の予約です。',
     restored: '再読み込みの前に送ったリクエストを復元しました。反映されている可能性があるため、内容を変えずに再送してください。',
   },
 }[language];

@@ -168,7 +168,10 @@ function remember({ ok, body, headers }, isOvertaken) {
   // A replay repeats the ETag of its first response, although the reservation may have changed since.
   const isOutdated = headers['idempotent-replayed'] === 'true' && known && updatedAt < known.updatedAt;
   if (!isOutdated) versions.set(id, { etag: headers.etag, updatedAt });
-  if (!isOvertaken) offer(client_reference ? { id, [BODY]: orderBody(client_reference) } : { id });
+  if (isOvertaken) return;
+  // The order of an unfinished creation stays in the form that cancels it.
+  const hasOpenOrder = CREATIONS.some((path) => orderIn(formOf(path, 'post').sent?.[BODY]));
+  offer(client_reference && !hasOpenOrder ? { id, [BODY]: orderBody(client_reference) } : { id });
 }
 
 /** @type {(text: string) => string | undefined} */
@@ -209,13 +212,17 @@ export function beginRequest(path, method, { headers, body }) {
   const isCreation = method === 'post' && CREATIONS.includes(path);
   /** @type {Values} */
   const sent = { id: isCreation ? undefined : idIn(form), 'If-Match': headers['If-Match'] ?? '', 'Idempotency-Key': headers['Idempotency-Key'], [BODY]: body };
-  const isRetry = Boolean(form.sent);
+  const earlier = form.sent;
   if (method !== 'get') Object.assign(form, { sent, isRestored: false });
   if (isCreation) beginCreation(sent);
   saveUnfinished();
   return (response) => {
     // The late response to an earlier click says nothing about the latest request.
-    if (form.sent === sent && isFinal(response, isRetry)) delete form.sent;
+    if (form.sent === sent && isFinal(response, Boolean(earlier))) {
+      // The key belongs to the earlier request, whose outcome is still open.
+      if (earlier && problemCode(response.text) === 'key-reused') form.sent = earlier;
+      else delete form.sent;
+    }
     if (isCreation && response.ok) sent.id = response.body?.id;
     saveUnfinished();
     // The page shows this header too, and users copy it from there.
