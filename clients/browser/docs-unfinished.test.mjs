@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { after, before, test } from "node:test";
 
 import { launch } from "./chromium.mjs";
-import { CANCEL, CHANGE, CREATE, DELETE, ENSURE, execute, field, openForms, setBody, tryItOut } from "./docs-fixture.mjs";
+import { CANCEL, CHANGE, CREATE, DELETE, ENSURE, execute, field, openForms, READ, setBody, tryItOut } from "./docs-fixture.mjs";
 import { startService } from "./service.mjs";
 
 let browser, service;
@@ -63,7 +63,6 @@ for (const operation of [ENSURE, CREATE]) {
 }
 
 test("a read of an earlier reservation leaves the unfinished order in the form that cancels it", async (t) => {
-    const READ = CHANGE.replace("changeReservation", "getReservation");
     const page = await openForms(t, browser, service.url, [ENSURE, CANCEL, READ]);
     await execute(page, ENSURE);
     const order = { client_reference: randomUUID() };
