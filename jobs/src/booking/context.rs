@@ -1,5 +1,6 @@
 //! The context tells an adapter about the booking that it makes, looks up, changes or cancels.
 
+use entity::differences::Differences;
 use entity::extras::Extras;
 use entity::key::BeforeChange;
 use entity::lifecycle::ERASED_NAME;
@@ -21,6 +22,8 @@ pub struct Context<'a> {
     pub details: Option<&'a Details>,
     /// All values after the change that is in progress. The booking may show either.
     pub changed_to: Option<&'a Details>,
+    /// What the booking is known to have in place of `details`.
+    pub(crate) differences: Differences,
     /// The contact and the metadata. Empty if there are none, or they are not known.
     pub extras: &'a Extras,
     /// `None` until the booking is confirmed, or shown as pending.
@@ -77,6 +80,7 @@ impl<'a> Context<'a> {
             reference,
             details: None,
             changed_to: None,
+            differences: Differences::default(),
             extras: &NO_EXTRAS,
             booking_id: None,
             known_booking_id: None,
@@ -106,7 +110,16 @@ impl<'a> Context<'a> {
         reservation: Option<&'a Reservation>,
     ) -> Self {
         match reservation {
-            Some(Reservation { account, details, extras, booking_id, version, .. }) => Self {
+            Some(Reservation {
+                account,
+                details,
+                extras,
+                booking_id,
+                version,
+                differences,
+                ..
+            }) => Self {
+                differences: *differences,
                 has_reservation: true,
                 account,
                 was_changed: *version > 1,

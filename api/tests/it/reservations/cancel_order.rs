@@ -250,7 +250,7 @@ async fn the_release_job_cancels_while_bookings_of_a_blocked_item_wait(case: &Ca
     // apart. If they were more frequent, all three bookings could be in their backoff at once.
     let service = case.api(&upstream).set("BOOKING_TIMEOUT", "1s").start().await;
     upstream.on_post(&body, [vec![Busy(429, "2")]]);
-    upstream.on_change([vec![Busy(429, "1")], vec![Answer]]);
+    upstream.on_change([vec![Busy(429, "1")], vec![Busy(429, "1")], vec![Answer]]);
     let keyed = changed(&body, json!({"client_reference": null}));
     for _ in 0..3 {
         assert_eq!(service.post(&case.key(), &keyed).prefer("respond-async").await.status, 202);

@@ -14,6 +14,7 @@ tests!(both [
     a_recorded_value_refuses_no_change_and_is_not_adopted,
     a_time_that_the_system_chooses_blocks_nothing,
     only_an_old_note_is_a_difference,
+    an_ignored_move_is_refused_although_a_difference_is_recorded,
     an_adjustment_ends_a_change_without_lookups,
     a_change_that_is_adjusted_later_ends_after_the_window,
 ]);
@@ -92,6 +93,19 @@ async fn a_recorded_value_refuses_no_change_and_is_not_adopted(case: &Case) {
     booked.patch(json!({"note": "door"})).await.expect_problem(422, "booking-rejected");
     booked.staff_set(until_ten());
     assert_eq!(booked.change(json!({"note": "door"})).await.get("differences"), None);
+}
+
+async fn an_ignored_move_is_refused_although_a_difference_is_recorded(case: &Case) {
+    let booked = book_until_ten(case, json!({})).await;
+    let old = json!({"starts_at": at("09:00"), "ends_at": at("10:00")});
+    booked.upstream.on_change([booked.showing(old)]);
+    let moved = json!({"starts_at": at("14:00"), "ends_at": at("14:15")});
+    let patch = booked.service.patch(&booked.id, &case.key(), "*", &moved);
+    patch.clone().await.expect_problem(503, "outcome-pending");
+    let end_window = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, next_look_at_ms = 1 \
+         WHERE state = 'outcome_unknown'";
+    case.database.execute(end_window).await;
+    patch.until_final().await.expect_problem(422, "booking-rejected");
 }
 
 async fn a_time_that_the_system_chooses_blocks_nothing(case: &Case) {

@@ -6,7 +6,7 @@ use crate::support::prelude::*;
 use tokio::task::JoinHandle;
 
 tests!(both [
-    a_status_from_before_a_crash_still_tells_what_is_new,
+    a_lookup_from_before_a_crash_still_counts,
     a_lagging_note_is_not_sent_back,
 ] sqlite [
     a_change_costs_one_lookup_and_a_cancellation_one_or_two,
@@ -21,6 +21,12 @@ tests!(both [
     a_new_unknown_status_ends_a_successful_cancellation,
     a_failed_or_cached_lookup_does_not_block_a_successful_cancellation,
     a_system_whose_404_is_bare_still_changes_and_cancels,
+    a_status_from_before_the_successful_delete_ends_nothing,
+    a_200_that_shows_the_booking_as_confirmed_needs_a_lookup,
+    a_refused_cancellation_of_a_deleted_booking_gets_204,
+    a_call_that_hits_a_rate_limit_is_repeated_without_another,
+    no_change_is_sent_to_a_booking_that_is_gone,
+    a_start_that_staff_have_moved_is_no_adjustment_of_the_end,
     a_booking_that_staff_have_deleted_cancels_immediately,
     a_change_does_not_move_back_what_staff_have_moved,
     a_time_that_staff_have_added_is_not_erased,
@@ -159,7 +165,7 @@ async fn a_lagging_lookup_does_not_end_a_failed_cancellation(case: &Case) {
 
 async fn a_new_unknown_status_ends_a_successful_cancellation(case: &Case) {
     for (statuses, calls) in [
-        (&["paid", "void"][..], [2, 0, 1]),
+        (&["paid", "storniert"][..], [2, 0, 1]),
         // The first lookup after the `DELETE` lags.
         (&["paid", "paid", "void"], [3, 0, 1]),
         (&["deleted"], [2, 0, 1]),
@@ -172,17 +178,17 @@ async fn a_new_unknown_status_ends_a_successful_cancellation(case: &Case) {
     }
 }
 
-async fn a_status_from_before_a_crash_still_tells_what_is_new(case: &Case) {
+async fn a_lookup_from_before_a_crash_still_counts(case: &Case) {
     let booked = Appointment::book(case).await;
     booked.upstream.on_change([vec![Silence], no_content()]);
     let _lost = booked.service.delete(&booked.id).send().await.unwrap();
     eventually("the DELETE arrives", async || (booked.calls()[2] == 1).then_some(())).await;
     booked.service.kill_9();
-    booked.staff_set(json!({"status": "void"}));
+    booked.upstream.on_lookup([vec![Absent(404)]]);
     case.expire_leases().await;
     booked.service.restart().await;
     booked.service.delete(&booked.id).until_final().await.expect_no_content();
-    assert_eq!(booked.calls(), [3, 0, 2]);
+    assert_eq!(booked.calls(), [2, 0, 1]);
 }
 
 async fn a_failed_or_cached_lookup_does_not_block_a_successful_cancellation(case: &Case) {
@@ -197,14 +203,62 @@ async fn a_failed_or_cached_lookup_does_not_block_a_successful_cancellation(case
 }
 
 async fn a_system_whose_404_is_bare_still_changes_and_cancels(case: &Case) {
-    for lagging_lookups in [0, 1] {
-        let booked = Appointment::book(case).await;
-        booked.change(json!({"quantity": 2})).await;
-        let active = vec![booked.showing(json!({})); 1 + lagging_lookups];
-        booked.upstream.on_lookup(active.into_iter().chain([vec![Status(404)]]));
-        booked.service.delete(&booked.id).await.expect_no_content();
-        assert_eq!(booked.calls(), [3 + lagging_lookups, 1, 1]);
-    }
+    let booked = Appointment::book(case).await;
+    booked.change(json!({"quantity": 2})).await;
+    booked.upstream.on_lookup([vec![Answer], vec![Status(404)]]);
+    booked.service.delete(&booked.id).await.expect_no_content();
+    assert_eq!(booked.calls(), [3, 1, 1]);
+}
+
+async fn a_status_from_before_the_successful_delete_ends_nothing(case: &Case) {
+    let booked = Appointment::book(case).await;
+    booked.upstream.on_change([vec![Status(500)], no_content()]);
+    booked.upstream.on_lookup([vec![Answer], booked.showing(json!({"status": "paid"}))]);
+    let request = cancel_in_vain(&booked).await;
+    expect_unfinished(&booked, &request).await;
+    repair(&booked, request).await;
+}
+
+async fn a_200_that_shows_the_booking_as_confirmed_needs_a_lookup(case: &Case) {
+    let booked = Appointment::book(case).await;
+    booked.upstream.on_change([booked.showing(json!({"status": "confirmed"}))]);
+    booked.upstream.on_lookup([Answer, Status(500), Answer].map(|step| vec![step]));
+    repair(&booked, cancel_in_vain(&booked).await).await;
+}
+
+async fn a_refused_cancellation_of_a_deleted_booking_gets_204(case: &Case) {
+    let booked = Appointment::book(case).await;
+    booked.staff_set(json!({"status": "deleted"}));
+    booked.upstream.on_change([vec![Status(409)]]);
+    booked.service.delete(&booked.id).await.expect_no_content();
+}
+
+async fn a_call_that_hits_a_rate_limit_is_repeated_without_another(case: &Case) {
+    let booked = Appointment::book(case).await;
+    booked.upstream.on_change([Busy(429, "1"), Answer, Status(503), Answer].map(|it| vec![it]));
+    booked.change(json!({"quantity": 2})).await;
+    assert_eq!(booked.calls(), [1, 2, 0]);
+    booked.upstream.on_lookup([Answer, Status(503), Answer].map(|step| vec![step]));
+    booked.service.delete(&booked.id).await.expect_no_content();
+    assert_eq!(booked.calls(), [4, 2, 2]);
+}
+
+async fn no_change_is_sent_to_a_booking_that_is_gone(case: &Case) {
+    let booked = Appointment::book(case).await;
+    booked.upstream.on_lookup([booked.showing(json!({"status": "cancelled"})), vec![Absent(404)]]);
+    expect_refusal(&booked.patch(json!({"quantity": 2})).await, &["as ended"]);
+    booked.patch(json!({"quantity": 2})).await.expect_problem(503, "booking-system-unavailable");
+    case.age_reservations().await;
+    expect_refusal(&booked.patch(json!({"quantity": 2})).await, &["does not have it"]);
+    assert_eq!(booked.calls(), [3, 0, 0]);
+}
+
+async fn a_start_that_staff_have_moved_is_no_adjustment_of_the_end(case: &Case) {
+    let booked = Appointment::book(case).await;
+    booked.upstream.on_change([vec![Status(500)]]);
+    let moved = booked.showing(json!({"starts_at": at("10:00"), "ends_at": at("13:00")}));
+    booked.upstream.on_lookup([vec![Answer], moved]);
+    assert_eq!(booked.change(json!({"ends_at": at("13:00")})).await.get("differences"), None);
 }
 
 async fn a_booking_that_staff_have_deleted_cancels_immediately(case: &Case) {

@@ -12,14 +12,48 @@ use super::{Change, Shown, ShownTime, is_same_text};
 impl Shown {
     /// Whether the booking shows a part of the change, or values that are neither old nor new. A
     /// system that has accepted the change has then made it in its own way.
-    pub(crate) fn adjusts(&self, before: &Details, after: &Details) -> bool {
-        self.contradicts(before, after) && self.compare(before, after) == Change::Undecidable
+    pub(crate) fn adjusts(&self, before: &Details, recorded: Differences, after: &Details) -> bool {
+        self.contradicts(before, after)
+            && self.compare_with_recorded(before, recorded, after) == Change::Undecidable
+    }
+
+    /// Like [`Shown::compare`], but the `recorded` differences are old values too.
+    pub(crate) fn compare_with_recorded(
+        &self,
+        before: &Details,
+        recorded: Differences,
+        after: &Details,
+    ) -> Change {
+        let booked = Details {
+            quantity: recorded
+                .quantity
+                .and_then(|it| it.try_into().ok())
+                .unwrap_or(before.quantity),
+            starts_at: recorded.starts_at.unwrap_or(before.starts_at),
+            ends_at: recorded.ends_at.unwrap_or(before.ends_at),
+            ..before.clone()
+        };
+        match self.compare(before, after) {
+            Change::Undecidable if self.compare(&booked, after) == Change::NotApplied => {
+                Change::NotApplied
+            }
+            change => change,
+        }
+    }
+
+    /// Whether the booking starts less than its own length away from `ours`, as after rounding to a
+    /// slot.
+    pub(crate) fn rounds_start_of(&self, ours: &Details) -> bool {
+        let (_, start, end) = self.quantity_and_period();
+        start.zip(end).zip(ours.starts_at).is_some_and(|((start, end), asked)| {
+            (asked.micros() - start.micros()).abs() < end.micros() - start.micros()
+        })
     }
 
     /// Whether the booking still shows the old values. The system may make the change later, or
     /// never.
-    pub(crate) fn ignores(&self, before: &Details, after: &Details) -> bool {
-        self.contradicts(before, after) && !self.adjusts(before, after)
+    pub(crate) fn ignores(&self, before: &Details, recorded: Differences, after: &Details) -> bool {
+        self.contradicts(before, after) && !self.adjusts(before, recorded, after)
     }
 
     /// The quantity and the times that the system has booked in place of `ours`. A time where we
@@ -115,7 +149,24 @@ impl Shown {
 
     /// Whether the booking shows a note field with another text than ours.
     pub(crate) fn has_other_note(&self, ours: &Details) -> bool {
-        self.note.is_some() && !self.shows_note_of(ours)
+        self.note.is_some() && !self.shows_note_of(ours) && !self.escapes_note_of(ours)
+    }
+
+    /// Whether the shown note is ours with HTML entities. If we sent it back, the system would
+    /// escape it again.
+    fn escapes_note_of(&self, ours: &Details) -> bool {
+        let mut ours = ours.note.as_deref().unwrap_or_default().trim().chars();
+        let rest = ours.try_fold(self.note().unwrap_or_default().trim(), |rest, character| {
+            let entity = rest.strip_prefix('&').and_then(|it| it.split_once(';'));
+            let is_name = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || c == '#');
+            match entity {
+                Some((name, rest)) if is_name(name) && !character.is_ascii_alphanumeric() => {
+                    Some(rest)
+                }
+                _ => rest.strip_prefix(character),
+            }
+        });
+        rest == Some("")
     }
 
     fn shows_note_of(&self, ours: &Details) -> bool {

@@ -243,6 +243,25 @@ impl<'a> Attempt<'a> {
         true
     }
 
+    /// Waits until a rate limit allows the next call, if `fault` may come from one: a 429, or the
+    /// 503 of nginx. Returns false if it does not, or if the wait would outlast `ANSWER_WITHIN`.
+    pub(super) async fn wait_out_rate_limit(&mut self, fault: Option<&Fault>) -> bool {
+        let pause = match fault {
+            Some(&Fault::Busy { retry_after_s }) => Duration::from_secs(retry_after_s),
+            Some(&Fault::Status { status: 503, retry_after }) => {
+                retry_after.unwrap_or(Duration::from_secs(1))
+            }
+            _ => return false,
+        };
+        let left_ms = self.response_time_left_ms().unwrap_or(millis(self.settings().answer_within));
+        if millis(pause) >= left_ms {
+            return false;
+        }
+        self.accepted.keeps_permit = true;
+        tokio::time::sleep(pause).await;
+        true
+    }
+
     pub(super) fn log_inconclusive(&self, call: EntryKind, why: &Fault) {
         let advice = match call {
             _ if !self.settler.raw_adapter().properties().has_own_protocol => None,

@@ -20,10 +20,11 @@ use crate::engine::settle::attempt::Attempt;
 use crate::engine::settle::calls::FinishedWrite;
 use crate::engine::settle::change_policy::{
     CancellationFacts, ChangeFacts, ChangeStep, DeleteResponse, EarlierCall, FoundBooking,
+    step_if_gone,
 };
 use crate::engine::settle::outcome::Outcome;
 use crate::engine::settle::store;
-use crate::gate::{CallKind, Lane, Priority, QueuePlace};
+use crate::gate::{CallKind, CallResult as _, Lane, Priority, QueuePlace};
 
 impl Attempt<'_> {
     pub(super) fn looks_first(&self) -> bool {
@@ -63,15 +64,23 @@ impl ChangeWorker<'_, '_> {
             true => matches!(found, Lookup::Refused(_)),
             false => self.cancellation_facts(DeleteResponse::Failure, stamp).has_ended(&found),
         };
+        if self.update.is_some() {
+            match step_if_gone(&found, self.is_recent(stamp), self.earlier_call(stamp)) {
+                Some(ChangeStep::Refuse(refusal)) => return Break(SendOutcome::Refused(refusal)),
+                Some(_) => return Break(self.send_nothing(Fault::NotListedYet).await),
+                None => {}
+            }
+        }
         match (found, self.update) {
             (_, None) if has_ended => return Break(SendOutcome::Applied(AppliedChange::default())),
             (Lookup::Unknown(why), _) => return Break(self.send_nothing(why).await),
             (Lookup::Found(booking), Some(update)) => {
                 values = Some(self.values_to_send(update, booking, stamp).await?);
             }
-            (Lookup::Found(booking), None) if self.found_booking.is_none() => {
+            (Lookup::Found(booking), None) => {
                 let status = booking.shown.unknown_status().map(str::to_owned);
-                self.store_found_booking(FoundBooking { status, outlasted_success: false }).await?;
+                let before = self.found_booking.clone().unwrap_or_default();
+                self.store_found_booking(FoundBooking { status, ..before }).await?;
             }
             _ => {}
         }
@@ -94,11 +103,7 @@ impl ChangeWorker<'_, '_> {
             named: self.request.named,
             may_lag: writes.is_in_window(stamp, writes.changed_at_ms),
             note_may_lag: writes.is_in_window(stamp, note_changed_at_ms),
-            earlier_call: match writes.called_at_ms {
-                None => EarlierCall::None,
-                Some(_) if writes.is_past_call_window(stamp) => EarlierCall::Over,
-                Some(_) => EarlierCall::InFlight,
-            },
+            earlier_call: self.earlier_call(stamp),
             comparison: context.compare(&booking.shown),
         };
         match facts.step(&booking.shown) {
@@ -107,6 +112,21 @@ impl ChangeWorker<'_, '_> {
             ChangeStep::Applied => Break(self.applied(booking)),
             ChangeStep::Wait => Break(self.send_nothing(Fault::NotListedYet).await),
         }
+    }
+
+    fn earlier_call(&self, stamp: LookupStamp) -> EarlierCall {
+        let writes = self.attempt.write_history(self.request);
+        match writes.called_at_ms {
+            None => EarlierCall::None,
+            Some(_) if writes.is_past_call_window(stamp) => EarlierCall::Over,
+            Some(_) => EarlierCall::InFlight,
+        }
+    }
+
+    /// Whether the reservation is so new that this lookup may not show its booking yet.
+    fn is_recent(&self, stamp: LookupStamp) -> bool {
+        let writes = self.attempt.write_history(self.request);
+        writes.is_in_window(stamp, writes.stored_at_ms)
     }
 
     /// Ends the round like a call without an effect.
@@ -139,6 +159,12 @@ impl ChangeWorker<'_, '_> {
         if let Ok(Some(slot)) = timeout(attempt.settings().answer_within, place.slot()).await {
             (found, stamp) = attempt.look_up(slot, self.request).await;
         }
+        // The `DELETE` may have used up the rate limit.
+        if attempt.wait_out_rate_limit(found.fault()).await
+            && let Some(slot) = attempt.wait_for_slot(CallKind::Lookup).await
+        {
+            (found, stamp) = attempt.look_up(slot, self.request).await;
+        }
         if matches!(found, Lookup::Found(_)) && !stamp.may_deny_cancellation(write.ended_ms) {
             found = Lookup::Unknown(Fault::Outdated);
         }
@@ -152,8 +178,8 @@ impl ChangeWorker<'_, '_> {
         }
         // The lookup may only lag, so nobody may hear that this call has cancelled nothing.
         self.attempt.record_call_in_doubt(write.latest_start);
-        if response == DeleteResponse::Success
-            && let Some(before) = self.found_booking.clone().filter(|it| !it.outlasted_success)
+        let before = self.found_booking.clone().unwrap_or_default();
+        if response.is_success()
             && let Break(stop) =
                 self.store_found_booking(FoundBooking { outlasted_success: true, ..before }).await
         {
@@ -167,13 +193,15 @@ impl ChangeWorker<'_, '_> {
         response: DeleteResponse,
         stamp: LookupStamp,
     ) -> CancellationFacts<'_> {
-        let writes = self.attempt.write_history(self.request);
-        let is_recent = writes.is_in_window(stamp, writes.stored_at_ms);
+        let is_recent = self.is_recent(stamp);
         CancellationFacts { response, found_before: self.found_booking.as_ref(), is_recent }
     }
 
-    /// Commits the mark, because after a crash no lookup could tell which `status` is new.
+    /// Commits the mark, because after a crash no lookup could tell what earlier ones have shown.
     async fn store_found_booking(&mut self, found: FoundBooking) -> ControlFlow<SendOutcome> {
+        if self.found_booking.as_ref() == Some(&found) {
+            return Continue(());
+        }
         let json = serde_json::json!(found).to_string();
         self.found_booking = Some(found);
         let attempt = &*self.attempt;
