@@ -179,7 +179,7 @@ async fn a_change_without_effect_unclaims_its_key() {
     let leased = world.claim_change(&before, 7).await;
     let worker = start_worker(world.settler(BOTH), leased.clone(), Trigger::Request);
     show(&mut world, &before).await;
-    world.booking.respond(&[(429, "{}")]).await;
+    world.booking.respond(&[(429, "{}"), (429, "{}")]).await;
     assert_eq!(worker.await.unwrap(), Outcome::Unclaimed(NoEffect::Busy { retry_after_s: 1 }));
     assert_eq!(world.record(&leased).await, None);
 }
