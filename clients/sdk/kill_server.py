@@ -37,7 +37,7 @@ DOWN_FOR = 2
 
 
 class Gateway:
-    """Stands before the booking system, and responds to nothing until the server is dead.
+    """Stands before the booking system. Until the server is dead, it answers only the lookup that precedes a write.
 
     The first booking gets through, so a lookup will find it. Every other call is lost, which takes longest to recover from.
     """
@@ -46,19 +46,20 @@ class Gateway:
         self.killed = threading.Event()
         #: The reference of each POST that reached the booking system.
         self.delivered: list[str] = []
+        #: The reference of each write that gets no response.
         self._held: set[str] = set()
         self._arrival = threading.Condition()
 
     def __call__(self, x: p.Exchange) -> None:
-        if self.killed.is_set():
+        reference = json.loads(x.body)["reference"] if x.command == "POST" else x.path.rsplit("/", 1)[1]
+        if self.killed.is_set() or (x.command == "GET" and reference not in self._held):
             x.respond(*self._deliver(x))
             return
         with self._arrival:
             if x.command == "POST" and not self.delivered:
                 self._deliver(x)
-            if x.command != "GET":
-                self._held.add(x.headers["Idempotency-Key"])
-                self._arrival.notify()
+            self._held.add(reference)
+            self._arrival.notify()
         self.killed.wait()
         x.cut()
 
