@@ -448,10 +448,9 @@ async fn the_202_of_a_change_is_reported_as_broken_by_the_next_worker(case: &Cas
     assert_eq!(service.request("POST", "/reservations/cancel").json(&order).await.status, 204);
     let made = service.post(&case.key(), &changed(&case.body(), order)).await.expect_reserved();
     upstream.on_change([vec![Barrier("never"), Status(502)], vec![Status(401)]]);
-    let sent = upstream.request_count();
     let change = service.patch(&made.id(), &case.key(), "*", &json!({"quantity": 2}));
     assert_eq!(change.prefer("respond-async").await.status, 202);
-    eventually("it is sent", async || (upstream.request_count() > sent).then_some(())).await;
+    eventually("it is sent", async || upstream.requests("PATCH").pop()).await;
     service.kill_9();
     let left = "UPDATE idempotency_key SET lease_ended_at_ms = 1 WHERE state = 'in_progress'";
     case.database.execute(left).await;
