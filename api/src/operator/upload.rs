@@ -1,4 +1,4 @@
-//! Reads uploaded booking lists, one at a time, because one list may take 150 MiB.
+//! Reads uploaded booking lists, one at a time, because one list may take 200 MiB.
 
 use std::sync::Arc;
 

@@ -170,8 +170,8 @@ impl CircuitBreakers {
         is_outage && !is_overdue
     }
 
-    /// Counts the lookup before a probing booking as a probe of lookups too. An outage then gets no
-    /// more lookups than without it.
+    /// Counts the lookup before a probing booking as a probe of lookups too. A long outage then gets
+    /// one lookup per gap, and not one from each breaker.
     pub(super) fn first_lookup_ended(&mut self, item: u64, ending: CallOutcome, now: Duration) {
         if !ending.is_outage() {
             // The booking may fail only because it follows the lookup so closely, as behind nginx's
