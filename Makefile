@@ -24,13 +24,12 @@ SHORT_BACKLOG := cargo bench --profile dev -p api --bench backlog -- --leases 20
 
 CARGO_MUTANTS_VERSION := 27.1.0
 CARGO_DEB_VERSION := 3.8.0
-CARGO_SEMVER_CHECKS_VERSION := 0.51.0
 JSON_SERVER_VERSION := 0.17.4
 PATRONI_VERSION := 4.1.6
 DJANGO := django==5.2.20 djangorestframework==3.18.3
 DJANGO_FILTER := django-filter==26.2
 
-.PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix test-indico lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories compat tools sql test-docs
+.PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix test-indico lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories tools sql test-docs
 .PHONY: lint-rustdoc check-macos release-checks test-all test-slow test-containers
 
 help: ## list the targets
@@ -189,7 +188,7 @@ planted: tools ## remove single guards in a copy, and see that a test notices ea
 
 # The parts run one after the other, also under -j. Make goes on after a part has failed, and names it.
 release-checks: ## run the slow checks that need no container, before a release: CONTRIBUTING.md
-	$(MAKE) -j1 --keep-going compat upgrade accepted test-pretix test-indico planted SINCE=$(RELEASED)
+	$(MAKE) -j1 --keep-going upgrade accepted test-pretix test-indico planted SINCE=$(RELEASED)
 
 check-macos: ## run `cargo check` for macOS, before a release (needs rustup or micromamba; installs Zig)
 	.ci/macos
@@ -212,12 +211,3 @@ deny: cargo-deny
 advisories: cargo-deny ## check the dependencies against the RustSec database (needs the internet)
 	cargo-deny check advisories
 	cargo-deny --manifest-path clients/rust/Cargo.toml check --config deny.toml advisories
-
-# conda-forge does not have the tool. Optimised, it would compile for several times as long.
-compat: export PATH := $(CURDIR)/target/compat/bin:$(PATH)
-compat: ## check that the crates and the Rust client break nothing that the last version made public
-	@cargo-semver-checks --version 2>/dev/null | grep -qx 'cargo-semver-checks $(CARGO_SEMVER_CHECKS_VERSION)' || \
-		CARGO_PROFILE_DEV_DEBUG=0 cargo install --locked --debug --force --root target/compat \
-			--config 'profile.dev.package."*".opt-level=0' \
-			cargo-semver-checks --version $(CARGO_SEMVER_CHECKS_VERSION)
-	.ci/compat $(RELEASED) $(CRATES)

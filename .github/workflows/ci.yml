@@ -54,13 +54,3 @@ jobs:
         with:
           persist-credentials: false
       - run: make test-containers
-
-  compat:
-    runs-on: ubuntu-latest
-    timeout-minutes: 45
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          persist-credentials: false
-          fetch-depth: 0 # the released version is in the history
-      - run: make compat

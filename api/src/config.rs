@@ -9,8 +9,8 @@ use jobs::config::{
     BookingArgs, DatabaseArgs, KeyArgs, Protocol, ScheduleArgs, account, duration, duration_or_zero,
 };
 use jobs::gate::RateOrOff;
-pub use jobs::operator::cli::octo::OctoCommand;
-pub use jobs::operator::cli::tokens::TokenCommand;
+use jobs::operator::cli::octo::OctoCommand;
+use jobs::operator::cli::tokens::TokenCommand;
 use jobs::operator::cli::webhooks::WebhookCommand;
 
 use crate::idempotency::key::KeySyntax;

@@ -9,9 +9,6 @@ use jobs::engine::representation::UnreadableRequest;
 use crate::problem::{Code, Problem};
 use crate::state::Service;
 
-// Programs written for earlier releases use this name.
-pub use self::FoundReservation as Found;
-
 /// A reservation of the caller's account.
 pub enum FoundReservation {
     /// Confirmed or cancelled.

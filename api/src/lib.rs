@@ -8,7 +8,6 @@
 pub mod auth;
 mod banner;
 pub mod body;
-mod compat;
 pub mod config;
 pub mod console;
 pub mod entity_tag;
@@ -28,6 +27,3 @@ pub mod serve;
 pub mod server;
 pub mod state;
 pub mod storage;
-
-#[doc(hidden)]
-pub use compat::{octo, tokens, webhooks};

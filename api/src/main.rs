@@ -79,7 +79,7 @@ async fn run(all: AllArguments) -> Result<(), Box<dyn Error>> {
     let Arguments { command, settings } = arguments;
     extra.set_globals(&settings.booking);
     let command = match command {
-        None => return serve::serve_api(settings, &extra).await,
+        None => return serve::serve(settings, &extra).await,
         Some(Command::Sandbox { protocol }) => {
             return serve::serve_sandbox(protocol, settings).await;
         }

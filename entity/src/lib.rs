@@ -7,7 +7,6 @@
 //!
 //! This crate knows SQL and the database's clock. It does not know HTTP or the booking system.
 
-mod compat;
 pub mod crash_point;
 pub mod database;
 pub mod differences;
@@ -20,9 +19,3 @@ pub mod search;
 pub mod spelling;
 pub mod tables;
 pub mod timestamp;
-
-#[doc(hidden)]
-pub use compat::{
-    api_token, api_token_use, attempt_journal, booking_reference, daily_count, idempotency_key,
-    job_run, operator_action, reservation, webhook,
-};

@@ -14,7 +14,6 @@
 
 pub mod booking;
 pub mod command_line;
-mod compat;
 pub mod config;
 pub mod engine;
 pub mod gate;
@@ -24,10 +23,3 @@ pub mod scheduled;
 pub mod webhooks;
 #[doc(hidden)]
 pub mod wiring;
-
-// The paths of earlier releases.
-#[doc(hidden)]
-pub use {
-    engine::{representation, settle},
-    process::{boot_clock, drain, health, listener, log_limiter, metrics, monitor, telemetry},
-};

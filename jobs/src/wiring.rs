@@ -118,7 +118,7 @@ impl WorkerRuntime {
         let limiter = config::gate(booking);
         let settings = config::settle_settings(booking, key_settings);
         Ok(Self {
-            settler: Settler::from_parts(
+            settler: Settler::new(
                 keys,
                 system,
                 limiter,
@@ -168,7 +168,7 @@ impl WorkerRuntime {
         let job = ReleaseStaleLeases { settler, calls, time_limit: scheduled::RELEASE_TIME_LIMIT };
         let settings_reader = self.settings_reader.clone();
         let identity = self.identity.clone();
-        ScheduledJob::release_with_server_settings(job, settings_reader, identity, db, worker, stop)
+        ScheduledJob::release(job, settings_reader, identity, db, worker, stop)
     }
 
     pub(crate) fn webhook_job(&self) -> ScheduledJob {

@@ -53,8 +53,6 @@ pub mod tls_advice;
 
 #[doc(hidden)]
 pub use connect::database_location;
-// Release 0.2.0 had these modules here.
-pub use program::{arguments, terminal};
 
 /// An arbitrary number. Every process of this service must use the same one. `late_indexes` uses
 /// the next.

@@ -130,8 +130,8 @@ impl Database {
     /// bookings.
     pub async fn switch_to(&self, mapping: Option<&Mapping>) -> BenchResult<()> {
         let connection = connect(&self.url).await?;
-        let noted = mapping
-            .map_or_else(|| "NULL".into(), |mapping| format!("'{}'", mapping.sample_reference()));
+        let noted =
+            mapping.map_or_else(|| "NULL".into(), |mapping| format!("'{}'", mapping.record()));
         connection
             .execute_unprepared(&format!("UPDATE booking_system SET mapping = {noted}"))
             .await?;

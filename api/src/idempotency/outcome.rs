@@ -59,7 +59,7 @@ async fn response_for_attempt(
     service: &Service,
     record: &Record,
     intent: &RequestIntent,
-    AttemptResult { outcome, unclaimed_for, .. }: AttemptResult,
+    AttemptResult { outcome, .. }: AttemptResult,
 ) -> Result<KeyedResponse, Problem> {
     match outcome {
         Outcome::Completed(response) => {
@@ -69,9 +69,7 @@ async fn response_for_attempt(
         Outcome::CancellationRefused(refusal) => {
             Err(problems::cancellation_refused(service, &record.reservation_id, refusal))
         }
-        Outcome::Unclaimed(why) => {
-            Err(problems::unclaimed(&unclaimed_for.unwrap_or(why.into()), intent))
-        }
+        Outcome::Unclaimed(why) => Err(problems::unclaimed(&why, intent)),
         Outcome::Pending | Outcome::Released => Err(problems::outcome_pending(record, intent)),
         // Another worker has the key. Its record may already hold the response.
         Outcome::LeaseLost => match service.find(&record.digest).await {

@@ -12,9 +12,6 @@ use poem::{Body, IntoResponse, Response};
 use crate::entity_tag::CACHE_CONTROL_OF_WRITE;
 use crate::problem::{Code, kind, link};
 
-// Programs written for earlier releases use this name.
-pub use self::ResponseContent as Content;
-
 /// The header that marks a replay of a stored response.
 pub const IDEMPOTENT_REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
 /// RFC 7240, section 3.

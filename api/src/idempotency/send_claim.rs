@@ -60,7 +60,7 @@ pub(super) async fn claim_with_timeout(
                 let is_repeated = has_tried.swap(true, Ordering::Relaxed);
                 let sent_at = BootInstant::now();
                 let keys = &service.keys;
-                let result = keys.claim_key(&key, order.as_deref(), mode, &decision).await?;
+                let result = keys.claim(&key, order.as_deref(), mode, &decision).await?;
                 if is_repeated && let ClaimResult::Leased(leased) = &result {
                     confirm_claim(keys, &leased.lease, key.lease_ms).await?;
                 }
@@ -123,7 +123,7 @@ impl FailedClaim {
         for digest in key.digests().both() {
             let lease = Lease { digest, token: key.lease_token.clone() };
             let leave = || async {
-                if is_refused && keys.try_unclaim(&lease, false).await? == Transition::Applied {
+                if is_refused && keys.unclaim(&lease, false).await? == Transition::Applied {
                     return Ok(());
                 }
                 keys.end_lease(&lease, None).await.map(drop)

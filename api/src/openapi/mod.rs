@@ -1,6 +1,5 @@
 //! The OpenAPI document, and Swagger UI that shows it.
 
-mod compat;
 pub mod document;
 mod events;
 mod examples;

@@ -139,6 +139,3 @@ impl<'a, T: QueryValue> ApiExtractor<'a> for Query<T> {
         Ok(Self(value.transpose().map_err(|rule| invalid(options.name, &rule))?))
     }
 }
-
-#[doc(hidden)]
-pub use super::compat::{HeaderParameter, Parameter, QueryParameter};

@@ -405,6 +405,3 @@ fn headers(
         ("WWW-Authenticate", "string", "`Bearer`.", status == 401),
     ]
 }
-
-#[doc(hidden)]
-pub use super::compat::{Documented, documented};

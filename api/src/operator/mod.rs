@@ -9,10 +9,6 @@ mod upload;
 mod waiting;
 mod webhooks;
 
-// The path of earlier releases.
-#[doc(hidden)]
-pub use crate::console;
-
 use std::sync::Arc;
 
 use entity::key::{KeyState, Record};
@@ -20,10 +16,11 @@ use entity::lifecycle::{KeyFilter, KeyOrder};
 use entity::spelling::operator_id;
 use entity::tables::audit_word::AuditWord;
 use entity::tables::operator_action::OperatorAction;
-use jobs::booking::{LookupResult, is_booking_id};
+use jobs::booking::adapter::Lookup;
+use jobs::booking::is_booking_id;
 use jobs::operator::booking_list::{self, ExportFormat, ListFormat};
 use jobs::operator::many::Decision;
-use jobs::operator::{DeclinedAction, Finding, KeyName, KeyTrace, Operator, OperatorError};
+use jobs::operator::{Finding, KeyName, KeyTrace, Operator, OperatorError};
 use poem::http::HeaderValue;
 use poem::{Endpoint, EndpointExt, IntoEndpoint, Request, Result, Route, get};
 use poem_openapi::param::{Path, Query};
@@ -203,13 +200,11 @@ impl OperatorApi {
         let found = service.operator.look_up(&key.reservation_id).await.map_err(problem)?;
         let carried_out = service.operator.carried_out(&key, &found).await.map_err(problem)?;
         let (result, booking_id) = match found {
-            LookupResult::Found(booking) => ("booked", Some(booking.booking_id)),
-            LookupResult::Held => ("held", None),
-            LookupResult::NotFound | LookupResult::Spent | LookupResult::HoldCancelled => {
-                ("not_booked", None)
-            }
-            LookupResult::Refused(_) => ("rejected", None),
-            LookupResult::Unknown(_) => ("unknown", None),
+            Lookup::Found(booking) => ("booked", Some(booking.booking_id)),
+            Lookup::Held => ("held", None),
+            Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled => ("not_booked", None),
+            Lookup::Refused(_) | Lookup::Lost => ("rejected", None),
+            Lookup::Pending(_) | Lookup::Declined | Lookup::Unknown(_) => ("unknown", None),
         };
         let warning =
             service.operator.warning_for(&key, &Finding::NotBooked).await.map_err(problem)?;
@@ -354,7 +349,7 @@ impl OperatorApi {
         let operator = &service.operator;
         let evidence =
             with_list(&service, list.0, format, complete_at.is_some(), |export| async move {
-                operator.evidence_with_cause(&export, complete_at).await.map_err(problem)
+                operator.evidence(&export, complete_at).await.map_err(problem)
             })
             .await?;
         let keys = service.keys.clone();
@@ -362,7 +357,7 @@ impl OperatorApi {
             filter(Some(KeyState::OutcomeUnknown), account.0, older_than_s.0, limit.0, after.0);
         let page = service.storage(async move { keys.list(&filter).await }).await?;
         let warnings = operator.settle_warnings(&Vec::from_iter(&page)).await.map_err(problem)?;
-        let proposals = service.operator.settle_with_causes(&evidence, page, None).await;
+        let proposals = service.operator.settle_by(&evidence, page, None).await;
         let proposals = proposals.into_iter().map(|(key, finding)| {
             let warning = finding.as_ref().ok().and_then(|it| warnings.get(&key, it));
             ProposalBody::new(&key, finding, warning)
@@ -503,9 +498,9 @@ async fn find_key_at_attempt(
     operator: &Operator,
     reference: String,
     attempt: i64,
-) -> Result<Record, DeclinedAction> {
+) -> Result<Record, OperatorError> {
     let key = operator.find_key_for_write(&KeyName::Any(reference)).await?;
-    if key.attempt == attempt { Ok(key) } else { Err(OperatorError::Changed.into()) }
+    if key.attempt == attempt { Ok(key) } else { Err(OperatorError::Changed) }
 }
 
 fn check_reason(reason: &str) -> Result<(), Problem> {
@@ -517,14 +512,10 @@ fn invalid_request(why: impl Into<String>) -> Problem {
     Problem::new(Code::RequestInvalid, why)
 }
 
-fn problem(error: impl Into<DeclinedAction>) -> Problem {
-    let declined = error.into();
-    if let OperatorError::Store(error) = &declined.error {
-        return storage_problem(error);
-    }
-    let cause = declined.cause();
-    let words = declined.to_string();
-    let problem = match declined.error {
+fn problem(error: impl Into<OperatorError>) -> Problem {
+    let error = error.into();
+    let problem = match &error {
+        OperatorError::Store(error) => return storage_problem(error),
         OperatorError::NotFound => {
             Problem::new(Code::NotFound, "There is no such key, reference or reservation.")
         }
@@ -535,17 +526,15 @@ fn problem(error: impl Into<DeclinedAction>) -> Problem {
         OperatorError::Contradicted(what) => invalid_request(format!(
             "The booking system does not confirm this: {what}. Nothing was done."
         )),
-        OperatorError::MayStillArrive { seconds } if cause.subcode.is_none() => {
-            invalid_request(format!(
-                "A request for this key may still reach the booking system in the next {seconds} s. \
+        OperatorError::MayStillArrive { seconds } => invalid_request(format!(
+            "A request for this key may still reach the booking system in the next {seconds} s. \
              Nothing was done. Wait that long, and then check the booking system again."
-            ))
-        }
+        )),
         OperatorError::Changed => invalid_request(
             "The key has changed, or the release job is working on it. Read it again, and check \
              the booking system again.",
         ),
-        _ => invalid_request(format!("{words}. Nothing was done.")),
+        _ => invalid_request(format!("{error}. Nothing was done.")),
     };
-    problem.cause(&cause)
+    problem.cause(&error.cause())
 }

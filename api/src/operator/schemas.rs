@@ -9,7 +9,7 @@ use jobs::booking::Unknown;
 use jobs::operator::booking_list::{Export, RowPosition};
 use jobs::operator::question::{ChangedField, changed_fields};
 use jobs::operator::refusal::StoredRefusal;
-use jobs::operator::{Cause, CauseCode, DeclinedAction, Finding, History, KeyTrace};
+use jobs::operator::{Cause, CauseCode, Finding, History, KeyTrace, OperatorError};
 use poem_openapi::Object;
 use poem_openapi::types::Any;
 use serde_json::Value;
@@ -29,8 +29,8 @@ pub struct CauseBody {
 
 impl From<&Cause> for CauseBody {
     fn from(cause: &Cause) -> Self {
-        let subcode = cause.subcode.map(Into::into);
-        Self { code: cause.code.into(), subcode, value: cause.value.clone() }
+        let subcode = cause.subcode.map(|code| code.as_str().into());
+        Self { code: cause.code.as_str().into(), subcode, value: cause.value.clone() }
     }
 }
 
@@ -45,7 +45,7 @@ pub struct WarningBody {
 
 impl From<Cause> for WarningBody {
     fn from(cause: Cause) -> Self {
-        Self { code: cause.code.into(), text: cause.text }
+        Self { code: cause.code.as_str().into(), text: cause.text }
     }
 }
 
@@ -465,7 +465,7 @@ impl SettledBody {
         Self { warning: warning.filter(|_| self.state.is_some()).map(Into::into), ..self }
     }
 
-    pub(super) fn new(reference: String, done: Result<KeyState, DeclinedAction>) -> Self {
+    pub(super) fn new(reference: String, done: Result<KeyState, OperatorError>) -> Self {
         match done.map_err(|error| error.cause()) {
             Ok(state) => Self {
                 reference,

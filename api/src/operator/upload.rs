@@ -24,7 +24,7 @@ pub(super) async fn with_list<T, F: Future<Output = Result<T, Problem>>>(
 ) -> Result<T, Problem> {
     let lock = Arc::clone(&service.list_lock).lock_owned().await;
     let forms = service.operator.forms().await.map_err(problem)?;
-    let read = move || booking_list::examine_with(&bytes, &format, complete, &forms);
+    let read = move || booking_list::examine(&bytes, &format, complete, &forms);
     let (read, _lock) = run_blocking(lock, read).await?;
     let export = read.map_err(|error| {
         invalid_request(format!("The list cannot be used: {error}.")).cause(&Cause::from(&error))

@@ -146,9 +146,9 @@ impl Problem {
     /// Sets the code by which the console translates the detail.
     #[must_use]
     pub(crate) fn cause(mut self, cause: &jobs::operator::Cause) -> Self {
-        let mut fields = serde_json::json!({"code": cause.code, "value": cause.value});
+        let mut fields = serde_json::json!({"code": cause.code.as_str(), "value": cause.value});
         if let Some(subcode) = cause.subcode {
-            fields["subcode"] = subcode.into();
+            fields["subcode"] = subcode.as_str().into();
         }
         self.0.cause = Some(fields);
         self

@@ -119,7 +119,7 @@ pub(crate) async fn refresh_reservation(
     asked_by: String,
     follows_changes: bool,
 ) -> Result<(RefreshBody, Option<Reservation>), Problem> {
-    let RefreshReport { result: found, there, fault } = if seen.status == Status::Cancelled {
+    let RefreshReport { result: found, there } = if seen.status == Status::Cancelled {
         RefreshReport::of(RefreshOutcome::Cancelled)
     } else {
         run_refresh(service, Arc::clone(&seen), asked_by, follows_changes).await?
@@ -128,7 +128,7 @@ pub(crate) async fn refresh_reservation(
     let (result, fields) = match found {
         _ if now.status == Status::Cancelled => (RefreshResult::Cancelled, Vec::new()),
         RefreshOutcome::Unanswered(why) => {
-            return Err(lookup_problem(&fault.unwrap_or_else(|| why.into())));
+            return Err(lookup_problem(&why));
         }
         RefreshOutcome::Changed(fields) => (RefreshResult::Changed, fields),
         // The booking system was asked about another version.
@@ -156,8 +156,7 @@ async fn run_refresh(
         ));
     }
     let adapter = Arc::new(service.settler.limited_adapter(Priority::Background));
-    let refresher =
-        Refresher::with_adapter(service.keys.clone(), adapter).with_timing(&settings.timing);
+    let refresher = Refresher::new(service.keys.clone(), adapter, &settings.timing);
     // A statement must not be cancelled half-way, even if the caller hangs up.
     let refresh = service.settler.tasks().spawn(async move {
         refresher.run(&seen, RefreshOptions { follows_changes, asked_by: Some(&asked_by) }).await

@@ -8,9 +8,6 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use crate::body::declared_length;
 use crate::problem::{Code, Problem};
 
-// Programs written for earlier releases use this name.
-pub use self::MemoryShare as Share;
-
 /// Memory of a request beside its body: its connection, its task, and its call to the booking
 /// system.
 const REQUEST_BYTES: usize = 96 * 1024;

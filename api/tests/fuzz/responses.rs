@@ -3,12 +3,9 @@
 
 use super::runner::{bytes, fuzz};
 use entity::tables::reservation::Details;
-use jobs::booking::adapter::{self, Fault, WriteReply};
+use jobs::booking::adapter::{Adapter as _, Fault, Lookup, WriteReply};
 use jobs::booking::http::HttpBookingSystem;
-use jobs::booking::{
-    BookingSystem as _, Context, Created, HttpSettings, LookupResult, NewBooking, NoEffect,
-    Refusal, SendResult, Unknown,
-};
+use jobs::booking::{Context, Created, HttpSettings, NewBooking, Refusal, Unknown};
 use proptest::prelude::*;
 use serde::de::IgnoredAny;
 use std::sync::{Arc, Mutex};
@@ -197,6 +194,27 @@ async fn serve(listener: tokio::net::TcpListener, next: NextResponse) {
     }
 }
 
+/// A reply as the table shows it.
+#[derive(Debug, PartialEq, Eq)]
+enum Class {
+    Done(u16),
+    Refused(Refusal),
+    NoEffect(Fault),
+    Unknown(Unknown),
+}
+
+impl Class {
+    fn of<T: std::fmt::Debug>(reply: WriteReply<T>) -> Self {
+        match reply {
+            WriteReply::Done { status, .. } => Self::Done(status),
+            WriteReply::Refused(refusal) => Self::Refused(refusal),
+            WriteReply::NoEffect(why) => Self::NoEffect(why),
+            WriteReply::Unknown(why) => Self::Unknown(why.into()),
+            other => panic!("our protocol has no {other:?}"),
+        }
+    }
+}
+
 #[test]
 fn every_response_is_classified_as_documented() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -231,60 +249,63 @@ fn every_response_is_classified_as_documented() {
     };
     fuzz("answers", script(), |script| {
         *next.lock().unwrap() = script.encoded();
+        let context = &Context::new(REFERENCE);
         let (booked, changed, cancelled, lookup) = runtime.block_on(async {
             (
-                system.create(&new).await,
-                system.change(REFERENCE, "k", &details, &|| true).await,
-                system.cancel(REFERENCE, "k").await,
-                system.look_up(REFERENCE).await,
+                system.create(&new, context).await,
+                system.change(context, "k", &details).await,
+                system.cancel(context, "k").await,
+                system.look_up(context).await,
             )
         });
-        let reply =
-            runtime.block_on(adapter::Adapter::create(&system, &new, &Context::new(REFERENCE)));
-        let is_report = matches!(reply, WriteReply::Unknown(Fault::ReportedCreated { .. }));
+        let is_report = matches!(booked, WriteReply::Unknown(Fault::ReportedCreated { .. }));
         prop_assert_eq!(is_report, script.reports_booking());
-        let id = |sent: &SendResult<Created>| match sent {
-            SendResult::Done { result: Created::Booked(booking), .. } => {
+        let booking_id = match &booked {
+            WriteReply::Done { result: Created::Booked(booking), .. } => {
                 Some(booking.booking_id.clone())
             }
             _ => None,
         };
-        let done = SendResult::Done { status: script.status, result: () };
+        let (booked, changed, cancelled) =
+            (Class::of(booked), Class::of(changed), Class::of(cancelled));
+        let lookup_failure =
+            if let Lookup::Unknown(why) = &lookup { Some(why.clone().into()) } else { None };
+        let done = Class::Done(script.status);
         let status = script.status;
         let refused = || Refusal::with_status(status);
         let is_cut = !script.whole && script.has_body() && !script.body.is_empty();
         let cut_head = !script.whole && (!script.has_body() || script.body.is_empty());
         if is_cut || cut_head {
-            let unknown = SendResult::Unknown(Unknown::Disconnected);
+            let unknown = Class::Unknown(Unknown::Disconnected);
             prop_assert_eq!(
                 (booked, &changed, &cancelled),
-                (SendResult::Unknown(Unknown::Disconnected), &unknown, &unknown)
+                (Class::Unknown(Unknown::Disconnected), &unknown, &unknown)
             );
-            prop_assert_eq!(lookup, LookupResult::Unknown(Unknown::Disconnected));
+            prop_assert_eq!(lookup_failure, Some(Unknown::Disconnected));
             return Ok(());
         }
         match status {
             200 | 201 => match script.booking_id(false) {
-                Some(want) => prop_assert_eq!(id(&booked), Some(want)),
-                None => prop_assert_eq!(&booked, &SendResult::Unknown(Unknown::Unreadable)),
+                Some(want) => prop_assert_eq!(booking_id, Some(want)),
+                None => prop_assert_eq!(&booked, &Class::Unknown(Unknown::Unreadable)),
             },
             409 if !script.retry_after.is_empty() => {
-                prop_assert_eq!(&booked, &SendResult::Unknown(Unknown::Status(409)))
+                prop_assert_eq!(&booked, &Class::Unknown(Unknown::Status(409)))
             }
             400 | 402 | 409 | 410 | 422 => {
-                prop_assert_eq!(&booked, &SendResult::Refused(refused()))
+                prop_assert_eq!(&booked, &Class::Refused(refused()))
             }
             401 | 403 | 404 | 405 | 407 => {
-                prop_assert_eq!(&booked, &SendResult::NoEffect(NoEffect::Misconfigured { status }))
+                prop_assert_eq!(&booked, &Class::NoEffect(Fault::NotAccepted { status }))
             }
             429 => {
-                let SendResult::NoEffect(NoEffect::Busy { retry_after_s }) = booked else {
+                let Class::NoEffect(Fault::Busy { retry_after_s }) = booked else {
                     panic!("{booked:?}")
                 };
                 prop_assert!((1..=86_400).contains(&retry_after_s));
                 prop_assert!(script.retry_after != "7" || retry_after_s == 7);
             }
-            _ => prop_assert_eq!(&booked, &SendResult::Unknown(Unknown::Status(status))),
+            _ => prop_assert_eq!(&booked, &Class::Unknown(Unknown::Status(status))),
         }
         let json = script.is_json();
         match (status, json) {
@@ -294,52 +315,49 @@ fn every_response_is_classified_as_documented() {
             }
             // A gateway may answer 200 with a page of its own.
             (200, _) => {
-                let unknown = SendResult::Unknown(Unknown::Unreadable);
+                let unknown = Class::Unknown(Unknown::Unreadable);
                 prop_assert_eq!((&changed, &cancelled), (&unknown, &unknown));
             }
             (404 | 410, _) => {
                 // The page of a gateway says nothing about the booking, and neither does its JSON.
-                let unknown = SendResult::Unknown(Unknown::Status(status));
+                let unknown = Class::Unknown(Unknown::Status(status));
                 let expected = match (script.names_reference(), status, json) {
                     (true, ..) => &done,
-                    (false, 404, true) => &SendResult::Unknown(Unknown::Unreadable),
+                    (false, 404, true) => &Class::Unknown(Unknown::Unreadable),
                     _ => &unknown,
                 };
                 prop_assert_eq!(&cancelled, expected);
-                prop_assert_eq!(
-                    changed,
-                    if json { SendResult::Refused(refused()) } else { unknown }
-                );
+                prop_assert_eq!(changed, if json { Class::Refused(refused()) } else { unknown });
             }
             (400 | 402 | 409 | 422, _) if status != 409 || script.retry_after.is_empty() => {
                 prop_assert_eq!(
                     (&changed, &cancelled),
-                    (&SendResult::Refused(refused()), &SendResult::Refused(refused()))
+                    (&Class::Refused(refused()), &Class::Refused(refused()))
                 )
             }
             (401 | 403 | 405 | 407 | 429, _) => {
                 prop_assert!(matches!(
                     (&changed, &cancelled),
-                    (SendResult::NoEffect(_), SendResult::NoEffect(_))
+                    (Class::NoEffect(_), Class::NoEffect(_))
                 ))
             }
             _ => prop_assert!(matches!(
                 (&changed, &cancelled),
-                (SendResult::Unknown(_), SendResult::Unknown(_))
+                (Class::Unknown(_), Class::Unknown(_))
             )),
         }
         match (status, script.booking_id(true)) {
             (200, Some(want)) => {
                 prop_assert!(
-                    matches!(&lookup, LookupResult::Found(booking) if booking.booking_id == want),
+                    matches!(&lookup, Lookup::Found(booking) if booking.booking_id == want),
                     "{:?}",
                     lookup
                 )
             }
-            (200, None) => prop_assert_eq!(lookup, LookupResult::Unknown(Unknown::Unreadable)),
-            (404, _) if script.names_reference() => prop_assert_eq!(lookup, LookupResult::NotFound),
-            (404, _) if json => prop_assert_eq!(lookup, LookupResult::Unknown(Unknown::Unreadable)),
-            (status, _) => prop_assert_eq!(lookup, LookupResult::Unknown(Unknown::Status(status))),
+            (200, None) => prop_assert_eq!(lookup_failure, Some(Unknown::Unreadable)),
+            (404, _) if script.names_reference() => prop_assert_eq!(lookup, Lookup::NotFound),
+            (404, _) if json => prop_assert_eq!(lookup_failure, Some(Unknown::Unreadable)),
+            (status, _) => prop_assert_eq!(lookup_failure, Some(Unknown::Status(status))),
         }
         Ok(())
     });

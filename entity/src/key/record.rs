@@ -7,7 +7,7 @@ use sea_orm::{DbErr, FromQueryResult, QueryResult};
 use super::{KeyDigest, KeyState, Operation};
 use crate::database::StoreError;
 use crate::database::sql::column_list;
-use crate::tables::idempotency_key::row::{Column, Model};
+use crate::tables::idempotency_key::{Column, Model};
 
 /// A key as it was stored when the database's clock showed `now_ms`. Times are milliseconds since
 /// the Unix epoch.

@@ -42,22 +42,12 @@ impl Keys {
     /// exists. `booked_as` is the reference under which the booking system knows it, if that is not
     /// the reservation's id.
     ///
+    /// The same commit completes the `key` and stores the `change`. A key that stayed released would
+    /// let its caller book again. Also returns false if the key has changed since it was read.
+    ///
     /// # Errors
     /// [`StoreError`]: nothing or everything was stored. Look for the reservation to find out.
     pub async fn adopt(
-        &self,
-        new: &Reservation,
-        booked_as: Option<&str>,
-        action: &OperatorAction,
-    ) -> Result<bool, StoreError> {
-        self.adopt_with_key(new, booked_as, None, None, action).await
-    }
-
-    /// Like [`Keys::adopt`], but the same commit also completes the key and stores the `change`. A
-    /// key that stayed released would let its caller book again. Also returns false if the key has
-    /// changed since it was read.
-    #[doc(hidden)]
-    pub async fn adopt_with_key(
         &self,
         new: &Reservation,
         booked_as: Option<&str>,

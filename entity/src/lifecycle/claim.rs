@@ -68,7 +68,7 @@ impl Keys {
     /// [`StoreError`]: the claim may or may not be stored. Claim again with the same token to find
     /// out.
     #[doc(hidden)]
-    pub async fn claim_key(
+    pub async fn claim(
         &self,
         new: &Arc<NewKey>,
         order: Option<&str>,

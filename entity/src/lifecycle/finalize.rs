@@ -392,7 +392,7 @@ pub(super) async fn insert_reservation(
         .unzip();
     let mut insert = Query::insert();
     insert
-        .into_table(reservation::row::Entity)
+        .into_table(reservation::Entity)
         .columns(columns)
         .values_panic(values.into_iter().map(Expr::val));
     insert.on_conflict(OnConflict::new().do_nothing().to_owned());

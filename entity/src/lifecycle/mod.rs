@@ -58,18 +58,10 @@ pub use waiting::CallsAnswered;
 
 use sea_orm::{DbErr, QueryResult};
 
-#[doc(hidden)]
-pub use crate::compat::Verdict;
 use crate::database::group_commit::GroupCommit;
 use crate::database::{Database, StoreError, Transaction};
 use crate::key::{KeyDigest, Record};
 use crate::tables::reservation::Reservation;
-
-// Programs written for earlier releases use these names.
-pub use self::{
-    ErasureCounts as Erased, LeaseOrigin as Origin, ReservationEffect as Effect,
-    is_replaceable as gives_way,
-};
 
 /// The store of idempotency keys. Create one per process and clone it, because only clones batch
 /// their writes together.

@@ -100,11 +100,7 @@ impl Keys {
     /// # Errors
     /// [`StoreError`]: the key may or may not be gone.
     #[doc(hidden)]
-    pub async fn try_unclaim(
-        &self,
-        lease: &Lease,
-        knows_202: bool,
-    ) -> Result<Transition, StoreError> {
+    pub async fn unclaim(&self, lease: &Lease, knows_202: bool) -> Result<Transition, StoreError> {
         let owner = || vec![lease.digest.into(), lease.token.clone().into()];
         if self.db.execute(&UNCLAIM_WITHOUT_EVENT, owner()).await? > 0 {
             return Ok(Transition::Applied);
@@ -120,12 +116,12 @@ impl Keys {
     /// With `final_check_in_ms` the release job looks once more at that time, and only then is the
     /// release final. Without it the release is final immediately. The retention of `retention_ms`
     /// begins with the final release. `last_sent_ms_ago` is as in [`Keys::end_lease`], and
-    /// `knows_202` as in [`Keys::try_unclaim`].
+    /// `knows_202` as in [`Keys::unclaim`].
     ///
     /// # Errors
     /// [`StoreError`]: the lease expires, and the release job takes the key again.
     #[doc(hidden)]
-    pub async fn try_release(
+    pub async fn release(
         &self,
         lease: &Lease,
         last_sent_ms_ago: Option<i64>,
@@ -146,25 +142,12 @@ impl Keys {
         unclaim_or_release(&tx, &RELEASE, values).await?.commit_if_applied(tx).await
     }
 
-    /// Marks the key `outcome_unknown`. The release job asks again in `next_check_in_ms`; without
-    /// it only an operator can settle the key.
-    /// `last_sent_ms_ago` is as in [`Keys::end_lease`].
+    /// Marks the key `outcome_unknown`, and schedules its `next` recheck. `last_sent_ms_ago` is as
+    /// in [`Keys::end_lease`].
     ///
     /// # Errors
     /// [`StoreError`]: the lease expires, and the release job takes the key again.
     pub async fn mark_unknown(
-        &self,
-        lease: &Lease,
-        last_sent_ms_ago: Option<i64>,
-        next_check_in_ms: Option<i64>,
-    ) -> Result<Transition, StoreError> {
-        let next = NextRecheck::Counted(next_check_in_ms);
-        self.mark_unknown_until(lease, last_sent_ms_ago, next).await
-    }
-
-    /// Like [`Keys::mark_unknown`], but it can also schedule an early recheck.
-    #[doc(hidden)]
-    pub async fn mark_unknown_until(
         &self,
         lease: &Lease,
         last_sent_ms_ago: Option<i64>,

@@ -16,7 +16,7 @@ use crate::database::scan::{TableScan, keys_without_reservation_sql};
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::key::{COLUMNS, KeyDigest, KeyMarks, KeyState, Operation, Record};
-use crate::tables::idempotency_key::row::{Column, Entity};
+use crate::tables::idempotency_key::{Column, Entity};
 
 /// Selects keys for an operator.
 #[derive(Debug, Clone, Default)]

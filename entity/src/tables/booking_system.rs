@@ -7,7 +7,7 @@ use sea_orm::{ActiveValue::Set, Condition, QuerySelect as _, QueryTrait as _};
 
 use super::operator_action::{AuditSubject, OperatorAction};
 use super::origin_change;
-use super::reservation::row as reservation;
+use super::reservation;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 

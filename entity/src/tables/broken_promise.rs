@@ -8,7 +8,7 @@
 use sea_orm::entity::prelude::*;
 use sea_orm::{QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
-use super::idempotency_key::row as key;
+use super::idempotency_key as key;
 use super::operator_action::{AuditSubject, OperatorAction};
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError, Transaction};

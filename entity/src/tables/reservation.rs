@@ -9,7 +9,6 @@ use strum::{EnumString, IntoStaticStr};
 
 #[doc(hidden)]
 pub use super::reservation_list::{Cursor, ListSelection, select, select_with_queue};
-pub use crate::compat::first_reservation::*;
 use crate::database::batch::{BatchSql, ColumnType};
 use crate::database::scan::TableScan;
 use crate::database::sql::{Sql, statement};
@@ -19,59 +18,51 @@ use crate::extras::Extras;
 use crate::spelling::other_case;
 use crate::timestamp::Timestamp;
 
-/// The entity with all columns. It is hidden, so that it can grow.
-#[doc(hidden)]
-pub mod row {
-    use sea_orm::entity::prelude::*;
-
-    use super::Status;
-
-    /// Times end with their unit: milliseconds or microseconds since the Unix epoch.
-    #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
-    #[sea_orm(table_name = "reservation")]
-    pub struct Model {
-        #[sea_orm(primary_key, auto_increment = false)]
-        pub id: String,
-        pub account: String,
-        pub status: Status,
-        pub item_code: String,
-        pub quantity: i64,
-        pub reserved_by: String,
-        pub starts_at_us: Option<i64>,
-        pub ends_at_us: Option<i64>,
-        pub note: Option<String>,
-        /// Empty if an earlier release wrote the row. The database then takes the reference from
-        /// the key.
-        pub client_reference: Option<String>,
-        /// [`Extras`](crate::extras::Extras) as JSON, if there are any.
-        pub extras: Option<String>,
-        pub booking_id: String,
-        pub version: i64,
-        pub busy_until_ms: Option<i64>,
-        pub created_at_ms: i64,
-        pub updated_at_ms: i64,
-        /// The number of changes that `changed_members` covers.
-        pub noted_changes: Option<i64>,
-        /// One bit per field that a `PATCH` has changed (`change_history.rs`).
-        pub changed_members: Option<i64>,
-        /// When the last `PATCH` was stored.
-        pub changed_at_ms: Option<i64>,
-        /// JSON arrays, one per replaced version (`reservation_versions.rs`).
-        pub earlier_versions: Option<String>,
-        /// [`Differences`](crate::differences::Differences) as JSON, if there are any.
-        pub differences: Option<String>,
-        /// The version for which `differences` holds, or NULL for the first. 0.17.0 raises only
-        /// `version`, and so voids them.
-        pub differences_version: Option<i64>,
-        /// When a `PATCH` last stored another note.
-        pub note_changed_at_ms: Option<i64>,
-    }
-
-    #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
-    pub enum Relation {}
-
-    impl ActiveModelBehavior for ActiveModel {}
+/// Times end with their unit: milliseconds or microseconds since the Unix epoch.
+#[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
+#[sea_orm(table_name = "reservation")]
+pub struct Model {
+    #[sea_orm(primary_key, auto_increment = false)]
+    pub id: String,
+    pub account: String,
+    pub status: Status,
+    pub item_code: String,
+    pub quantity: i64,
+    pub reserved_by: String,
+    pub starts_at_us: Option<i64>,
+    pub ends_at_us: Option<i64>,
+    pub note: Option<String>,
+    /// Empty if an earlier release wrote the row. The database then takes the reference from
+    /// the key.
+    pub client_reference: Option<String>,
+    /// [`Extras`](crate::extras::Extras) as JSON, if there are any.
+    pub extras: Option<String>,
+    pub booking_id: String,
+    pub version: i64,
+    pub busy_until_ms: Option<i64>,
+    pub created_at_ms: i64,
+    pub updated_at_ms: i64,
+    /// The number of changes that `changed_members` covers.
+    pub noted_changes: Option<i64>,
+    /// One bit per field that a `PATCH` has changed (`change_history.rs`).
+    pub changed_members: Option<i64>,
+    /// When the last `PATCH` was stored.
+    pub changed_at_ms: Option<i64>,
+    /// JSON arrays, one per replaced version (`reservation_versions.rs`).
+    pub earlier_versions: Option<String>,
+    /// [`Differences`](crate::differences::Differences) as JSON, if there are any.
+    pub differences: Option<String>,
+    /// The version for which `differences` holds, or NULL for the first. 0.17.0 raises only
+    /// `version`, and so voids them.
+    pub differences_version: Option<i64>,
+    /// When a `PATCH` last stored another note.
+    pub note_changed_at_ms: Option<i64>,
 }
+
+#[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
+pub enum Relation {}
+
+impl ActiveModelBehavior for ActiveModel {}
 
 /// The permanent statuses. A reservation in any other status is read from its key.
 #[derive(
@@ -84,8 +75,8 @@ pub enum Status {
     Cancelled,
 }
 
-/// The fields of a reservation that the caller decides. Adapters construct this struct, so it gets
-/// no new field: see [`Extras`].
+/// The fields of a reservation that the caller decides. An optional field that no `PATCH`
+/// changes belongs in [`Extras`].
 ///
 /// The fields are sorted and absent ones are left out, so their JSON is the canonical form (RFC
 /// 8785) that a key stores and that its fingerprint covers.
@@ -152,7 +143,7 @@ pub struct Reservation {
 #[derive(FromQueryResult)]
 struct ReservationRow {
     #[sea_orm(nested)]
-    reservation: row::Model,
+    reservation: Model,
     booked_as: Option<String>,
     now_ms: i64,
 }
@@ -162,17 +153,17 @@ pub(super) const LATEST_REFERENCE: &str = "(SELECT booking_reference.reference \
      ORDER BY booking_reference.id DESC LIMIT 1)";
 
 /// All columns but `earlier_versions`. It may have 60 kB, and only the history shows it.
-pub(super) fn columns() -> impl Iterator<Item = row::Column> {
-    row::Column::iter().filter(|column| !matches!(column, row::Column::EarlierVersions))
+pub(super) fn columns() -> impl Iterator<Item = Column> {
+    Column::iter().filter(|column| !matches!(column, Column::EarlierVersions))
 }
 
-fn base_select() -> Select<row::Entity> {
-    row::Entity::find().select_only().columns(columns())
+fn base_select() -> Select<Entity> {
+    Entity::find().select_only().columns(columns())
 }
 
 /// Adds what a [`ReservationRow`] has besides its table. So a change need not ask for the reference
 /// of its booking.
-fn select_full_row(db: &Database, reservations: Select<row::Entity>) -> SelectStatement {
+fn select_full_row(db: &Database, reservations: Select<Entity>) -> SelectStatement {
     reservations
         .expr_as(Expr::cust(LATEST_REFERENCE), "booked_as")
         .expr_as(db.now(), "now_ms")
@@ -301,9 +292,7 @@ pub async fn find(
 ) -> Result<Option<Reservation>, StoreError> {
     let query = select_full_row(
         db,
-        base_select()
-            .filter(db.bytewise(row::Column::Id).eq(id))
-            .filter(row::Column::Account.eq(account)),
+        base_select().filter(db.bytewise(Column::Id).eq(id)).filter(Column::Account.eq(account)),
     );
     db.select("find reservation", &query).await?.first().map(Reservation::read).transpose()
 }
@@ -329,8 +318,8 @@ async fn of_spelling(
 ) -> Result<Option<Reservation>, StoreError> {
     let found = with_order_number(db, account, client_reference)
         .order_by_asc(Expr::cust("status = 'cancelled'"))
-        .order_by_asc(row::Column::CreatedAtMs)
-        .order_by_asc(db.bytewise(row::Column::Id));
+        .order_by_asc(Column::CreatedAtMs)
+        .order_by_asc(db.bytewise(Column::Id));
     db.select("find order", &select_full_row(db, found.limit(1)))
         .await?
         .first()
@@ -346,23 +335,22 @@ pub async fn confirmed_of_order(
     number: &str,
     limit: u64,
 ) -> Result<Vec<Reservation>, StoreError> {
-    let found =
-        with_order_number(db, account, number).filter(row::Column::Status.eq(Status::Confirmed));
+    let found = with_order_number(db, account, number).filter(Column::Status.eq(Status::Confirmed));
     let rows = db.select("find order", &select_full_row(db, found.limit(limit))).await?;
     rows.iter().map(Reservation::read).collect()
 }
 
-fn with_order_number(db: &Database, account: &str, number: &str) -> sea_orm::Select<row::Entity> {
+fn with_order_number(db: &Database, account: &str, number: &str) -> sea_orm::Select<Entity> {
     base_select()
-        .filter(db.bytewise(row::Column::Account).eq(account))
-        .filter(db.bytewise(row::Column::ClientReference).eq(number))
+        .filter(db.bytewise(Column::Account).eq(account))
+        .filter(db.bytewise(Column::ClientReference).eq(number))
         // The index has only rows with a number, and is used only if the statement says so as well.
         .filter(Expr::cust("client_reference <> ''"))
 }
 
 /// Finds a reservation of any account.
 pub async fn find_any(db: &Database, id: &str) -> Result<Option<Reservation>, StoreError> {
-    let query = select_full_row(db, base_select().filter(db.bytewise(row::Column::Id).eq(id)));
+    let query = select_full_row(db, base_select().filter(db.bytewise(Column::Id).eq(id)));
     db.select("find any reservation", &query).await?.first().map(Reservation::read).transpose()
 }
 
@@ -397,16 +385,13 @@ pub async fn confirmed(
     until: &str,
     limit: u64,
 ) -> Result<Vec<(String, String)>, StoreError> {
-    let id = || db.bytewise(row::Column::Id);
+    let id = || db.bytewise(Column::Id);
     let query = base_select()
         .filter(id().gt(after))
         .filter(id().lte(until))
-        .filter(row::Column::Status.eq(Status::Confirmed));
+        .filter(Column::Status.eq(Status::Confirmed));
     let found = db
-        .select_as::<row::Model>(
-            "list bookings",
-            &query.order_by_asc(id()).limit(limit).into_query(),
-        )
+        .select_as::<Model>("list bookings", &query.order_by_asc(id()).limit(limit).into_query())
         .await?;
     Ok(found.into_iter().map(|reservation| (reservation.id, reservation.booking_id)).collect())
 }
@@ -414,8 +399,8 @@ pub async fn confirmed(
 /// Returns at most `limit` confirmed reservations of all accounts, newest first.
 pub async fn latest_confirmed(db: &Database, limit: u64) -> Result<Vec<Reservation>, StoreError> {
     let found = base_select()
-        .filter(row::Column::Status.eq(Status::Confirmed))
-        .order_by_desc(db.bytewise(row::Column::Id))
+        .filter(Column::Status.eq(Status::Confirmed))
+        .order_by_desc(db.bytewise(Column::Id))
         .limit(limit);
     db.select("read reservations", &select_full_row(db, found))
         .await?
@@ -492,7 +477,7 @@ pub async fn for_each_booking_reference(
 /// Returns at most `limit` reservations of all accounts in the order of their ids, which are
 /// greater than `after`.
 pub async fn page(db: &Database, after: &str, limit: u64) -> Result<Vec<Reservation>, StoreError> {
-    let id = || db.bytewise(row::Column::Id);
+    let id = || db.bytewise(Column::Id);
     let query =
         select_full_row(db, base_select().filter(id().gt(after)).order_by_asc(id()).limit(limit));
     db.select("read reservations", &query).await?.iter().map(Reservation::read).collect()
@@ -507,15 +492,15 @@ pub async fn current(
     after: &str,
     limit: u64,
 ) -> Result<Vec<Reservation>, StoreError> {
-    let id = || db.bytewise(row::Column::Id);
+    let id = || db.bytewise(Column::Id);
     let end_us = || {
-        Expr::col(row::Column::EndsAtUs)
-            .if_null(Expr::col(row::Column::StartsAtUs).add(DURATION_WITHOUT_END_US))
+        Expr::col(Column::EndsAtUs)
+            .if_null(Expr::col(Column::StartsAtUs).add(DURATION_WITHOUT_END_US))
     };
     let lasts = end_us().is_null().or(end_us().gt(db.now().mul(1000_i64)));
     let found = base_select()
         .filter(id().gt(after))
-        .filter(row::Column::Status.eq(Status::Confirmed))
+        .filter(Column::Status.eq(Status::Confirmed))
         .filter(lasts);
     db.select(
         "read current reservations",

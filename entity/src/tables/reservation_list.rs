@@ -7,7 +7,7 @@
 use sea_orm::{IdenStatic as _, QueryResult};
 use uuid::Uuid;
 
-use super::reservation::{LATEST_REFERENCE, Reservation, Status, columns, row};
+use super::reservation::{Column, LATEST_REFERENCE, Reservation, Status, columns};
 use crate::database::scan::BATCH_ROWS;
 use crate::database::sql::{Sql, column_list};
 use crate::database::{Database, ScanQueue, StoreError};
@@ -237,7 +237,7 @@ impl ListBatch {
             self.source_clauses_sql(self.account_condition(), selection.indexed_conditions(false));
         let rows = format!(
             "FROM (SELECT {} {batch} LIMIT {size}) AS reservation WHERE {} ORDER BY {}",
-            column_list::<row::Column>(),
+            column_list::<Column>(),
             filters.join(" AND "),
             selection.order_by_sql()
         );

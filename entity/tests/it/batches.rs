@@ -4,7 +4,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::support::{LONG_MS, TestDatabase, booked, entry, lease, new_key, response, stolen};
+use crate::support::{
+    LONG_MS, TestDatabase, booked, claim_in_mode, entry, lease, new_key, response, stolen,
+};
 use entity::lifecycle::{
     ClaimMode, ClaimResult, Keys, LeasedKey, NewKey, ReservationEffect, Transition,
 };
@@ -56,7 +58,7 @@ impl HeldLock {
 async fn claim_all(keys: &Keys, new: impl IntoIterator<Item = NewKey>) -> Vec<ClaimResult> {
     let claims = new.into_iter().map(|new| {
         let keys = keys.clone();
-        tokio::spawn(async move { keys.claim(&Arc::new(new), ClaimMode::Insert).await })
+        tokio::spawn(async move { claim_in_mode(&keys, &Arc::new(new), ClaimMode::Insert).await })
     });
     join_all(claims).await.into_iter().map(|claimed| claimed.unwrap().unwrap()).collect()
 }
@@ -118,7 +120,7 @@ async fn keys_that_arrive_together_share_statements(fresh: TestDatabase) {
         let mode = ClaimMode::Existing;
         let again = NewKey { digest: key.lease.digest, ..new_key("unused") };
         let ClaimResult::Completed { response, .. } =
-            keys.claim(&Arc::new(again), mode).await.unwrap()
+            claim_in_mode(keys, &Arc::new(again), mode).await.unwrap()
         else {
             panic!("not completed")
         };
@@ -158,7 +160,7 @@ async fn a_refused_row_fails_alone(fresh: TestDatabase) {
         // PostgreSQL stores no U+0000 in a text.
         let account = if i == 7 { "nul \0 character" } else { "local" };
         let new = NewKey { account: account.into(), ..new_key(&format!("k{i}")) };
-        tokio::spawn(async move { keys.claim(&Arc::new(new), ClaimMode::Insert).await })
+        tokio::spawn(async move { claim_in_mode(&keys, &Arc::new(new), ClaimMode::Insert).await })
     });
     let claims: Vec<_> = claims.collect();
     held.until_gathered(20).await;

@@ -39,7 +39,7 @@ async fn a_reservation_has_one_unsettled_change_and_only_of_its_version(fresh: T
         ClaimResult::PreconditionFailed
     ));
     let leased = lease(keys, &change_of(&before, "c3", to_version(2))).await;
-    keys.try_unclaim(&leased.lease, false).await.unwrap();
+    keys.unclaim(&leased.lease, false).await.unwrap();
 
     assert!(matches!(
         claim(keys, &change_of(&before, &before.id, Precondition::Cancel { version: Some(1) }))

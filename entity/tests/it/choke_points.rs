@@ -99,15 +99,13 @@ fn lookups_pass_the_file_that_stamps_them() {
     for code in ["system.look_up(context)", "a.b().standing(&c)", "Adapter::inspect(system, c)"] {
         assert!(direct_lookup(code).is_some(), "{code}");
     }
-    let folder = root.join("jobs/src/booking");
-    let traits = ["adapter.rs", "system.rs"].map(|name| without_tests(&folder.join(name))).concat();
+    let adapter = without_tests(&root.join("jobs/src/booking/adapter.rs"));
     for call in LOOKUP_CALLS {
-        assert!(traits.contains(&call.replace('.', "fn ")), "adapters no longer have {call}");
+        assert!(adapter.contains(&call.replace('.', "fn ")), "adapters no longer have {call}");
     }
 }
 
-const LOOKUP_CALLS: [&str; 6] =
-    [".look_up(", ".look_up_with(", ".standing(", ".inspect(", ".describe(", ".try_describe("];
+const LOOKUP_CALLS: [&str; 4] = [".look_up(", ".standing(", ".inspect(", ".describe("];
 
 /// Finds a call of a method that has the name of a lookup, whatever its arguments are.
 fn direct_lookup(code: &str) -> Option<&'static str> {
@@ -142,16 +140,16 @@ fn the_layers_of_jobs_point_one_way() {
     for (path, text) in code_in(&root, &[""], 20_000) {
         let top = path.strip_prefix(&root).unwrap().iter().next().unwrap().to_string_lossy();
         let top = top.trim_end_matches(".rs");
-        if ["bin", "lib", "main", "compat"].contains(&top) {
+        if ["bin", "lib", "main"].contains(&top) {
             continue;
         }
         let own = layer(top).unwrap_or_else(|| panic!("give {top} a place in LAYERS"));
-        // A comment may link to anything, and a released item is re-exported at its old path.
+        // A comment may link to anything.
         let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
         for rest in code.flat_map(|line| line.split("crate::").skip(1)) {
             uses += 1;
             let used = rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap();
-            if used != "compat" && layer(used).is_none_or(|used| used > own) {
+            if layer(used).is_none_or(|used| used > own) {
                 upwards.push(format!("{} uses crate::{rest}", path.display()));
             }
         }

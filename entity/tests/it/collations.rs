@@ -11,7 +11,9 @@ use entity::tables::job_run;
 use entity::tables::reservation::{self, Filter};
 use sea_orm::{ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement, TransactionTrait};
 
-use crate::support::{LONG_MS, TestDatabase, booked, lease, new_key, response, until_a_session};
+use crate::support::{
+    LONG_MS, TestDatabase, booked, claim_in_mode, lease, new_key, response, until_a_session,
+};
 
 /// The migrations of the release before the change.
 const BEFORE: u32 = 6;
@@ -160,7 +162,7 @@ async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
         reservation_id: booked[0].clone(),
         ..new_key("another")
     };
-    let claimed = keys.claim(&Arc::new(again), ClaimMode::Insert).await;
+    let claimed = claim_in_mode(&keys, &Arc::new(again), ClaimMode::Insert).await;
     assert!(!matches!(claimed, Ok(ClaimResult::Leased(_))), "a reference twice");
     for copy in [
         "INSERT INTO reservation SELECT * FROM reservation LIMIT 1",

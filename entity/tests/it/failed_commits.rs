@@ -9,7 +9,9 @@ use entity::lifecycle::{ClaimMode, ClaimResult, ReservationEffect, Transition};
 use entity::tables::reservation;
 use sea_orm::{ConnectionTrait, TransactionTrait};
 
-use crate::support::{LONG_MS, TestDatabase, booked, lease, new_key, response, stolen};
+use crate::support::{
+    LONG_MS, TestDatabase, booked, claim_in_mode, lease, new_key, response, stolen,
+};
 
 #[tokio::test]
 async fn a_claim_whose_commit_fails_is_an_error() {
@@ -25,12 +27,15 @@ async fn a_claim_whose_commit_fails_is_an_error() {
         fresh.raw.execute_unprepared(sql).await.unwrap();
     }
     let new = Arc::new(new_key("k"));
-    let claimed = fresh.keys.claim(&new, ClaimMode::Insert).await;
+    let claimed = claim_in_mode(&fresh.keys, &new, ClaimMode::Insert).await;
     assert!(claimed.is_err(), "{claimed:?}");
     assert_eq!(fresh.keys.find(&new.digest).await.unwrap(), None);
 
     fresh.raw.execute_unprepared("DROP TRIGGER fail").await.unwrap();
-    assert!(matches!(fresh.keys.claim(&new, ClaimMode::Insert).await, Ok(ClaimResult::Leased(_))));
+    assert!(matches!(
+        claim_in_mode(&fresh.keys, &new, ClaimMode::Insert).await,
+        Ok(ClaimResult::Leased(_))
+    ));
     assert!(fresh.keys.find(&new.digest).await.unwrap().is_some());
 }
 

@@ -7,13 +7,13 @@
 use std::sync::Arc;
 
 use crate::support::{
-    COMPLETED, LONG_MS, TestDatabase, booked, change_of, claim, confirmed, entry, lease, new_key,
-    record, response, stolen, to_version, unknown, until_one_waits,
+    COMPLETED, LONG_MS, TestDatabase, booked, change_of, claim, claim_in_mode, confirmed, entry,
+    lease, new_key, record, response, stolen, to_version, unknown, until_one_waits,
 };
 use entity::key::{KeyState, Operation, Record, State};
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, CommitDecision, KeyFilter, NewKey, Precondition, ReservationEffect,
-    Transition,
+    ClaimMode, ClaimResult, CommitDecision, KeyFilter, NewKey, NextRecheck, Precondition,
+    ReservationEffect, Transition,
 };
 use entity::tables::api_token::{self, Role, Source};
 use entity::tables::attempt_journal;
@@ -51,7 +51,7 @@ crate::on_both_databases![
 /// A released key whose final check is due.
 async fn released(fresh: &TestDatabase, name: &str) -> Record {
     let leased = lease(&fresh.keys, &new_key(name)).await;
-    fresh.keys.try_release(&leased.lease, None, Some(0), LONG_MS, false).await.unwrap();
+    fresh.keys.release(&leased.lease, None, Some(0), LONG_MS, false).await.unwrap();
     record(fresh, &leased.record).await
 }
 
@@ -61,8 +61,9 @@ async fn claim_interrupted(fresh: &TestDatabase, new: NewKey, sql: &str) -> Clai
     let other = fresh.raw.begin().await.unwrap();
     other.execute_unprepared(sql).await.unwrap();
     let keys = fresh.keys.clone();
-    let claiming =
-        tokio::spawn(async move { keys.claim(&Arc::new(new), ClaimMode::Existing).await.unwrap() });
+    let claiming = tokio::spawn(async move {
+        claim_in_mode(&keys, &Arc::new(new), ClaimMode::Existing).await.unwrap()
+    });
     until_one_waits(fresh).await;
     other.commit().await.unwrap();
     claiming.await.unwrap()
@@ -112,7 +113,8 @@ async fn a_claim_of_an_existing_key_inserts_nothing_once_it_has_expired(fresh: T
         .finalize(&leased.lease, &response("x"), &ReservationEffect::Refused, 0)
         .await
         .unwrap();
-    let claimed = fresh.keys.claim(&Arc::new(new_key("k")), ClaimMode::Existing).await.unwrap();
+    let claimed =
+        claim_in_mode(&fresh.keys, &Arc::new(new_key("k")), ClaimMode::Existing).await.unwrap();
     assert!(matches!(claimed, ClaimResult::NotFound), "{claimed:?}");
 }
 
@@ -170,7 +172,7 @@ fn block_writes(fresh: &TestDatabase) -> &'static str {
 async fn a_late_renewal_leases_no_unknown_key_without_a_worker(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let leased = lease(keys, &new_key("k")).await;
-    keys.mark_unknown(&leased.lease, None, Some(0)).await.unwrap();
+    keys.mark_unknown(&leased.lease, None, NextRecheck::Counted(Some(0))).await.unwrap();
     assert_eq!(keys.renew(&leased.lease, LONG_MS).await.unwrap(), Transition::NotApplied);
     let rechecked = keys.take_for_recheck("t", LONG_MS, 10).await.unwrap().remove(0);
     assert_eq!(keys.renew(&rechecked.lease, LONG_MS).await.unwrap(), Transition::Applied);
@@ -197,9 +199,7 @@ async fn a_claim_whose_caller_was_refused_does_not_commit(fresh: TestDatabase) {
         other.execute_unprepared(block_writes(&fresh)).await.unwrap();
         let claiming = {
             let (keys, new, verdict) = (keys.clone(), Arc::new(new.clone()), verdict.clone());
-            tokio::spawn(async move {
-                keys.claim_unless_refused(&new, ClaimMode::Insert, &verdict).await
-            })
+            tokio::spawn(async move { keys.claim(&new, None, ClaimMode::Insert, &verdict).await })
         };
         until_one_waits(&fresh).await;
         // The statement is in flight, and its caller waits no longer.
@@ -210,10 +210,8 @@ async fn a_claim_whose_caller_was_refused_does_not_commit(fresh: TestDatabase) {
         assert_eq!(found().await, before);
 
         let verdict = CommitDecision::new(true);
-        let claimed = keys
-            .claim_unless_refused(&Arc::new(new.clone()), ClaimMode::Insert, &verdict)
-            .await
-            .unwrap();
+        let claimed =
+            keys.claim(&Arc::new(new.clone()), None, ClaimMode::Insert, &verdict).await.unwrap();
         assert!(matches!(claimed, ClaimResult::Leased(_)) && !verdict.refuse(), "{claimed:?}");
     }
 }
@@ -252,7 +250,7 @@ async fn an_expired_key_that_lives_again_meanwhile_is_not_deleted(fresh: TestDat
     other.execute_unprepared(anew).await.unwrap();
     let keys = fresh.keys.clone();
     let claiming = tokio::spawn(async move {
-        keys.claim(&Arc::new(new_key("k")), ClaimMode::Existing).await.unwrap()
+        claim_in_mode(&keys, &Arc::new(new_key("k")), ClaimMode::Existing).await.unwrap()
     });
     until_one_waits(&fresh).await;
     other.commit().await.unwrap();
@@ -304,7 +302,7 @@ async fn a_final_check_moves_only_the_attempt_that_it_has_seen(fresh: TestDataba
     let keys = &fresh.keys;
     let seen = released(&fresh, "k").await;
     let retry = lease(keys, &new_key("k")).await;
-    keys.try_release(&retry.lease, None, Some(0), LONG_MS, false).await.unwrap();
+    keys.release(&retry.lease, None, Some(0), LONG_MS, false).await.unwrap();
     let now = record(&fresh, &seen).await;
     assert_eq!(
         (now.reference.as_str(), now.attempt, now.key_state()),
@@ -340,7 +338,7 @@ async fn only_one_process_runs_a_final_check_and_only_when_it_is_due(fresh: Test
     let keys = &fresh.keys;
     let due = released(&fresh, "due").await;
     let later = lease(keys, &new_key("later")).await;
-    keys.try_release(&later.lease, None, Some(LONG_MS), LONG_MS, false).await.unwrap();
+    keys.release(&later.lease, None, Some(LONG_MS), LONG_MS, false).await.unwrap();
     // An unknown key waits for a recheck, not for a final check.
     unknown(&fresh, "unknown").await;
     let taken: Vec<_> = keys
@@ -370,9 +368,9 @@ async fn an_unknown_key_is_rechecked_by_one_worker_and_only_when_it_is_due(fresh
     let keys = &fresh.keys;
     let due = unknown(&fresh, "due").await;
     let later = lease(keys, &new_key("later")).await;
-    keys.mark_unknown(&later.lease, None, Some(LONG_MS)).await.unwrap();
+    keys.mark_unknown(&later.lease, None, NextRecheck::Counted(Some(LONG_MS))).await.unwrap();
     let never = lease(keys, &new_key("never")).await;
-    keys.mark_unknown(&never.lease, None, None).await.unwrap();
+    keys.mark_unknown(&never.lease, None, NextRecheck::Counted(None)).await.unwrap();
     let taken = keys.take_for_recheck("t", LONG_MS, 10).await.unwrap();
     assert_eq!(
         taken.iter().map(|leased| &leased.record.reference).collect::<Vec<_>>(),

@@ -56,7 +56,7 @@ async fn of_two_released_spellings_one_is_claimed(fresh: TestDatabase) {
         let spellings = [SMALL, CAPITALS].map(|uuid| format!("{round}{}", &uuid[1..]));
         for key in &spellings {
             let leased = lease(keys, &new_key(key)).await;
-            keys.try_release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
+            keys.release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
         }
         let [one, other] = spellings.map(|key| uuid_key(&key));
         let claimed = <[_; 2]>::from(tokio::join!(claim(keys, &one), claim(keys, &other)));
@@ -79,7 +79,7 @@ async fn a_released_order_is_not_claimed_if_its_other_case_is_closed_or_booked(
 ) {
     let keys = &fresh.keys;
     let leased = lease(keys, &uuid_order(SMALL)).await;
-    keys.try_release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
+    keys.release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
     keys.close_order(&order_id(SMALL), 0).await.unwrap();
     for history in [
         // Releases up to 0.17.0 closed one spelling.

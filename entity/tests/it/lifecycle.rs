@@ -4,12 +4,13 @@
 use std::sync::Arc;
 
 use crate::support::{
-    FINGERPRINT, LONG_MS, TestDatabase, booked, change_of, claim, confirmed, entry, lease, new_key,
-    response, stolen, to_version,
+    FINGERPRINT, LONG_MS, TestDatabase, booked, change_of, claim, claim_in_mode, confirmed, entry,
+    lease, new_key, response, stolen, to_version,
 };
 use entity::key::{Event, Fingerprint, KeyState, State, next};
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, LeaseOrigin, LeasedKey, NewKey, ReservationEffect, Transition,
+    ClaimMode, ClaimResult, LeaseOrigin, LeasedKey, NewKey, NextRecheck, ReservationEffect,
+    Transition,
 };
 use entity::tables::attempt_journal;
 use entity::tables::reservation::{self, Details, Filter};
@@ -67,14 +68,14 @@ async fn repeating_a_claim_has_no_further_effect(fresh: TestDatabase) {
     }
 }
 
-/// The number of statements is a guarantee (`docs/reference/benchmarks.md`). It also tells the
+/// The number of statements is a guarantee. It also tells the
 /// order in which a claim inserts and reads.
 async fn a_claim_and_a_finalize_send_no_needless_statement(fresh: TestDatabase) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let is_postgres = fresh.raw.get_database_backend() == DatabaseBackend::Postgres;
     let claimed = async |new: NewKey, mode| {
         let before = db.statements();
-        let claimed = keys.claim(&Arc::new(new), mode).await.unwrap();
+        let claimed = claim_in_mode(keys, &Arc::new(new), mode).await.unwrap();
         (claimed, db.statements() - before)
     };
     let (ClaimResult::Leased(leased), 1) = claimed(new_key("fresh"), ClaimMode::Insert).await
@@ -128,10 +129,10 @@ async fn key_in(fresh: &TestDatabase, state: KeyState, name: &str) -> LeasedKey 
             keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await.unwrap();
         }
         KeyState::Released => {
-            keys.try_release(&leased.lease, None, Some(0), LONG_MS, false).await.unwrap();
+            keys.release(&leased.lease, None, Some(0), LONG_MS, false).await.unwrap();
         }
         KeyState::OutcomeUnknown => {
-            keys.mark_unknown(&leased.lease, None, Some(0)).await.unwrap();
+            keys.mark_unknown(&leased.lease, None, NextRecheck::Counted(Some(0))).await.unwrap();
         }
     }
     leased
@@ -186,15 +187,14 @@ async fn every_event_is_possible_exactly_where_the_rules_say(fresh: TestDatabase
                     keys.finalize(held, &response("y"), &booked(&leased), LONG_MS).await.unwrap()
                         == Transition::Applied
                 }
-                Event::Unclaim => {
-                    keys.try_unclaim(held, false).await.unwrap() == Transition::Applied
-                }
+                Event::Unclaim => keys.unclaim(held, false).await.unwrap() == Transition::Applied,
                 Event::Release => {
-                    keys.try_release(held, None, None, LONG_MS, false).await.unwrap()
+                    keys.release(held, None, None, LONG_MS, false).await.unwrap()
                         == Transition::Applied
                 }
                 Event::MarkUnknown => {
-                    keys.mark_unknown(held, None, None).await.unwrap() == Transition::Applied
+                    keys.mark_unknown(held, None, NextRecheck::Counted(None)).await.unwrap()
+                        == Transition::Applied
                 }
                 Event::Recheck => {
                     !keys.take_for_recheck("t", LONG_MS, 10).await.unwrap().is_empty()
@@ -236,13 +236,16 @@ async fn a_worker_that_lost_its_lease_moves_nothing(fresh: TestDatabase) {
     assert_eq!(new.record.reference, old.record.reference);
     assert_eq!(keys.renew(&old.lease, 9 * LONG_MS).await.unwrap(), Transition::NotApplied);
     assert_eq!(keys.find(&new.lease.digest).await.unwrap().unwrap().state, new.record.state);
-    assert_eq!(keys.try_unclaim(&old.lease, false).await.unwrap(), Transition::NotApplied);
+    assert_eq!(keys.unclaim(&old.lease, false).await.unwrap(), Transition::NotApplied);
     assert_eq!(keys.end_lease(&old.lease, None).await.unwrap(), Transition::NotApplied);
     assert_eq!(
-        keys.try_release(&old.lease, None, None, 1, false).await.unwrap(),
+        keys.release(&old.lease, None, None, 1, false).await.unwrap(),
         Transition::NotApplied
     );
-    assert_eq!(keys.mark_unknown(&old.lease, None, None).await.unwrap(), Transition::NotApplied);
+    assert_eq!(
+        keys.mark_unknown(&old.lease, None, NextRecheck::Counted(None)).await.unwrap(),
+        Transition::NotApplied
+    );
     let finalize = async |leased: &LeasedKey, body| {
         keys.finalize(&leased.lease, &response(body), &booked(leased), LONG_MS).await.unwrap()
     };
@@ -283,7 +286,7 @@ async fn a_takeover_knows_when_the_last_worker_may_have_sent(fresh: TestDatabase
     keys.end_lease(&first.lease, Some(3_600_000)).await.unwrap();
     let second = lease(keys, &new_key("ended")).await;
     assert_eq!(second.record.maybe_sent_until_ms, Some(at));
-    keys.mark_unknown(&second.lease, None, Some(0)).await.unwrap();
+    keys.mark_unknown(&second.lease, None, NextRecheck::Counted(Some(0))).await.unwrap();
     let looked = keys.take_for_recheck("t", LONG_MS, 10).await.unwrap();
     assert_eq!(looked[0].record.maybe_sent_until_ms, Some(at));
 }
@@ -380,7 +383,7 @@ async fn a_check_of_an_earlier_life_moves_nothing_in_the_next(fresh: TestDatabas
     let keys = &fresh.keys;
     let released = async || {
         let leased = lease(keys, &new_key("k")).await;
-        keys.try_release(&leased.lease, None, Some(0), 0, false).await.unwrap();
+        keys.release(&leased.lease, None, Some(0), 0, false).await.unwrap();
         (keys.find(&leased.lease.digest).await.unwrap().unwrap(), leased)
     };
     let (seen, old) = released().await;

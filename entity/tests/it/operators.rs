@@ -131,8 +131,8 @@ async fn an_operator_moves_no_key_that_a_worker_holds(fresh: TestDatabase) {
 async fn a_reservation_is_adopted_once(fresh: TestDatabase) {
     let id = "01a2844c-c415-72ff-ac79-3d3a552dd1e2".to_owned();
     let new = Reservation::new(id.clone(), "local".into(), details(), "BK-1".into(), 1);
-    assert!(fresh.keys.adopt(&new, Some("later"), &action()).await.unwrap());
-    assert!(!fresh.keys.adopt(&new, Some("again"), &action()).await.unwrap());
+    assert!(fresh.keys.adopt(&new, Some("later"), None, None, &action()).await.unwrap());
+    assert!(!fresh.keys.adopt(&new, Some("again"), None, None, &action()).await.unwrap());
     assert_eq!(
         reservation::find(&fresh.db, "local", &id).await.unwrap().unwrap().booking_id,
         "BK-1"
@@ -204,13 +204,13 @@ async fn reservations_are_restored_without_a_search_path() {
 async fn nothing_is_adopted_if_the_key_was_claimed_meanwhile(fresh: TestDatabase) {
     use crate::support::{LONG_MS, booked, lease, new_key, record, response};
     let first = lease(&fresh.keys, &new_key("k")).await;
-    fresh.keys.try_release(&first.lease, None, None, LONG_MS, false).await.unwrap();
+    fresh.keys.release(&first.lease, None, None, LONG_MS, false).await.unwrap();
     let seen = record(&fresh, &first.record).await;
     lease(&fresh.keys, &new_key("k")).await;
     let entity::lifecycle::ReservationEffect::Create(new) = booked(&first) else { unreachable!() };
     let response = response("x");
     let key = entity::lifecycle::ReleasedKey { seen: &seen, response: &response, retention_ms: 1 };
-    assert!(!fresh.keys.adopt_with_key(&new, None, Some(key), None, &action()).await.unwrap());
+    assert!(!fresh.keys.adopt(&new, None, Some(key), None, &action()).await.unwrap());
     assert_eq!(entity::tables::reservation::find_any(&fresh.db, &new.id).await.unwrap(), None);
 }
 

@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::on_both_databases;
-use crate::support::{LONG_MS, TestDatabase, claim, details, lease, new_key, response};
+use crate::support::{
+    LONG_MS, TestDatabase, claim, claim_in_mode, details, lease, new_key, response,
+};
 use entity::key::{Fingerprint, KeyDigest};
 use entity::lifecycle::{ClaimMode, ClaimResult, NewKey, OrderId, ReservationEffect};
 use entity::tables::reservation::{Details, Reservation};
@@ -94,8 +96,9 @@ pub async fn claim_during(fresh: &TestDatabase, sql: &str, new: NewKey) -> Claim
     let tx = fresh.raw.begin().await.unwrap();
     tx.execute_unprepared(sql).await.unwrap();
     let keys = fresh.keys.clone();
-    let claiming =
-        tokio::spawn(async move { keys.claim(&Arc::new(new), ClaimMode::Insert).await.unwrap() });
+    let claiming = tokio::spawn(async move {
+        claim_in_mode(&keys, &Arc::new(new), ClaimMode::Insert).await.unwrap()
+    });
     let waits = "SELECT 1 FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid))";
     while !claiming.is_finished()
         && tx
@@ -130,7 +133,7 @@ async fn a_key_that_is_booked_and_deleted_during_a_claim_is_not_claimed_anew() {
 async fn a_key_that_was_claimed_again_does_not_give_way() {
     let fresh = TestDatabase::postgres().await;
     let leased = lease(&fresh.keys, &order("o")).await;
-    fresh.keys.try_release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
+    fresh.keys.release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
     let again = "UPDATE idempotency_key SET attempt = 2, next_look_at_ms = expires_at_ms, expires_at_ms = NULL";
     let other_body =
         NewKey { fingerprints: vec![Fingerprint { version: 1, sha256: [8; 32] }], ..order("o") };

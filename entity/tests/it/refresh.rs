@@ -3,14 +3,15 @@
 
 use std::sync::Arc;
 
-use entity::lifecycle::{ClaimMode, ClaimResult, Precondition, ReservationEffect};
+use entity::lifecycle::{ClaimMode, ClaimResult, NextRecheck, Precondition, ReservationEffect};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Reservation, Status};
 use entity::tables::webhook::{self, EventFilter};
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
 use crate::support::{
-    LONG_MS, TestDatabase, change_of, confirmed, lease, response, to_version, until_one_waits,
+    LONG_MS, TestDatabase, change_of, claim_in_mode, confirmed, lease, response, to_version,
+    until_one_waits,
 };
 
 crate::on_both_databases![
@@ -37,7 +38,7 @@ async fn a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_in_fl
     let first = confirmed(&fresh).await;
     let change = lease(keys, &change_of(&first, "change", to_version(1))).await;
     assert!(!follow(&first).await, "the change is in progress");
-    keys.mark_unknown(&change.lease, None, Some(0)).await.unwrap();
+    keys.mark_unknown(&change.lease, None, NextRecheck::Counted(Some(0))).await.unwrap();
     assert!(!follow(&first).await, "its outcome is unknown");
     let change = keys.take_for_recheck("again", LONG_MS, 1).await.unwrap().remove(0);
     let effect = ReservationEffect::Change {
@@ -72,7 +73,7 @@ async fn a_cancellation_and_a_refresh_exclude_each_other(fresh: TestDatabase) {
     let seen = confirmed(&fresh).await;
     let cancellation = || change_of(&seen, "cancel", Precondition::Cancel { version: None });
     let first = lease(keys, &cancellation()).await;
-    keys.mark_unknown(&first.lease, None, Some(0)).await.unwrap();
+    keys.mark_unknown(&first.lease, None, NextRecheck::Counted(Some(0))).await.unwrap();
     assert!(
         !keys.follow_cancellation(&seen, &action()).await.unwrap(),
         "the outcome of the cancellation is unknown"
@@ -84,7 +85,7 @@ async fn a_cancellation_and_a_refresh_exclude_each_other(fresh: TestDatabase) {
         .unwrap();
 
     assert!(keys.follow_cancellation(&seen, &action()).await.unwrap());
-    let late = keys.claim(&Arc::new(cancellation()), ClaimMode::Insert).await.unwrap();
+    let late = claim_in_mode(keys, &Arc::new(cancellation()), ClaimMode::Insert).await.unwrap();
     assert!(
         matches!(late, ClaimResult::PreconditionFailed),
         "it read the reservation before the refresh: {late:?}"
@@ -106,7 +107,7 @@ async fn a_refresh_sees_the_claim_that_it_has_waited_for() {
         )
         .await
         .unwrap();
-    fresh.keys.try_unclaim(&change.lease, false).await.unwrap();
+    fresh.keys.unclaim(&change.lease, false).await.unwrap();
     let claim = fresh.raw.begin().await.unwrap();
     claim
         .execute_unprepared(

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use crate::support::{
-    LONG_MS, TestDatabase, booked, change_of, claim, confirmed, details, lease, new_key, response,
-    to_version, until_one_waits,
+    LONG_MS, TestDatabase, booked, change_of, claim, claim_in_mode, confirmed, details, lease,
+    new_key, response, to_version, until_one_waits,
 };
 use entity::database::StoreError;
 use entity::lifecycle::{
@@ -104,7 +104,7 @@ async fn nobody_waits_for_a_lock_without_a_limit() {
         let take_over = NewKey { lease_token: "t".into(), ..stale };
         let claimed = tokio::time::timeout(
             Duration::from_secs(60),
-            fresh.keys.claim(&take_over.into(), ClaimMode::Existing),
+            claim_in_mode(&fresh.keys, &take_over.into(), ClaimMode::Existing),
         )
         .await;
         assert!(claimed.expect("it gives up").is_err());

@@ -4,10 +4,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use entity::database::{Database, DatabaseSettings};
+use entity::database::{Database, DatabaseSettings, StoreError};
 use entity::key::{Fingerprint, KeyDigest, Operation, Record, StoredResponse};
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, Keys, Lease, LeasedKey, NewKey, Precondition, ReservationEffect,
+    ClaimMode, ClaimResult, CommitDecision, Keys, Lease, LeasedKey, NewKey, NextRecheck,
+    Precondition, ReservationEffect,
 };
 use entity::tables::attempt_journal;
 use entity::tables::reservation::{self, Details, Reservation};
@@ -136,7 +137,7 @@ pub fn new_key(key: &str) -> NewKey {
 }
 
 pub async fn claim(keys: &Keys, new: &NewKey) -> ClaimResult {
-    keys.claim(&Arc::new(new.clone()), ClaimMode::Insert).await.unwrap()
+    claim_in_mode(keys, &Arc::new(new.clone()), ClaimMode::Insert).await.unwrap()
 }
 
 pub async fn lease(keys: &Keys, new: &NewKey) -> LeasedKey {
@@ -205,7 +206,7 @@ pub async fn record(fresh: &TestDatabase, of: &Record) -> Record {
 /// An unknown key whose recheck is due.
 pub async fn unknown(fresh: &TestDatabase, name: &str) -> Record {
     let leased = lease(&fresh.keys, &new_key(name)).await;
-    fresh.keys.mark_unknown(&leased.lease, None, Some(0)).await.unwrap();
+    fresh.keys.mark_unknown(&leased.lease, None, NextRecheck::Counted(Some(0))).await.unwrap();
     record(fresh, &leased.record).await
 }
 
@@ -271,4 +272,14 @@ pub fn entry(reference: &str, ended_ms_ago: i64) -> attempt_journal::Entry {
         request_id: None,
         unclaimed: None,
     }
+}
+
+/// Claims as a request does whose caller still waits.
+pub async fn claim_in_mode(
+    keys: &Keys,
+    new: &Arc<NewKey>,
+    mode: ClaimMode,
+) -> Result<ClaimResult, StoreError> {
+    let order = new.digest.order(&new.account, &new.request);
+    keys.claim(new, order.as_deref(), mode, &CommitDecision::default()).await
 }

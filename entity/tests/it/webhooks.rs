@@ -1,6 +1,6 @@
 //! The events of settled keys, and who sends them when.
 
-use entity::lifecycle::{NewKey, Precondition, ReservationEffect, Transition};
+use entity::lifecycle::{NewKey, NextRecheck, Precondition, ReservationEffect, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Details;
 use entity::tables::webhook::{self, DeliveryOutcome, Event, EventFilter, ResendSelection};
@@ -127,9 +127,9 @@ async fn every_settled_key_has_its_event(fresh: TestDatabase) {
     // Unknown once, however often it is rechecked; then the release counts only after the final
     // check.
     let unknown = lease(keys, &new_key("unknown")).await;
-    keys.mark_unknown(&unknown.lease, None, Some(0)).await.unwrap();
+    keys.mark_unknown(&unknown.lease, None, NextRecheck::Counted(Some(0))).await.unwrap();
     let again = keys.take_for_recheck("again", LONG_MS, 10).await.unwrap().remove(0);
-    keys.mark_unknown(&again.lease, None, Some(0)).await.unwrap();
+    keys.mark_unknown(&again.lease, None, NextRecheck::Counted(Some(0))).await.unwrap();
     assert_eq!(types(&fresh).await[3..], ["rejected", "outcome_unknown"]);
     let seen = record(&fresh, &unknown.record).await;
     let said =
@@ -138,7 +138,7 @@ async fn every_settled_key_has_its_event(fresh: TestDatabase) {
     let released = keys.take_final_checks(LONG_MS, 10).await.unwrap().remove(0);
     assert_eq!(types(&fresh).await.len(), 5);
     keys.confirm_absence(&released, LONG_MS).await.unwrap();
-    keys.try_release(&lease(keys, &new_key("released")).await.lease, None, None, LONG_MS, false)
+    keys.release(&lease(keys, &new_key("released")).await.lease, None, None, LONG_MS, false)
         .await
         .unwrap();
     assert_eq!(types(&fresh).await[5..], ["not_booked", "not_booked"]);
@@ -159,19 +159,19 @@ async fn an_unclaimed_creation_is_not_booked_and_a_change_says_nothing(fresh: Te
         async |reference: &str| keys.find_by_reference(reference).await.unwrap().is_some();
     for precondition in [to_version(1), Precondition::Cancel { version: None }] {
         let change = lease(keys, &change_of(&reservation, "change", precondition)).await;
-        assert_eq!(keys.try_unclaim(&change.lease, false).await.unwrap(), Transition::Applied);
+        assert_eq!(keys.unclaim(&change.lease, false).await.unwrap(), Transition::Applied);
     }
     let request =
         serde_json::to_vec(&Details { client_reference: Some("order-17".into()), ..details() })
             .unwrap();
     let creation = lease(keys, &NewKey { request, ..new_key("creation") }).await;
     assert_eq!(
-        keys.try_unclaim(&crate::support::stolen(&creation.lease), false).await.unwrap(),
+        keys.unclaim(&crate::support::stolen(&creation.lease), false).await.unwrap(),
         Transition::NotApplied
     );
     assert!(is_stored(&creation.record.reference).await && events(&fresh).await.is_empty());
 
-    assert_eq!(keys.try_unclaim(&creation.lease, false).await.unwrap(), Transition::Applied);
+    assert_eq!(keys.unclaim(&creation.lease, false).await.unwrap(), Transition::Applied);
     assert!(!is_stored(&creation.record.reference).await);
     assert_eq!(types(&fresh).await, ["not_booked"]);
     let event = events(&fresh).await.remove(0);
@@ -182,8 +182,8 @@ async fn an_unclaimed_creation_is_not_booked_and_a_change_says_nothing(fresh: Te
 
     // The worker still has its token, but the key is no longer its to undo.
     let unknown = lease(keys, &new_key("unknown")).await;
-    keys.mark_unknown(&unknown.lease, None, None).await.unwrap();
-    assert_eq!(keys.try_unclaim(&unknown.lease, false).await.unwrap(), Transition::NotApplied);
+    keys.mark_unknown(&unknown.lease, None, NextRecheck::Counted(None)).await.unwrap();
+    assert_eq!(keys.unclaim(&unknown.lease, false).await.unwrap(), Transition::NotApplied);
 }
 
 async fn an_account_without_a_webhook_has_no_events(fresh: TestDatabase) {
@@ -235,7 +235,7 @@ async fn two_accounts_that_get_their_webhooks_concurrently_both_have_events() {
     for account in ["local", "other"] {
         let leased =
             lease(&fresh.keys, &NewKey { account: account.into(), ..new_key(account) }).await;
-        fresh.keys.try_release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
+        fresh.keys.release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
     }
     assert_eq!(types(&fresh).await, ["not_booked", "not_booked"]);
 }
@@ -268,7 +268,7 @@ async fn a_webhook_that_is_made_while_the_last_one_is_deleted_has_events() {
     assert!(deleting.await.unwrap().unwrap());
     fresh
         .keys
-        .try_release(&lease(&fresh.keys, &new_key("k")).await.lease, None, None, LONG_MS, false)
+        .release(&lease(&fresh.keys, &new_key("k")).await.lease, None, None, LONG_MS, false)
         .await
         .unwrap();
     assert_eq!(types(&fresh).await, ["not_booked"]);
@@ -316,7 +316,7 @@ async fn webhooks_go_on_after_an_upgrade() {
     for account in ["local", "other"] {
         let leased =
             lease(&fresh.keys, &NewKey { account: account.into(), ..new_key(account) }).await;
-        fresh.keys.try_release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
+        fresh.keys.release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
     }
     assert_eq!(types(&fresh).await, ["not_booked", "not_booked"]);
 }
@@ -359,7 +359,7 @@ async fn a_copy_of_the_database_goes_on_with_webhooks_and_events() {
 async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: TestDatabase) {
     let id = hook(&fresh, "local").await;
     let first = lease(&fresh.keys, &new_key("a")).await;
-    fresh.keys.mark_unknown(&first.lease, None, None).await.unwrap();
+    fresh.keys.mark_unknown(&first.lease, None, NextRecheck::Counted(None)).await.unwrap();
     fresh
         .raw
         .execute_unprepared(
@@ -370,7 +370,7 @@ async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: TestDatab
         .unwrap();
     fresh
         .keys
-        .try_release(&lease(&fresh.keys, &new_key("b")).await.lease, None, None, LONG_MS, false)
+        .release(&lease(&fresh.keys, &new_key("b")).await.lease, None, None, LONG_MS, false)
         .await
         .unwrap();
 
@@ -426,7 +426,7 @@ async fn events_of_one_order_are_sent_one_after_the_other(fresh: TestDatabase) {
         let new = NewKey { request: serde_json::to_vec(&details).unwrap(), ..new_key(key) };
         fresh
             .keys
-            .try_release(&lease(&fresh.keys, &new).await.lease, None, None, LONG_MS, false)
+            .release(&lease(&fresh.keys, &new).await.lease, None, None, LONG_MS, false)
             .await
             .unwrap();
     }
@@ -493,7 +493,7 @@ async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: TestDatabase) {
     let id = hook(&fresh, "local").await;
     let settle = async |name: &str| {
         let leased = lease(&fresh.keys, &new_key(name)).await;
-        fresh.keys.try_release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
+        fresh.keys.release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
     };
     settle("a").await;
     let due = async || webhook::due(&fresh.db).await.unwrap().len();
@@ -529,7 +529,7 @@ async fn nothing_holds_back_an_event_that_is_sent_again(fresh: TestDatabase) {
     let id = hook(&fresh, "local").await;
     let reservation = confirmed(&fresh).await;
     let change = lease(&fresh.keys, &change_of(&reservation, "b", to_version(1))).await;
-    fresh.keys.mark_unknown(&change.lease, None, None).await.unwrap();
+    fresh.keys.mark_unknown(&change.lease, None, NextRecheck::Counted(None)).await.unwrap();
     fresh
         .raw
         .execute_unprepared(
@@ -562,7 +562,7 @@ async fn an_answer_that_comes_late_changes_nothing_that_was_decided_since(fresh:
     let id = hook(&fresh, "local").await;
     fresh
         .keys
-        .try_release(&lease(&fresh.keys, &new_key("a")).await.lease, None, None, LONG_MS, false)
+        .release(&lease(&fresh.keys, &new_key("a")).await.lease, None, None, LONG_MS, false)
         .await
         .unwrap();
     // The holds differ, because a test may take an event twice within a millisecond.
@@ -598,13 +598,7 @@ async fn events_are_locked_in_the_order_of_their_ids() {
     for name in ["a", "b"] {
         fresh
             .keys
-            .try_release(
-                &lease(&fresh.keys, &new_key(name)).await.lease,
-                None,
-                None,
-                LONG_MS,
-                false,
-            )
+            .release(&lease(&fresh.keys, &new_key(name)).await.lease, None, None, LONG_MS, false)
             .await
             .unwrap();
     }

@@ -37,11 +37,11 @@ pub async fn inspect(
     with_lookup_stamp(now_ms, system.inspect(context)).await
 }
 
-/// Calls [`Adapter::try_describe`].
+/// Calls [`Adapter::describe`].
 pub(crate) async fn describe(
     system: &dyn Adapter,
     reference: &str,
     now_ms: i64,
 ) -> (Result<Option<Details>, Fault>, LookupStamp) {
-    with_lookup_stamp(now_ms, system.try_describe(reference)).await
+    with_lookup_stamp(now_ms, system.describe(reference)).await
 }

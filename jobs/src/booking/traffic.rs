@@ -1,7 +1,6 @@
 //! Counts the HTTP requests of one call to an adapter, for the concurrency limiter.
 //!
-//! The count lives in the task, because an adapter of another author may call one of ours through
-//! `BookingSystem`, whose signatures have no room for it.
+//! The count lives in the task, so that no adapter has to pass it on.
 
 use std::cell::Cell;
 use std::time::Duration;

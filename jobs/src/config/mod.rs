@@ -16,7 +16,6 @@ pub use database::{DatabaseArgs, open, open_existing};
 pub use database::{OpenedDatabase, open_for_server};
 #[doc(hidden)]
 pub use extra::ExtraArgs;
-pub(crate) use extra::RETRY_ACCEPTED_FOR;
 pub use keys::{KeyArgs, ScheduleArgs};
 #[doc(hidden)]
 pub use noted::record_settings;
@@ -30,7 +29,6 @@ pub use parts::{gate, octo, settle_settings};
 pub(crate) use real_system::is_real_database;
 pub use real_system::{has_real_system, require_named_database};
 
-pub use crate::compat::{booking_system, check_booking_system};
 pub use crate::process::values::{duration, duration_or_zero, months_warning, retention_warning};
 
 /// Checks settings that depend on each other.

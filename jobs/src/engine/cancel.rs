@@ -220,7 +220,7 @@ impl Settler {
         });
         let sent_at = BootInstant::now();
         let decision = CommitDecision::default();
-        let leased = match self.keys().claim_key(&key, None, ClaimMode::Insert, &decision).await? {
+        let leased = match self.keys().claim(&key, None, ClaimMode::Insert, &decision).await? {
             ClaimResult::Leased(leased) => leased,
             ClaimResult::Completed { response, .. } => {
                 let refusal = parse_cancellation_refusal(response.status, &response.body);
@@ -239,6 +239,6 @@ impl Settler {
         let ended = self
             .run_attempt(leased, sent_at, Trigger::Request, Some(place), AttemptSetup::default())
             .await;
-        Ok(CancellationOutcome::of(&ended))
+        Ok(CancellationOutcome::of(&ended.outcome))
     }
 }

@@ -19,7 +19,6 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::booking::{Reason, Refusal};
-pub use crate::compat::page;
 
 pub const JSON: &str = "application/json";
 /// The media type of problem details (RFC 9457).

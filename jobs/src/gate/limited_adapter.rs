@@ -137,11 +137,7 @@ impl Adapter for LimitedAdapter {
         self.read(context, self.booking.inspect(context)).await?
     }
 
-    async fn describe(&self, reference: &str) -> Option<Details> {
-        self.try_describe(reference).await.ok()?
-    }
-
-    async fn try_describe(&self, reference: &str) -> Result<Option<Details>, Fault> {
-        self.call(self.booking.try_describe(reference)).await?
+    async fn describe(&self, reference: &str) -> Result<Option<Details>, Fault> {
+        self.call(self.booking.describe(reference)).await?
     }
 }

@@ -10,7 +10,6 @@
 //! its slot *before* it claims a key and checks its lease.
 
 mod circuit_breaker;
-mod compat;
 mod counting;
 mod incident;
 mod lane;
@@ -270,15 +269,6 @@ impl MetricsSource for ConcurrencyLimiter {
         );
     }
 }
-
-/// The name of [`QueuePlace`] in 0.5.0.
-pub use self::QueuePlace as Ticket;
-
-// Programs written for earlier releases use these names.
-pub use self::{
-    CallKind as Kind, ConcurrencyLimiter as Gate, LimiterSettings as GateSettings,
-    LoadSignal as Signal, QueuePlace as Place, Slot as Turn,
-};
 
 /// A place in the queue. Dropping it gives up the place, or the slot.
 #[derive(Debug)]

@@ -10,7 +10,7 @@ use entity::tables::reservation;
 
 use super::bookings::ListedBooking;
 use super::comparison::BATCH_SIZE;
-use super::{Cause, CauseCode, DeclinedAction, Operator, OperatorError};
+use super::{Cause, CauseCode, Operator, OperatorError};
 
 const THOUSANDS_SEPARATORS: [char; 7] = [',', '.', ' ', '\u{a0}', '\u{202f}', '\'', '’'];
 /// Excel replaces all further digits of a number by zeros.
@@ -20,7 +20,7 @@ impl Operator {
     pub(super) async fn ensure_ids_are_unaltered(
         &self,
         list: &[ListedBooking],
-    ) -> Result<(), DeclinedAction> {
+    ) -> Result<(), OperatorError> {
         for batch in list.chunks(BATCH_SIZE) {
             let ids = Vec::from_iter(batch.iter().map(|listed| listed.reference.as_str()));
             let known = reservation::summaries(self.keys.db(), &ids).await?;
@@ -41,16 +41,14 @@ impl Operator {
 fn refusal(
     ListedBooking { reference, booking_id: listed }: &ListedBooking,
     stored: &str,
-) -> DeclinedAction {
+) -> OperatorError {
     let text = format!(
         "the list shows the booking id {stored} of the reservation {reference} as {listed}, so a \
          spreadsheet may have altered its other ids too; use the original export, or settle each \
          key with the id that the booking system shows"
     );
-    DeclinedAction::with_cause(
-        OperatorError::Incomplete { reservation: reference.clone(), booking: stored.into() },
-        Cause::with_value(CauseCode::ListIdAltered, &format!("{stored} → {listed}"), text),
-    )
+    let change = format!("{stored} → {listed}");
+    OperatorError::Declined(Cause::with_value(CauseCode::ListIdAltered, &change, text))
 }
 
 /// Whether a spreadsheet makes `listed` out of `stored`. The reverse does not count: an earlier

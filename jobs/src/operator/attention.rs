@@ -121,7 +121,7 @@ impl AttentionEntry {
             (None, _) if is_reported_created(&key, marks) => reported_created(),
             (None, _) => unknown_for_long(),
         };
-        let is_waiting = cause.has_code(CauseCode::WaitsForApproval);
+        let is_waiting = cause.code == CauseCode::WaitsForApproval;
         Self {
             kind: if is_waiting { "waiting" } else { "outcome_unknown" }.into(),
             since: Timestamp::from_millis(key.created_at_ms).into(),
@@ -200,8 +200,8 @@ impl Operator {
             ),
             None => Cause::new(CauseCode::NoResultYet, "the cancellation has no result yet"),
         };
-        match cause.code.parse() {
-            Ok(CauseCode::ReservationBusy | CauseCode::NoResultYet) => {
+        match cause.code {
+            CauseCode::ReservationBusy | CauseCode::NoResultYet => {
                 self.name_blocking_change(cause, &listed.reservation_id).await
             }
             _ => Ok(cause),

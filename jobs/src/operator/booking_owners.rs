@@ -12,7 +12,7 @@ use entity::tables::reservation;
 use tokio::sync::OnceCell;
 
 use super::bookings::with_lowercase_uuid;
-use super::{Cause, CauseCode, DeclinedAction, Finding, OperatorError};
+use super::{Cause, CauseCode, Finding, OperatorError};
 
 /// An operator or a list says that this reservation has this booking.
 pub(super) struct Assignment<'a> {
@@ -59,7 +59,7 @@ impl BookingOwners {
         db: &Database,
         key: &Record,
         finding: &Finding,
-    ) -> Result<(), DeclinedAction> {
+    ) -> Result<(), OperatorError> {
         let Some(Assignment { reservation_id, booking_id }) = Assignment::of(key, finding) else {
             return Ok(());
         };
@@ -77,7 +77,7 @@ impl BookingOwners {
         } else {
             return Ok(());
         };
-        Err(DeclinedAction::with_cause(OperatorError::Taken, cause))
+        Err(OperatorError::Declined(cause))
     }
 
     async fn read_confirmed(&self, db: &Database) -> Result<Owners, StoreError> {

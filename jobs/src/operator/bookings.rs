@@ -8,9 +8,6 @@ use entity::tables::reservation;
 
 use super::{Operator, OperatorError};
 
-// Programs written for earlier releases use these names.
-pub use self::{ListedBooking as Listed, ListedStatus as Standing};
-
 /// A booking as the booking system lists it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListedBooking {

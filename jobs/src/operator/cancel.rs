@@ -113,7 +113,7 @@ impl Operator {
         if seen.busy_for_ms.is_some() || is_changing {
             return Err(self.name_blocking_change(busy(), &seen.id).await?.into());
         }
-        let booking = self.adapter().map_err(|error| Cause::from(&error))?;
+        let booking = self.adapter().map_err(|error| error.cause())?;
         if here_only && self.settings.capabilities.lookup {
             let history = change_history::of(self.keys.db(), &seen.id).await?;
             let (is_active, stamp) = is_active(&*booking, &seen, history.now_ms).await;

@@ -413,7 +413,7 @@ mod tests {
             History { journal: vec![end], actions: Vec::new() }
                 .why_nothing_was_done()
                 .map(|cause| cause.code),
-            Some("not_sent")
+            Some(CauseCode::NotSent)
         );
     }
 }

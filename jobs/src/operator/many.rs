@@ -15,7 +15,7 @@ use futures_util::{StreamExt as _, stream};
 
 use super::booking_list::{Export, PARTLY_CANCELLED};
 use super::booking_owners::{Assignment, BookingOwners};
-use super::{Cause, CauseCode, DeclinedAction, Finding, Operator, OperatorError};
+use super::{Cause, CauseCode, Finding, Operator, OperatorError};
 
 /// What an operator wants for a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -137,11 +137,11 @@ impl Operator {
     /// # Errors
     /// The list lacks a booking that we know, or shows its id as a spreadsheet alters it.
     #[doc(hidden)]
-    pub async fn evidence_with_cause(
+    pub async fn evidence(
         &self,
         export: &Export,
         complete_at: Option<Timestamp>,
-    ) -> Result<Evidence, DeclinedAction> {
+    ) -> Result<Evidence, OperatorError> {
         let Export { list, skipped, unread, .. } = export;
         self.ensure_ids_are_unaltered(&list.ours).await?;
         let gap = skipped.first().filter(|_| complete_at.is_some());
@@ -162,7 +162,7 @@ impl Operator {
             .await?;
         if let (Some(at_ms), Some(oldest)) = (complete_at_ms, oldest.first()) {
             if at_ms > oldest.now_ms {
-                return Err(OperatorError::ListOfTheFuture.into());
+                return Err(OperatorError::ListOfTheFuture);
             }
             // What was booked shortly before the list was made may be missing in it.
             let newest_ms =
@@ -189,8 +189,7 @@ impl Operator {
                     return Err(OperatorError::Incomplete {
                         reservation: lacking.reference,
                         booking: lacking.booking_id,
-                    }
-                    .into());
+                    });
                 }
             }
         }
@@ -217,7 +216,7 @@ impl Operator {
 
     /// Settles these keys by the list, and returns what it says about each, or why the key is left
     /// as it is. `by` is the reason and the operator's name. Without it, nothing changes.
-    pub async fn settle_with_causes(
+    pub async fn settle_by(
         &self,
         evidence: &Evidence,
         keys: Vec<Record>,
@@ -241,25 +240,13 @@ impl Operator {
         stream::iter(keys).map(settle).buffered(CONCURRENT_CALLS).collect().await
     }
 
-    /// Does what the operator decided for a key, as it was `seen`. Without a reason and the
-    /// operator's name it makes the same checks and changes nothing.
-    pub(crate) async fn apply_decision(
-        &self,
-        seen: &Record,
-        decision: &Decision,
-        by: Option<(&str, &str)>,
-    ) -> Result<KeyState, DeclinedAction> {
-        let owners = BookingOwners::of(decision.assignment(seen).as_slice());
-        self.apply_with_owners(seen, decision, by, &owners).await
-    }
-
     async fn apply_with_owners(
         &self,
         seen: &Record,
         decision: &Decision,
         by: Option<(&str, &str)>,
         owners: &BookingOwners,
-    ) -> Result<KeyState, DeclinedAction> {
+    ) -> Result<KeyState, OperatorError> {
         let action = |said: String| {
             by.map(|(reason, operator)| OperatorAction {
                 said,
@@ -285,7 +272,7 @@ impl Operator {
         &self,
         decisions: Vec<(Record, Decision)>,
         by: Option<(&str, &str)>,
-    ) -> Vec<(Record, Result<KeyState, DeclinedAction>)> {
+    ) -> Vec<(Record, Result<KeyState, OperatorError>)> {
         let assignments =
             Vec::from_iter(decisions.iter().filter_map(|(key, decision)| decision.assignment(key)));
         let owners = &BookingOwners::of(&assignments);

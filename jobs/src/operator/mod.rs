@@ -1,7 +1,7 @@
 //! What an operator can do with a key: find it, look at its history, and settle it by hand if
 //! nobody else can.
 
-pub(crate) mod adoption;
+pub mod adoption;
 mod advice;
 mod altered_ids;
 #[doc(hidden)]
@@ -44,21 +44,14 @@ use entity::lifecycle::Keys;
 use entity::tables::audit_word::AuditWord;
 
 pub use cause::Cause;
-pub(crate) use cause::Contradiction;
-#[doc(hidden)]
-pub use cause::DeclinedAction;
 #[doc(hidden)]
 pub use cause_code::CauseCode;
 #[doc(hidden)]
 pub use release_warning::SettleWarnings;
 
 pub use find::{History, KeyName, KeyTrace};
-// The name of earlier releases.
-#[doc(hidden)]
-pub use find::KeyTrace as Found;
 
-use crate::booking::BookingSystem;
-use crate::booking::adapter::{self, Adapter};
+use crate::booking::adapter::Adapter;
 use crate::engine::representation::UnreadableRequest;
 use crate::engine::settle::{SettleSettings, Settler};
 use crate::gate::Priority;
@@ -102,7 +95,10 @@ pub enum OperatorError {
     NotFound,
     Expired,
     NoBookingSystem,
-    Contradicted(String),
+    /// The booking system says this against the operator.
+    Contradicted(Cause),
+    /// The cause has its own advice.
+    Declined(Cause),
     MayStillArrive {
         seconds: i64,
     },
@@ -111,12 +107,10 @@ pub enum OperatorError {
     Changed,
     NoSuchBooking(String),
     NotDescribed,
-    DescribedOtherwise,
     Ambiguous,
     SeveralReservations,
     KeyExists,
     Exists,
-    Taken,
     ListOfTheFuture,
     Incomplete {
         reservation: String,
@@ -135,7 +129,7 @@ pub enum OperatorError {
 pub struct Operator {
     pub keys: Keys,
     /// `None` if `BOOKING_URL` is not set.
-    pub booking: Option<Arc<dyn BookingSystem>>,
+    pub booking: Option<Arc<dyn Adapter>>,
     pub settings: SettleSettings,
 }
 
@@ -148,13 +142,12 @@ impl Operator {
     }
 
     fn new(keys: Keys, adapter: Option<impl Adapter + 'static>, settings: SettleSettings) -> Self {
-        let booking = adapter.map(|adapter| Arc::new(adapter) as Arc<dyn BookingSystem>);
+        let booking = adapter.map(|adapter| Arc::new(adapter) as Arc<dyn Adapter>);
         Self { keys, booking, settings }
     }
 
-    /// Every call uses this. The field `booking` only keeps the type with which it was released.
     fn adapter(&self) -> Result<Arc<dyn Adapter>, OperatorError> {
-        self.booking.clone().map(adapter::of).ok_or(OperatorError::NoBookingSystem)
+        self.booking.clone().ok_or(OperatorError::NoBookingSystem)
     }
 }
 
@@ -165,9 +158,12 @@ mod tests {
     #[test]
     fn the_reason_for_a_key_has_no_advice_and_no_words_of_the_database() {
         assert_eq!(
-            OperatorError::Store(StoreError::Unreadable("SELECT".into())).cause(),
+            OperatorError::Store(StoreError::Unreadable("SELECT".into())).cause().text,
             "the database failed"
         );
-        assert_eq!(OperatorError::NotUnknown(KeyState::Completed).cause(), "the key is completed");
+        assert_eq!(
+            OperatorError::NotUnknown(KeyState::Completed).cause().text,
+            "the key is completed"
+        );
     }
 }

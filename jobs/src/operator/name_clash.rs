@@ -7,7 +7,7 @@ use entity::key::{KeyState, Operation, Record};
 use entity::spelling::operator_id;
 
 use super::find::{KEYED_OPERATIONS, digests_of_key};
-use super::{Cause, DeclinedAction, KeyName, KeyTrace, Operator, OperatorError};
+use super::{Cause, CauseCode, KeyName, KeyTrace, Operator, OperatorError};
 
 /// The result of [`Operator::find`], and what else the operator may have meant.
 pub(super) struct NameMatches {
@@ -25,7 +25,7 @@ impl NameMatches {
     }
 
     /// Refuses a write that could settle either of two keys.
-    pub(super) fn check_for_write(&self) -> Result<(), DeclinedAction> {
+    pub(super) fn check_for_write(&self) -> Result<(), OperatorError> {
         if self.unknown.len() < 2 {
             return Ok(());
         }
@@ -34,23 +34,21 @@ impl NameMatches {
             "several requests with an unknown outcome have this key or order number: \
              {references}; look at each, and name the right one by its reference"
         );
-        // Programs know the codes of both errors.
-        let error = match self.chosen {
-            Err(OperatorError::Ambiguous) => OperatorError::Ambiguous,
-            _ => OperatorError::SeveralReservations,
+        let code = match self.chosen {
+            Err(OperatorError::Ambiguous) => CauseCode::SeveralAccounts,
+            _ => CauseCode::SeveralReservations,
         };
-        let cause = Cause { value: Some(references), text, ..Cause::of(&error, None) };
-        Err(DeclinedAction::with_cause(error, cause))
+        Err(OperatorError::Declined(Cause::with_value(code, &references, text)))
     }
 }
 
 impl Operator {
     /// Like [`Operator::find_key`], but refuses a name that fits several unknown outcomes.
     #[doc(hidden)]
-    pub async fn find_key_for_write(&self, name: &KeyName) -> Result<Record, DeclinedAction> {
+    pub async fn find_key_for_write(&self, name: &KeyName) -> Result<Record, OperatorError> {
         let matches = self.match_name(name).await?;
         matches.check_for_write()?;
-        Ok(matches.chosen?.into_key()?)
+        matches.chosen?.into_key()
     }
 
     pub(super) async fn match_name(&self, name: &KeyName) -> Result<NameMatches, OperatorError> {

@@ -11,9 +11,6 @@ use entity::tables::reservation::{self, Details};
 use super::{Operator, OperatorError};
 use crate::engine::representation;
 
-// Programs written for earlier releases use this name.
-pub use self::SimilarText as Similar;
-
 /// Text by which a reservation may still name a person: its `reserved_by`, its `note`, its
 /// `contact`, or a name or value of its `metadata`.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -13,12 +13,9 @@ use serde_json::{Value, json};
 
 use crate::booking::adapter::{Adapter, Fault};
 use crate::booking::shown::Shown;
-use crate::booking::{Context, Standing, Unknown, is_same_id, lookups};
+use crate::booking::{Context, Standing, is_same_id, lookups};
 use crate::engine::settle::policy::Timing;
 use crate::process::boot_clock::millis;
-
-// Programs written for earlier releases use this name.
-pub use self::RefreshOutcome as Refreshed;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -32,36 +29,33 @@ pub enum RefreshOutcome {
     /// A change of it is in progress, or was made meanwhile. The booking may show the old values or
     /// the new ones.
     Busy,
-    Unanswered(Unknown),
+    Unanswered(Fault),
     /// The names of the fields that were taken over.
     #[doc(hidden)]
     Changed(Vec<&'static str>),
 }
 
-/// The result of a refresh, with what the released [`RefreshOutcome`] has no room for.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct RefreshReport {
     pub result: RefreshOutcome,
     /// The reservation with the values that could be copied from the booking system, if any.
     pub there: Option<Reservation>,
-    /// The exact cause of [`RefreshOutcome::Unanswered`].
-    pub fault: Option<Fault>,
 }
 
 impl RefreshReport {
     #[must_use]
     pub const fn of(result: RefreshOutcome) -> Self {
-        Self { result, there: None, fault: None }
+        Self { result, there: None }
     }
 
     #[must_use]
     pub fn inconclusive(why: Fault) -> Self {
-        Self {
-            result: RefreshOutcome::Unanswered(why.clone().into()),
-            there: None,
-            fault: Some(why),
-        }
+        Self::of(RefreshOutcome::Unanswered(why))
+    }
+
+    pub(crate) const fn fault(&self) -> Option<&Fault> {
+        if let RefreshOutcome::Unanswered(why) = &self.result { Some(why) } else { None }
     }
 }
 
@@ -84,17 +78,9 @@ pub struct Refresher {
 impl Refresher {
     /// In a process that also serves callers, `booking` waits at the concurrency limiter with
     /// [`Priority::Background`](crate::gate::Priority::Background).
-    #[must_use]
-    #[doc(hidden)]
-    pub fn with_adapter(keys: Keys, booking: Arc<dyn Adapter>) -> Self {
-        Self { keys, window_ms: millis(booking.properties().lags_for), booking }
-    }
-
-    /// Accepts cached responses that are as old as the in-flight window.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_timing(self, timing: &Timing) -> Self {
-        Self { window_ms: timing.in_flight_window_ms(), ..self }
+    /// The refresher accepts cached responses that are as old as the in-flight window.
+    pub fn new(keys: Keys, booking: Arc<dyn Adapter>, timing: &Timing) -> Self {
+        Self { keys, booking, window_ms: timing.in_flight_window_ms() }
     }
 
     /// Asks the booking system, and stores what the options allow.
@@ -170,7 +156,7 @@ impl Refresher {
         Ok(if is_outdated {
             RefreshReport::of(RefreshOutcome::Busy)
         } else {
-            RefreshReport { result: found, there, fault: None }
+            RefreshReport { result: found, there }
         })
     }
 
@@ -216,7 +202,6 @@ impl Refresher {
             }
             Standing::Other => RefreshOutcome::Differs(vec!["status"]),
             Standing::NotFound => RefreshOutcome::NotFound,
-            Standing::Unknown(why) => RefreshOutcome::Unanswered(why),
         };
         (found, there)
     }

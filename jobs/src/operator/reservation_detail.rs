@@ -133,8 +133,8 @@ pub struct FailureCause {
 
 impl From<&Cause> for FailureCause {
     fn from(cause: &Cause) -> Self {
-        let subcode = cause.subcode.map(Into::into);
-        Self { code: cause.code.into(), subcode, value: cause.value.clone() }
+        let subcode = cause.subcode.map(|code| code.as_str().into());
+        Self { code: cause.code.as_str().into(), subcode, value: cause.value.clone() }
     }
 }
 
@@ -298,7 +298,7 @@ impl Operator {
             reference: last.reference,
             at: Timestamp::from_millis(last.at_ms).into(),
             why: cause.text,
-            code: cause.code.into(),
+            code: cause.code.as_str().into(),
             value: cause.value,
         }))
     }

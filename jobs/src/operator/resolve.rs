@@ -12,12 +12,11 @@ use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
 
 use super::booking_owners::{Assignment, BookingOwners};
-use super::cause::{Cause, Contradiction, DeclinedAction};
 use super::release_warning::is_reported_created;
-use super::{Finding, Operator, OperatorError};
+use super::{Cause, CauseCode, Finding, Operator, OperatorError};
 use crate::booking::adapter::{Fault, Lookup};
 use crate::booking::shown::{Change, Shown};
-use crate::booking::{Booking, Context, LookupResult, Refusal, Unknown, lookups};
+use crate::booking::{Booking, Context, Refusal, Unknown, lookups};
 use crate::engine::representation;
 use crate::engine::settle::counts::{BOOKINGS, CANCELLATIONS, CHANGES, SETTLED};
 use crate::engine::settle::policy::KeySituation;
@@ -29,20 +28,27 @@ fn is_timeout_or_throttled(why: &Fault) -> bool {
     matches!(Unknown::from(why.clone()), Unknown::TimedOut | Unknown::Status(429))
 }
 
+fn contradiction(code: CauseCode, said: &str) -> OperatorError {
+    OperatorError::Contradicted(Cause::new(code, said))
+}
+
+fn no_clear_answer(why: &Fault) -> OperatorError {
+    let said = format!("it gave no clear answer ({why})");
+    OperatorError::Contradicted(Cause::with_value(CauseCode::NoClearAnswer, why, said))
+}
+
+fn has_booking(Booking { booking_id, .. }: &Booking) -> OperatorError {
+    let said = format!("it has the booking {booking_id}");
+    OperatorError::Contradicted(Cause::with_value(CauseCode::BookingExists, booking_id, said))
+}
+
 impl Operator {
-    /// Asks the booking system for the booking of this reservation.
+    /// Asks the booking system for the booking of this reservation. A result that may be outdated
+    /// is inconclusive.
     ///
     /// # Errors
     /// [`OperatorError::NoBookingSystem`], or [`StoreError`].
-    pub async fn look_up(&self, reservation_id: &str) -> Result<LookupResult, OperatorError> {
-        Ok(self.look_up_rejecting_stale(reservation_id).await?.into())
-    }
-
-    /// Like [`Operator::look_up`], but an inconclusive result keeps its cause.
-    pub(super) async fn look_up_rejecting_stale(
-        &self,
-        reservation_id: &str,
-    ) -> Result<Lookup, OperatorError> {
+    pub async fn look_up(&self, reservation_id: &str) -> Result<Lookup, OperatorError> {
         let booking = self.adapter()?;
         let reservation = reservation::find_any(self.keys.db(), reservation_id).await?;
         let key = match reservation {
@@ -114,16 +120,12 @@ impl Operator {
     /// # Errors
     /// - [`OperatorError::MayStillArrive`]: it is too early to tell.
     /// - [`OperatorError::Contradicted`]: the booking system says otherwise, or says nothing.
-    async fn verify_finding(
-        &self,
-        key: &Record,
-        finding: &Finding,
-    ) -> Result<bool, DeclinedAction> {
+    async fn verify_finding(&self, key: &Record, finding: &Finding) -> Result<bool, OperatorError> {
         match self.ensure_no_conflicting_call(key, *finding != Finding::NotBooked).await {
             Err(error @ OperatorError::MayStillArrive { seconds }) => {
                 return Err(match self.advise_on_repetition(key, seconds).await? {
-                    Some(advice) => DeclinedAction::with_cause(error, advice),
-                    None => error.into(),
+                    Some(advice) => OperatorError::Declined(advice),
+                    None => error,
                 });
             }
             checked => checked?,
@@ -132,37 +134,43 @@ impl Operator {
         if self.booking.is_none() && !answers_lookups {
             return Ok(false);
         }
-        let found = self.look_up_rejecting_stale(&key.reservation_id).await?;
+        let found = self.look_up(&key.reservation_id).await?;
         match (&found, finding) {
             // The system was not heard, or not even asked because there was no slot. It may well
             // show a booking.
             (Lookup::Unknown(why), _) if is_timeout_or_throttled(why) => {
-                return Err(Contradiction::INCONCLUSIVE.error(&why.to_string()));
+                return Err(no_clear_answer(why));
             }
             // Without BOOKING_LOOKUP, only a booking that it shows means something.
             _ if !answers_lookups && !matches!(found, Lookup::Found(_)) => return Ok(false),
-            (Lookup::Held, _) => return Err(Contradiction::HELD.error("")),
+            (Lookup::Held, _) => {
+                return Err(contradiction(
+                    CauseCode::BookingHeld,
+                    "it holds the booking and waits for a confirmation",
+                ));
+            }
             (Lookup::Unknown(why), _) => {
-                return Err(Contradiction::INCONCLUSIVE.error(&why.to_string()));
+                return Err(no_clear_answer(why));
             }
             (Lookup::Found(found), Finding::Booked(id))
                 if key.operation == Operation::Create && found.booking_id != *id =>
             {
-                return Err(Contradiction::BOOKED.error(&found.booking_id));
+                return Err(has_booking(found));
             }
             _ => {}
         }
-        match self.carried_out(key, &found.clone().into()).await? {
+        match self.carried_out(key, &found).await? {
             Some(carried_out) if carried_out != matches!(finding, Finding::Booked(_)) => {
                 Err(match &found {
                     Lookup::Found(_) if key.operation == Operation::Change && carried_out => {
-                        Contradiction::CHANGED.error("")
+                        contradiction(CauseCode::ChangeShown, "its booking shows the change")
                     }
-                    Lookup::Found(_) if key.operation == Operation::Change => {
-                        Contradiction::NOT_CHANGED.error("")
-                    }
-                    Lookup::Found(found) => Contradiction::BOOKED.error(&found.booking_id),
-                    _ => Contradiction::NOT_BOOKED.error(""),
+                    Lookup::Found(_) if key.operation == Operation::Change => contradiction(
+                        CauseCode::ChangeNotShown,
+                        "its booking does not show the change",
+                    ),
+                    Lookup::Found(found) => has_booking(found),
+                    _ => contradiction(CauseCode::NoSuchBooking, "it has no such booking"),
                 })
             }
             Some(_) | None => Ok(matches!(found, Lookup::Found(_))),
@@ -174,19 +182,22 @@ impl Operator {
     pub async fn carried_out(
         &self,
         key: &Record,
-        found: &LookupResult,
+        found: &Lookup,
     ) -> Result<Option<bool>, OperatorError> {
         let booking = match found {
-            LookupResult::Found(booking) => booking,
-            LookupResult::Held | LookupResult::Unknown(_) => return Ok(None),
-            // The system contradicts itself, so only an operator can tell.
-            LookupResult::NotFound if is_reported_created(key, &self.keys.marks(key).await?) => {
+            Lookup::Found(booking) => booking,
+            Lookup::Held | Lookup::Pending(_) | Lookup::Declined | Lookup::Unknown(_) => {
                 return Ok(None);
             }
-            LookupResult::NotFound
-            | LookupResult::Spent
-            | LookupResult::HoldCancelled
-            | LookupResult::Refused(_) => {
+            // The system contradicts itself, so only an operator can tell.
+            Lookup::NotFound if is_reported_created(key, &self.keys.marks(key).await?) => {
+                return Ok(None);
+            }
+            Lookup::NotFound
+            | Lookup::Spent
+            | Lookup::HoldCancelled
+            | Lookup::Lost
+            | Lookup::Refused(_) => {
                 return Ok(Some(key.operation == Operation::Cancel));
             }
         };
@@ -223,19 +234,19 @@ impl Operator {
         &self,
         seen: &Record,
         action: Option<&OperatorAction>,
-    ) -> Result<(), DeclinedAction> {
+    ) -> Result<(), OperatorError> {
         if seen.key_state() != KeyState::OutcomeUnknown {
-            return Err(OperatorError::NotUnknown(seen.key_state()).into());
+            return Err(OperatorError::NotUnknown(seen.key_state()));
         }
         if !self.settings.capabilities.reveal_outcomes() {
-            return Err(OperatorError::NothingToAsk.into());
+            return Err(OperatorError::NothingToAsk);
         }
         if self.keys.marks(seen).await?.is_parked {
-            return Err(DeclinedAction::with_cause(OperatorError::NothingToAsk, Cause::parked()));
+            return Err(OperatorError::Declined(Cause::parked()));
         }
         match action {
             Some(action) if self.keys.look_again(seen, action).await? == Transition::NotApplied => {
-                Err(OperatorError::Changed.into())
+                Err(OperatorError::Changed)
             }
             Some(_) | None => Ok(()),
         }
@@ -251,7 +262,7 @@ impl Operator {
         finding: &Finding,
         action: Option<&OperatorAction>,
         force: bool,
-    ) -> Result<KeyState, DeclinedAction> {
+    ) -> Result<KeyState, OperatorError> {
         let owners = BookingOwners::of(Assignment::of(seen, finding).as_slice());
         self.settle_with_owners(seen, finding, action, force, &owners).await
     }
@@ -264,11 +275,11 @@ impl Operator {
         action: Option<&OperatorAction>,
         force: bool,
         owners: &BookingOwners,
-    ) -> Result<KeyState, DeclinedAction> {
+    ) -> Result<KeyState, OperatorError> {
         let state = self.validate_resolution(seen, finding, force, owners).await?;
         let Some(action) = action else { return Ok(state) };
         if self.store_resolution(seen, finding, action).await? == Transition::NotApplied {
-            return Err(OperatorError::Changed.into());
+            return Err(OperatorError::Changed);
         }
         let OperatorAction { said, reason, operator } = action;
         tracing::warn!(
@@ -294,7 +305,7 @@ impl Operator {
         finding: &Finding,
         force: bool,
         owners: &BookingOwners,
-    ) -> Result<KeyState, DeclinedAction> {
+    ) -> Result<KeyState, OperatorError> {
         let state = match (seen.key_state(), finding, seen.operation) {
             (KeyState::OutcomeUnknown, Finding::NotBooked, Operation::Create) => KeyState::Released,
             // A change that the booking system has not made counts as refused. The caller may ask
@@ -302,7 +313,7 @@ impl Operator {
             (KeyState::OutcomeUnknown, Finding::Booked(_) | Finding::NotBooked, _) => {
                 KeyState::Completed
             }
-            (state, ..) => return Err(OperatorError::NotUnknown(state).into()),
+            (state, ..) => return Err(OperatorError::NotUnknown(state)),
         };
         if !force && !self.verify_finding(seen, finding).await? {
             owners.check(self.keys.db(), seen, finding).await?;

@@ -3,15 +3,6 @@
 use super::OperatorError;
 
 impl OperatorError {
-    /// The message without its advice. Only the log has the words of the database.
-    #[must_use]
-    pub fn cause(&self) -> String {
-        if let Self::Store(error) = self {
-            tracing::warn!(%error, "a database operation failed");
-        }
-        self.problem_text()
-    }
-
     pub(super) fn message(&self) -> String {
         self.advice().map_or_else(
             || self.problem_text(),
@@ -19,8 +10,9 @@ impl OperatorError {
         )
     }
 
-    fn problem_text(&self) -> String {
+    pub(super) fn problem_text(&self) -> String {
         match self {
+            Self::Declined(cause) => cause.to_string(),
             Self::NotFound => "there is no such key".into(),
             Self::Expired => "the key has expired".into(),
             Self::NoBookingSystem => {
@@ -41,9 +33,6 @@ impl OperatorError {
                 format!("the booking system does not confirm this booking: {said}")
             }
             Self::NotDescribed => "the booking system does not show enough of the booking".into(),
-            Self::DescribedOtherwise => {
-                "the booking system shows other values for this booking".into()
-            }
             Self::Ambiguous => "several accounts sent this key".into(),
             Self::SeveralReservations => "several reservations have this client_reference".into(),
             Self::KeyExists => {
@@ -51,7 +40,6 @@ impl OperatorError {
                     .into()
             }
             Self::Exists => "there is a reservation with this id already".into(),
-            Self::Taken => "another reservation has this booking already".into(),
             Self::ListOfTheFuture => {
                 "the list cannot be complete until a time that has not come yet".into()
             }
@@ -87,7 +75,6 @@ impl OperatorError {
             Self::NotUnknown(_) => "only an outcome_unknown key can be changed by hand",
             Self::Changed => "run `keys show`, and check the booking system again",
             Self::NotDescribed => "add --item-code, --quantity and --reserved-by",
-            Self::DescribedOtherwise => "leave out --item-code, --quantity and --reserved-by",
             Self::Ambiguous => "add --account",
             Self::SeveralReservations => "name one by its id",
             Self::Unsettled(_) => {

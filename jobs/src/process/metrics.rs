@@ -23,9 +23,6 @@ use crate::process::boot_clock::BootInstant;
 use crate::process::recent_calls::RecentCalls;
 use crate::process::{resources, telemetry};
 
-// Programs written for earlier releases use this name.
-pub use self::DurationHistograms as Seconds;
-
 /// A scrape answers within this time, whatever the database does.
 const DATABASE_READ_TIMEOUT: Duration = Duration::from_secs(1);
 /// A request that has not reported its pause for this long waits no more.

@@ -36,8 +36,8 @@ pub struct DeleteExpiredKeys {
 }
 
 /// The rows that a run has deleted.
-pub(crate) struct CleanupReport {
-    pub(crate) keys: u64,
+pub struct CleanupReport {
+    pub keys: u64,
     log_entries: u64,
     references: u64,
     events: u64,
@@ -82,10 +82,7 @@ impl DeleteExpiredKeys {
     /// Runs the later steps also after a failed sweep, logs each failure, and then returns one of
     /// them. The sweep of a huge call log may exceed a `statement_timeout` until a later step has
     /// shortened it.
-    pub(crate) async fn run_with_report(
-        &self,
-        stop: &CancellationToken,
-    ) -> Result<CleanupReport, StoreError> {
+    pub async fn run_once(&self, stop: &CancellationToken) -> Result<CleanupReport, StoreError> {
         let mut pace = Pace {
             began: BootInstant::now(),
             time_limit: self.time_limit,

@@ -13,16 +13,12 @@ use entity::lifecycle::Keys;
 use tokio_cron_scheduler::JobSchedulerError;
 use tokio_util::sync::CancellationToken;
 
-pub use crate::compat::release_job;
 use crate::config::ScheduleArgs;
 use crate::process::metrics::Metrics;
 pub use crate::process::schedule::JobDeadlines;
 use delete_expired_keys::DeleteExpiredKeys;
 use deliver_webhooks::DeliverWebhooks;
 use scheduler::{ScheduledJob, Scheduler};
-
-// Programs written for earlier releases use this name.
-pub use self::JobDeadlines as Patience;
 
 /// After this long a run of the release job takes no more keys.
 pub(crate) const RELEASE_TIME_LIMIT: Duration = Duration::from_secs(60);

@@ -445,11 +445,12 @@ fn new_lease_token() -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::booking::{NoEffect, Refusal};
+    use crate::booking::Refusal;
+    use crate::booking::adapter::Fault;
 
     #[test]
     fn a_run_has_settled_nothing_if_every_key_stays_unknown() {
-        let unclaimed = Outcome::Unclaimed(NoEffect::NoConnection);
+        let unclaimed = Outcome::Unclaimed(Fault::NoConnection(None));
         let refused = Outcome::CancellationRefused(Refusal::default());
         for (outcomes, expected) in [
             (&[][..], false),

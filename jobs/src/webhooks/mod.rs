@@ -19,9 +19,6 @@ use crate::booking::client::{call_webhook, retry_after_s};
 pub use address::check;
 pub use signature::new_secret;
 
-// Programs written for earlier releases use these names.
-pub use self::{DeliveryVerdict as Verdict, ReceiverResponse as Answer};
-
 /// For one call, from the connection to the end of the response's head.
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use entity::key::State;
-use entity::lifecycle::{LeasedKey, NewKey, UnsentMark};
+use entity::lifecycle::{LeasedKey, NewKey, NextRecheck, UnsentMark};
 use entity::tables::broken_promise;
 use entity::tables::reservation::Details;
 use jobs::engine::settle::policy::Trigger;
@@ -145,7 +145,11 @@ async fn the_job_waits_for_the_lookup_that_checks_a_refusal() {
 async fn a_recheck_waits_for_a_rate_limit_although_its_lookups_are_refused() {
     let mut world = World::new().await;
     let leased = world.claim_order(false).await;
-    world.keys.mark_unknown(&leased.lease, Some(SETTLES_AFTER_MS), Some(0)).await.unwrap();
+    world
+        .keys
+        .mark_unknown(&leased.lease, Some(SETTLES_AFTER_MS), NextRecheck::Counted(Some(0)))
+        .await
+        .unwrap();
     let job = start_job(&world.settler(LOOKUP), 8);
     world.booking.respond(&[ABSENT, BUSY, BUSY, BUSY, BUSY, (201, &booked(&leased))]).await;
     assert_eq!(job.await.unwrap().completed, 1);
@@ -259,8 +263,8 @@ async fn a_broken_item_leaves_slots_to_others() {
             tokio::time::sleep(Duration::from_millis(2)).await;
             match kind {
                 "takeover" => keys.end_lease(lease, Some(0)).await,
-                "recheck" => keys.mark_unknown(lease, Some(0), Some(0)).await,
-                _ => keys.try_release(lease, Some(0), Some(0), 60_000, false).await,
+                "recheck" => keys.mark_unknown(lease, Some(0), NextRecheck::Counted(Some(0))).await,
+                _ => keys.release(lease, Some(0), Some(0), 60_000, false).await,
             }
             .unwrap();
             last = Some(leased);

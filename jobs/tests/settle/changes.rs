@@ -3,7 +3,8 @@
 
 use entity::key::State;
 use entity::tables::reservation::{Reservation, Status};
-use jobs::booking::{NoEffect, Refusal};
+use jobs::booking::Refusal;
+use jobs::booking::adapter::Fault;
 use jobs::engine::settle::Outcome;
 use jobs::engine::settle::policy::Trigger;
 
@@ -180,7 +181,7 @@ async fn a_change_without_effect_unclaims_its_key() {
     let worker = start_worker(world.settler(BOTH), leased.clone(), Trigger::Request);
     show(&mut world, &before).await;
     world.booking.respond(&[(429, "{}"), (429, "{}")]).await;
-    assert_eq!(worker.await.unwrap(), Outcome::Unclaimed(NoEffect::Busy { retry_after_s: 1 }));
+    assert_eq!(worker.await.unwrap(), Outcome::Unclaimed(Fault::Busy { retry_after_s: 1 }));
     assert_eq!(world.record(&leased).await, None);
 }
 

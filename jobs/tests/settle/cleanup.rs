@@ -27,11 +27,11 @@ async fn a_run_with_nothing_to_delete_needs_no_write_lock() {
 
     let writer = world.connect().await;
     writer.execute_unprepared("BEGIN IMMEDIATE").await.unwrap();
-    assert_eq!(job.run_once(&stop).await.unwrap(), 0);
+    assert_eq!(job.run_once(&stop).await.unwrap().keys, 0);
 
     let expire = "UPDATE idempotency_key SET expires_at_ms = 1 WHERE state = 'completed'; COMMIT";
     writer.execute_unprepared(expire).await.unwrap();
-    assert_eq!(job.run_once(&stop).await.unwrap(), 1);
+    assert_eq!(job.run_once(&stop).await.unwrap().keys, 1);
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -72,7 +72,7 @@ async fn run_with_delay(minutes: u64, stop: &CancellationToken) -> AfterRun {
     let (deleted_keys, ()) = tokio::join!(biased; job.run_once(stop), delay);
     let entries = attempt_journal::Entity::find().all(&world.connect().await).await.unwrap();
     AfterRun {
-        deleted_keys: deleted_keys.unwrap(),
+        deleted_keys: deleted_keys.unwrap().keys,
         log_entries_left: entries.len(),
         reported_bookings: standing_booking::count(world.keys.db()).await.unwrap(),
     }

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use entity::key::State;
-use jobs::booking::NoEffect;
+use jobs::booking::adapter::Fault;
 use jobs::engine::settle::Outcome;
 use jobs::engine::settle::policy::{Capabilities, Trigger};
 use jobs::process::metrics::Exposition;
@@ -91,11 +91,11 @@ async fn a_refusal_counts_as_an_unknown_call_if_its_lookup_is_inconclusive() {
 #[tokio::test]
 async fn a_first_send_without_effect_unclaims_the_key() {
     for (status, no_effect) in [
-        (429, NoEffect::Busy { retry_after_s: 1 }),
-        (401, NoEffect::Misconfigured { status: 401 }),
-        (403, NoEffect::Misconfigured { status: 403 }),
-        (404, NoEffect::Misconfigured { status: 404 }),
-        (405, NoEffect::Misconfigured { status: 405 }),
+        (429, Fault::Busy { retry_after_s: 1 }),
+        (401, Fault::NotAccepted { status: 401 }),
+        (403, Fault::NotAccepted { status: 403 }),
+        (404, Fault::NotAccepted { status: 404 }),
+        (405, Fault::NotAccepted { status: 405 }),
     ] {
         let mut world = World::new().await;
         let leased = world.claim().await;

@@ -11,48 +11,49 @@ use entity::lifecycle::LeasedKey;
 use entity::tables::booking_reference;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Details;
-use jobs::booking::shown::Shown;
-use jobs::booking::{
-    Booking, BookingSystem, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect,
-    Reason, Refusal, SendResult, Unknown,
+use jobs::booking::adapter::{
+    Adapter, AdapterProperties, AppliedChange, Fault, Lookup, WriteReply,
 };
+use jobs::booking::shown::Shown;
+use jobs::booking::{Booking, Context, Created, LeaseLasts, NewBooking, Reason, Refusal, Standing};
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{Outcome, Settler};
-use jobs::operator::bookings::ListedBooking;
+use jobs::operator::adoption::{Adopter, Adoption, Source};
 use jobs::operator::{Finding, Operator, OperatorError};
 use jobs::process::boot_clock::skip_for_test;
 use jobs::scheduled::release_stale_leases::ReleaseStaleLeases;
 use sea_orm::ConnectionTrait as _;
 use tokio_util::sync::CancellationToken;
 
+use super::replies::status_fault;
 use super::world::{BOTH, JOB, SETTLES_AFTER_MS, World, ends_in, is_completed, start_worker};
 
 /// The next call and its result.
 #[derive(Debug)]
 enum ScriptedCall {
-    Create(SendResult<Created>),
+    Create(WriteReply<Created>),
     /// Under a reference that an earlier attempt may have used.
-    CreateAgain(SendResult<Created>),
+    CreateAgain(WriteReply<Created>),
     /// Like the other late writes, it runs [`outlast_the_lease`].
     CreateLate,
-    Confirm(SendResult<Booking>),
+    Confirm(WriteReply<Booking>),
     ConfirmLate,
-    Change(SendResult),
+    Change(WriteReply),
     ChangeLate,
-    Cancel(SendResult),
+    Cancel(WriteReply),
     CancelLate,
-    LookUp(LookupResult),
+    LookUp(Lookup),
     /// Takes [`LATE`].
-    LookUpLate(LookupResult),
+    LookUpLate(Lookup),
 }
 
 const LATE: Duration = Duration::from_millis(19_500);
 
 /// Asks something before a write, which takes [`LATE`]. Then the worker may no longer send.
-fn outlast_the_lease<T>(lease_lasts: LeaseLasts<'_>) -> SendResult<T> {
+fn outlast_the_lease<T>(lease_lasts: LeaseLasts<'_>) -> WriteReply<T> {
     skip_for_test(LATE);
     assert!(!lease_lasts(), "the adapter would write although the lease is ending");
-    SendResult::NoEffect(NoEffect::NoConnection)
+    WriteReply::NoEffect(Fault::NoConnection(None))
 }
 
 #[derive(Debug, Default)]
@@ -83,8 +84,8 @@ impl Supplier {
 }
 
 #[async_trait]
-impl BookingSystem for Supplier {
-    async fn create(&self, new: &NewBooking<'_>) -> SendResult<Created> {
+impl Adapter for Supplier {
+    async fn create(&self, new: &NewBooking<'_>, _: &Context<'_>) -> WriteReply<Created> {
         match (self.next(new.reference), new.used_before) {
             (ScriptedCall::Create(result), false) | (ScriptedCall::CreateAgain(result), true) => {
                 result
@@ -96,7 +97,7 @@ impl BookingSystem for Supplier {
         }
     }
 
-    async fn confirm(&self, held: &NewBooking<'_>) -> SendResult<Booking> {
+    async fn confirm(&self, held: &NewBooking<'_>, _: &Context<'_>) -> WriteReply<Booking> {
         match self.next(held.reference) {
             ScriptedCall::Confirm(result) => result,
             ScriptedCall::ConfirmLate => outlast_the_lease(held.lease_lasts),
@@ -104,25 +105,15 @@ impl BookingSystem for Supplier {
         }
     }
 
-    async fn change(
-        &self,
-        reference: &str,
-        _: &str,
-        _: &Details,
-        lease_lasts: LeaseLasts<'_>,
-    ) -> SendResult {
-        match self.next(reference) {
+    async fn change(&self, context: &Context<'_>, _: &str, _: &Details) -> WriteReply {
+        match self.next(context.reference) {
             ScriptedCall::Change(result) => result,
-            ScriptedCall::ChangeLate => outlast_the_lease(lease_lasts),
+            ScriptedCall::ChangeLate => outlast_the_lease(context.lease_lasts),
             scripted => panic!("an unexpected change: {scripted:?}"),
         }
     }
 
-    async fn cancel(&self, reference: &str, key: &str) -> SendResult {
-        self.cancel_with(&Context::new(reference), key).await
-    }
-
-    async fn cancel_with(&self, context: &Context<'_>, _: &str) -> SendResult {
+    async fn cancel(&self, context: &Context<'_>, _: &str) -> WriteReply {
         match self.next(context.reference) {
             ScriptedCall::Cancel(result) => result,
             ScriptedCall::CancelLate => outlast_the_lease(context.lease_lasts),
@@ -130,8 +121,8 @@ impl BookingSystem for Supplier {
         }
     }
 
-    async fn look_up(&self, reference: &str) -> LookupResult {
-        match self.next(reference) {
+    async fn look_up(&self, context: &Context<'_>) -> Lookup {
+        match self.next(context.reference) {
             ScriptedCall::LookUp(result) => result,
             ScriptedCall::LookUpLate(result) => {
                 skip_for_test(LATE);
@@ -141,12 +132,18 @@ impl BookingSystem for Supplier {
         }
     }
 
-    fn holds_first(&self) -> bool {
-        true
+    async fn standing(&self, _: &Context<'_>) -> Result<Standing, Fault> {
+        panic!("an unexpected refresh")
+    }
+
+    fn properties(&self) -> AdapterProperties {
+        let mut properties = AdapterProperties::default();
+        (properties.holds, properties.asks_first, properties.repeats_changes) = (true, true, true);
+        properties
     }
 }
 
-const HELD: SendResult<Created> = SendResult::Done { status: 200, result: Created::Held };
+const HELD: WriteReply<Created> = WriteReply::Done { status: 200, result: Created::Held };
 
 fn booking() -> Booking {
     Booking { booking_id: "BK-1".into(), shown: Shown::default() }
@@ -157,11 +154,11 @@ fn held() -> ScriptedCall {
 }
 
 fn confirmed() -> ScriptedCall {
-    ScriptedCall::Confirm(SendResult::Done { status: 200, result: booking() })
+    ScriptedCall::Confirm(WriteReply::Done { status: 200, result: booking() })
 }
 
-fn refused<T>() -> SendResult<T> {
-    SendResult::Refused(Refusal::with_status(400))
+fn refused<T>() -> WriteReply<T> {
+    WriteReply::Refused(Refusal::with_status(400))
 }
 
 fn settler(world: &World, supplier: &Arc<Supplier>) -> Settler {
@@ -192,8 +189,7 @@ async fn a_hold_is_confirmed_by_its_worker_or_by_the_next_one() {
         let world = World::new().await;
         let leased = world.claim_and_take_over(0).await;
         let (outcome, _) =
-            run(&world, leased, trigger, [ScriptedCall::LookUp(LookupResult::Held), confirmed()])
-                .await;
+            run(&world, leased, trigger, [ScriptedCall::LookUp(Lookup::Held), confirmed()]).await;
         assert!(is_completed(&outcome, 201), "{outcome:?}");
     }
 }
@@ -202,12 +198,12 @@ async fn a_hold_is_confirmed_by_its_worker_or_by_the_next_one() {
 async fn a_key_with_a_hold_is_never_unclaimed() {
     let world = World::new().await;
     let leased = world.claim().await;
-    let busy = ScriptedCall::Confirm(SendResult::NoEffect(NoEffect::Busy { retry_after_s: 1 }));
+    let busy = ScriptedCall::Confirm(WriteReply::NoEffect(Fault::Busy { retry_after_s: 1 }));
     let (outcome, _) = run(
         &world,
         leased,
         Trigger::Request,
-        [held(), busy, ScriptedCall::LookUp(LookupResult::Held), confirmed()],
+        [held(), busy, ScriptedCall::LookUp(Lookup::Held), confirmed()],
     )
     .await;
     assert!(is_completed(&outcome, 201), "{outcome:?}");
@@ -218,7 +214,7 @@ async fn a_spent_reference_is_replaced_once_no_confirmation_can_revive_its_hold(
     let world = World::new().await;
     let leased = world.claim_and_take_over(SETTLES_AFTER_MS - 5000).await;
     let (outcome, _) =
-        run(&world, leased, Trigger::Request, [ScriptedCall::LookUp(LookupResult::Spent)]).await;
+        run(&world, leased, Trigger::Request, [ScriptedCall::LookUp(Lookup::Spent)]).await;
     assert_eq!(outcome, Outcome::Pending);
 
     let world = World::new().await;
@@ -228,7 +224,7 @@ async fn a_spent_reference_is_replaced_once_no_confirmation_can_revive_its_hold(
         &world,
         leased,
         Trigger::Request,
-        [ScriptedCall::LookUp(LookupResult::Spent), held(), confirmed()],
+        [ScriptedCall::LookUp(Lookup::Spent), held(), confirmed()],
     )
     .await;
     assert!(is_completed(&outcome, 201), "{outcome:?}");
@@ -243,18 +239,16 @@ async fn repeating_a_spent_reference_does_not_postpone_its_replacement() {
     let world = World::new().await;
     let leased = world.claim_and_take_over(5000).await;
     let sent_until = leased.record.maybe_sent_until_ms;
-    let script = [
-        ScriptedCall::LookUp(LookupResult::NotFound),
-        ScriptedCall::CreateAgain(SendResult::Spent),
-    ];
+    let script =
+        [ScriptedCall::LookUp(Lookup::NotFound), ScriptedCall::CreateAgain(WriteReply::Spent)];
     assert_eq!(run(&world, leased.clone(), Trigger::Request, script).await.0, Outcome::Pending);
     assert_eq!(world.record(&leased).await.unwrap().maybe_sent_until_ms, sent_until);
 
     let world = World::new().await;
     let leased = world.claim_and_take_over(SETTLES_AFTER_MS + 1000).await;
     let script = [
-        ScriptedCall::LookUp(LookupResult::NotFound),
-        ScriptedCall::CreateAgain(SendResult::Spent),
+        ScriptedCall::LookUp(Lookup::NotFound),
+        ScriptedCall::CreateAgain(WriteReply::Spent),
         held(),
         confirmed(),
     ];
@@ -267,8 +261,8 @@ async fn an_unreadable_response_of_another_protocol_is_no_report() {
     let world = World::new().await;
     let leased = world.claim().await;
     let script = [
-        ScriptedCall::Create(SendResult::Unknown(Unknown::Unreadable)),
-        ScriptedCall::LookUp(LookupResult::NotFound),
+        ScriptedCall::Create(WriteReply::Unknown(Fault::Unreadable(None))),
+        ScriptedCall::LookUp(Lookup::NotFound),
         held(),
         confirmed(),
     ];
@@ -278,13 +272,13 @@ async fn an_unreadable_response_of_another_protocol_is_no_report() {
 /// The request may still take effect, or the supplier answers every used reference that way.
 #[tokio::test]
 async fn a_repeated_reference_that_gets_5xx_is_replaced_only_once_that_request_cannot_arrive() {
-    let absent = || ScriptedCall::LookUp(LookupResult::NotFound);
+    let absent = || ScriptedCall::LookUp(Lookup::NotFound);
     let rebook = Trigger::Recovery { rebook: true };
     let world = World::new().await;
     let first = world.claim_and_take_over(SETTLES_AFTER_MS + 1000).await;
     let id = first.record.reservation_id.clone();
     let script =
-        [absent(), ScriptedCall::CreateAgain(SendResult::Unknown(Unknown::Status(504))), absent()];
+        [absent(), ScriptedCall::CreateAgain(WriteReply::Unknown(status_fault(504))), absent()];
     assert_eq!(run(&world, first.clone(), Trigger::Request, script).await.0, Outcome::Pending);
 
     let early = world.take_over(&first, None).await;
@@ -305,12 +299,9 @@ async fn a_repeated_reference_that_gets_5xx_is_replaced_only_once_that_request_c
 async fn under_a_replaced_reference_nothing_is_sent_twice() {
     let world = World::new().await;
     let leased = world.claim().await;
-    let lost = ScriptedCall::Create(SendResult::Unknown(Unknown::TimedOut));
-    let script = [
-        ScriptedCall::Create(SendResult::Spent),
-        lost,
-        ScriptedCall::LookUp(LookupResult::NotFound),
-    ];
+    let lost = ScriptedCall::Create(WriteReply::Unknown(Fault::TimedOut));
+    let script =
+        [ScriptedCall::Create(WriteReply::Spent), lost, ScriptedCall::LookUp(Lookup::NotFound)];
     assert_eq!(run(&world, leased, Trigger::Request, script).await.0, Outcome::Pending);
 }
 
@@ -330,8 +321,7 @@ async fn only_the_owner_of_the_lease_replaces_a_reference() {
         Some("first")
     );
     let (_, references) =
-        run(&world, other, JOB, [ScriptedCall::LookUp(LookupResult::Unknown(Unknown::Undecided))])
-            .await;
+        run(&world, other, JOB, [ScriptedCall::LookUp(Lookup::Unknown(Fault::Undecided))]).await;
     assert_eq!(references, ["first"]);
 }
 
@@ -342,8 +332,8 @@ async fn the_outcome_of_a_refusal_says_why() {
     let world = World::new().await;
     let leased = world.claim().await;
     let script = [
-        ScriptedCall::Create(SendResult::Refused(sold_out())),
-        ScriptedCall::LookUp(LookupResult::NotFound),
+        ScriptedCall::Create(WriteReply::Refused(sold_out())),
+        ScriptedCall::LookUp(Lookup::NotFound),
     ];
     assert_eq!(
         run(&world, leased, Trigger::Request, script).await.0.reason(),
@@ -353,8 +343,8 @@ async fn the_outcome_of_a_refusal_says_why() {
     let before = world.confirmed_reservation().await;
     let leased = world.claim_cancellation(&before).await;
     let script = [
-        ScriptedCall::Cancel(SendResult::Refused(sold_out())),
-        ScriptedCall::LookUp(LookupResult::Found(booking())),
+        ScriptedCall::Cancel(WriteReply::Refused(sold_out())),
+        ScriptedCall::LookUp(Lookup::Found(booking())),
     ];
     assert_eq!(
         run(&world, leased, Trigger::Request, script).await.0.reason(),
@@ -366,23 +356,17 @@ async fn the_outcome_of_a_refusal_says_why() {
 async fn a_hold_whose_confirmation_is_refused_is_cancelled() {
     let world = World::new().await;
     let leased = world.claim().await;
-    let cancelled = ScriptedCall::Cancel(SendResult::Done { status: 200, result: () });
-    let script = [
-        held(),
-        ScriptedCall::Confirm(refused()),
-        ScriptedCall::LookUp(LookupResult::Held),
-        cancelled,
-    ];
+    let cancelled =
+        ScriptedCall::Cancel(WriteReply::Done { status: 200, result: AppliedChange::default() });
+    let script =
+        [held(), ScriptedCall::Confirm(refused()), ScriptedCall::LookUp(Lookup::Held), cancelled];
     assert!(is_completed(&run(&world, leased, Trigger::Request, script).await.0, 422));
 
     // The refusal answered a copy of our request.
     let world = World::new().await;
     let leased = world.claim().await;
-    let script = [
-        held(),
-        ScriptedCall::Confirm(refused()),
-        ScriptedCall::LookUp(LookupResult::Found(booking())),
-    ];
+    let script =
+        [held(), ScriptedCall::Confirm(refused()), ScriptedCall::LookUp(Lookup::Found(booking()))];
     assert!(is_completed(&run(&world, leased, Trigger::Request, script).await.0, 201));
 }
 
@@ -391,9 +375,9 @@ async fn lose_the_cancellation(world: &World) -> LeasedKey {
     let leased = world.claim().await;
     let script = [
         held(),
-        ScriptedCall::Confirm(SendResult::Refused(Refusal::said(409, Some("sold_out"), None))),
-        ScriptedCall::LookUp(LookupResult::Held),
-        ScriptedCall::Cancel(SendResult::Unknown(Unknown::TimedOut)),
+        ScriptedCall::Confirm(WriteReply::Refused(Refusal::said(409, Some("sold_out"), None))),
+        ScriptedCall::LookUp(Lookup::Held),
+        ScriptedCall::Cancel(WriteReply::Unknown(Fault::TimedOut)),
     ];
     assert_eq!(run(world, leased.clone(), Trigger::Request, script).await.0, Outcome::Pending);
     leased
@@ -411,13 +395,14 @@ async fn no_call_goes_out_while_the_cancellation_of_a_hold_may_arrive() {
 
 #[tokio::test]
 async fn a_lookup_tells_what_the_lost_cancellation_of_a_hold_has_done() {
-    let found = || ScriptedCall::LookUp(LookupResult::Found(booking()));
-    let cancelled = ScriptedCall::Cancel(SendResult::Done { status: 200, result: () });
+    let found = || ScriptedCall::LookUp(Lookup::Found(booking()));
+    let cancelled =
+        ScriptedCall::Cancel(WriteReply::Done { status: 200, result: AppliedChange::default() });
     for (script, status) in [
-        (vec![ScriptedCall::LookUp(LookupResult::Held), cancelled], 422),
-        (vec![ScriptedCall::LookUp(LookupResult::HoldCancelled)], 422),
-        (vec![ScriptedCall::LookUp(LookupResult::NotFound)], 422),
-        (vec![ScriptedCall::LookUp(LookupResult::Spent)], 422),
+        (vec![ScriptedCall::LookUp(Lookup::Held), cancelled], 422),
+        (vec![ScriptedCall::LookUp(Lookup::HoldCancelled)], 422),
+        (vec![ScriptedCall::LookUp(Lookup::NotFound)], 422),
+        (vec![ScriptedCall::LookUp(Lookup::Spent)], 422),
         (vec![found(), found()], 201),
     ] {
         let world = World::new().await;
@@ -438,19 +423,19 @@ async fn an_operator_waits_for_the_cancellation_of_a_hold_and_a_released_key_boo
     let seen = world.record(&leased).await.unwrap();
     let operator = Operator::of(&settler(&world, &Supplier::new([])));
     let action = OperatorAction { said: "s".into(), reason: "r".into(), operator: "o".into() };
-    let early = operator.resolve(&seen, &Finding::Booked("BK-1".into()), &action, false).await;
+    let early = operator.settle(&seen, &Finding::Booked("BK-1".into()), Some(&action), false).await;
     assert!(matches!(early, Err(OperatorError::MayStillArrive { .. })), "{early:?}");
     world.execute("UPDATE idempotency_key SET parked_at_ms = 1").await;
-    let listed = ListedBooking { reference: seen.reference.clone(), booking_id: "BK-1".into() };
-    let early = operator.adopt(listed, None, "local".into(), None, None, Some(&action)).await;
-    assert!(early.unwrap_err().to_string().contains("our cancellation may still arrive"));
+    let source = Source::Operator { booking_id: "BK-1".into(), booked_as: None };
+    let id = seen.reference.clone();
+    let adoption = Adoption { id, order_number: None, values: None.into(), source };
+    let adopter = Adopter::prepare(&operator, "local", &[&adoption]).await.unwrap();
+    let early = adopter.adopt(&adoption, Some(&action)).await.err().unwrap();
+    assert!(early.to_string().contains("our cancellation may still arrive"), "{early}");
 
-    operator.resolve(&seen, &Finding::NotBooked, &action, true).await.unwrap();
-    let script = [
-        ScriptedCall::LookUp(LookupResult::NotFound),
-        ScriptedCall::CreateAgain(HELD),
-        confirmed(),
-    ];
+    operator.settle(&seen, &Finding::NotBooked, Some(&action), true).await.unwrap();
+    let script =
+        [ScriptedCall::LookUp(Lookup::NotFound), ScriptedCall::CreateAgain(HELD), confirmed()];
     assert!(is_completed(&run(&world, world.claim().await, Trigger::Request, script).await.0, 201));
 }
 
@@ -459,8 +444,7 @@ async fn only_the_owner_of_the_lease_cancels_a_hold() {
     let world = World::new().await;
     let leased = world.claim().await;
     world.take_over(&leased, None).await;
-    let script =
-        [held(), ScriptedCall::Confirm(refused()), ScriptedCall::LookUp(LookupResult::Held)];
+    let script = [held(), ScriptedCall::Confirm(refused()), ScriptedCall::LookUp(Lookup::Held)];
     assert_eq!(run(&world, leased, Trigger::Request, script).await.0, Outcome::LeaseLost);
 }
 
@@ -475,8 +459,7 @@ async fn only_the_next_attempt_checks_the_refusal_that_a_worker_has_left() {
         for _ in 0..takeovers {
             leased = world.take_over(&leased, Some(0)).await;
         }
-        let (outcome, _) =
-            run(&world, leased, JOB, [ScriptedCall::LookUp(LookupResult::NotFound)]).await;
+        let (outcome, _) = run(&world, leased, JOB, [ScriptedCall::LookUp(Lookup::NotFound)]).await;
         assert_eq!(is_completed(&outcome, 422), takeovers == 1, "{outcome:?}");
     }
 }
@@ -497,7 +480,7 @@ async fn expect_stop_at_end_of_lease(
 
 #[tokio::test]
 async fn nothing_is_sent_after_a_question_that_outlasts_the_lease() {
-    let late_lookup = ScriptedCall::LookUpLate(LookupResult::Held);
+    let late_lookup = ScriptedCall::LookUpLate(Lookup::Held);
     for script in [
         vec![ScriptedCall::CreateLate],
         vec![held(), ScriptedCall::Confirm(refused()), late_lookup],
@@ -535,31 +518,26 @@ async fn no_cancellation_is_sent_after_a_question_that_outlasts_the_lease() {
 async fn a_refused_confirmation_proves_nothing_while_an_earlier_one_may_arrive() {
     let world = World::new().await;
     let leased = world.claim_and_take_over(0).await;
-    let script = [ScriptedCall::LookUp(LookupResult::Held), ScriptedCall::Confirm(refused())];
+    let script = [ScriptedCall::LookUp(Lookup::Held), ScriptedCall::Confirm(refused())];
     assert_eq!(run(&world, leased, JOB, script).await.0, Outcome::Pending);
 }
 
 /// The next worker has to wait until it can take effect no more.
 #[tokio::test]
 async fn what_may_have_reached_the_supplier_is_remembered() {
-    let unclear = || ScriptedCall::LookUp(LookupResult::Unknown(Unknown::Undecided));
-    let lost = || ScriptedCall::Cancel(SendResult::Unknown(Unknown::TimedOut));
+    let unclear = || ScriptedCall::LookUp(Lookup::Unknown(Fault::Undecided));
+    let lost = || ScriptedCall::Cancel(WriteReply::Unknown(Fault::TimedOut));
     for script in [
-        vec![held(), ScriptedCall::Confirm(SendResult::Unknown(Unknown::TimedOut))],
+        vec![held(), ScriptedCall::Confirm(WriteReply::Unknown(Fault::TimedOut))],
         vec![held(), ScriptedCall::Confirm(refused()), unclear()],
+        vec![held(), ScriptedCall::Confirm(refused()), ScriptedCall::LookUp(Lookup::Held), lost()],
         vec![
             held(),
             ScriptedCall::Confirm(refused()),
-            ScriptedCall::LookUp(LookupResult::Held),
-            lost(),
-        ],
-        vec![
-            held(),
-            ScriptedCall::Confirm(refused()),
-            ScriptedCall::LookUp(LookupResult::Held),
+            ScriptedCall::LookUp(Lookup::Held),
             ScriptedCall::Cancel(refused()),
         ],
-        vec![held(), ScriptedCall::Confirm(SendResult::Spent), unclear()],
+        vec![held(), ScriptedCall::Confirm(WriteReply::Spent), unclear()],
     ] {
         let world = World::new().await;
         let leased = world.claim().await;
@@ -578,7 +556,7 @@ async fn an_accepted_change_that_the_booking_does_not_show_is_remembered() {
         &world,
         leased.clone(),
         JOB,
-        [ScriptedCall::Change(SendResult::Unknown(Unknown::NotShown))],
+        [ScriptedCall::Change(WriteReply::Unknown(Fault::NotShown))],
     )
     .await;
     assert_eq!(outcome, Outcome::Pending);
@@ -592,13 +570,8 @@ async fn an_accepted_change_that_the_booking_does_not_show_is_rechecked_once_no_
     let world = World::new().await;
     let before = world.confirmed_reservation().await;
     let leased = world.claim_change(&before, 7).await;
-    run(
-        &world,
-        leased.clone(),
-        JOB,
-        [ScriptedCall::Change(SendResult::Unknown(Unknown::NotShown))],
-    )
-    .await;
+    run(&world, leased.clone(), JOB, [ScriptedCall::Change(WriteReply::Unknown(Fault::NotShown))])
+        .await;
     let record = world.record(&leased).await.unwrap();
     let State::OutcomeUnknown { next_check_at_ms: Some(next_check_at_ms) } = record.state else {
         panic!("{record:?}")
@@ -611,15 +584,14 @@ async fn an_accepted_change_that_the_booking_does_not_show_is_rechecked_once_no_
 async fn an_accepted_change_that_is_never_made_is_refused_once_no_copy_can_arrive() {
     let found = |quantity: i32| {
         let shown = Shown::read(format!(r#"{{"quantity":{quantity}}}"#).as_bytes());
-        ScriptedCall::LookUp(LookupResult::Found(Booking { shown, ..booking() }))
+        ScriptedCall::LookUp(Lookup::Found(Booking { shown, ..booking() }))
     };
     for (quantity, status) in [(1, 422), (7, 200)] {
         let world = World::new().await;
         let before = world.confirmed_reservation().await;
         let leased = world.claim_change(&before, 7).await;
         let leased = world.take_over(&leased, Some(SETTLES_AFTER_MS + 1000)).await;
-        let script =
-            [ScriptedCall::Change(SendResult::Unknown(Unknown::NotShown)), found(quantity)];
+        let script = [ScriptedCall::Change(WriteReply::Unknown(Fault::NotShown)), found(quantity)];
         let (outcome, _) = run(&world, leased, JOB, script).await;
         assert!(is_completed(&outcome, status), "{outcome:?}");
     }
@@ -635,7 +607,8 @@ async fn a_change_names_the_latest_reference_of_its_booking() {
             .await
             .unwrap()
     );
-    let applied = ScriptedCall::Change(SendResult::Done { status: 200, result: () });
+    let applied =
+        ScriptedCall::Change(WriteReply::Done { status: 200, result: AppliedChange::default() });
     let (outcome, references) = run(&world, leased, Trigger::Request, [applied]).await;
     assert!(is_completed(&outcome, 200), "{outcome:?}");
     assert_eq!(references, ["latest"]);
@@ -647,7 +620,7 @@ async fn a_hold_that_the_supplier_cancelled_is_a_refusal_once_nothing_can_revive
         let world = World::new().await;
         let leased = world.claim_and_take_over(sent_ms_ago).await;
         let (outcome, _) =
-            run(&world, leased, JOB, [ScriptedCall::LookUp(LookupResult::HoldCancelled)]).await;
+            run(&world, leased, JOB, [ScriptedCall::LookUp(Lookup::HoldCancelled)]).await;
         assert!(
             status.map_or(outcome == Outcome::Pending, |status| is_completed(&outcome, status)),
             "{outcome:?}"
@@ -659,9 +632,10 @@ async fn a_hold_that_the_supplier_cancelled_is_a_refusal_once_nothing_can_revive
 async fn the_final_check_cancels_a_late_hold() {
     let world = World::new().await;
     let leased = world.claim().await;
-    world.keys.try_release(&leased.lease, Some(0), Some(0), 60_000, false).await.unwrap();
-    let cancelled = ScriptedCall::Cancel(SendResult::Done { status: 200, result: () });
-    let supplier = Supplier::new([ScriptedCall::LookUp(LookupResult::Held), cancelled]);
+    world.keys.release(&leased.lease, Some(0), Some(0), 60_000, false).await.unwrap();
+    let cancelled =
+        ScriptedCall::Cancel(WriteReply::Done { status: 200, result: AppliedChange::default() });
+    let supplier = Supplier::new([ScriptedCall::LookUp(Lookup::Held), cancelled]);
     let job = ReleaseStaleLeases {
         settler: settler(&world, &supplier),
         calls: 1,
@@ -681,7 +655,7 @@ async fn a_retry_never_uses_a_hold_that_the_final_check_cancels() {
     let leased = world.claim().await;
     world
         .keys
-        .try_release(&leased.lease, Some(SETTLES_AFTER_MS + 1000), Some(0), 60_000, false)
+        .release(&leased.lease, Some(SETTLES_AFTER_MS + 1000), Some(0), 60_000, false)
         .await
         .unwrap();
     let released = world.record(&leased).await.unwrap();
@@ -696,11 +670,7 @@ async fn a_retry_never_uses_a_hold_that_the_final_check_cancels() {
         &world,
         again,
         Trigger::Request,
-        [
-            ScriptedCall::LookUp(LookupResult::NotFound),
-            ScriptedCall::CreateAgain(HELD),
-            confirmed(),
-        ],
+        [ScriptedCall::LookUp(Lookup::NotFound), ScriptedCall::CreateAgain(HELD), confirmed()],
     )
     .await;
     assert!(is_completed(&outcome, 201), "{outcome:?}");
@@ -711,19 +681,20 @@ async fn a_retry_never_uses_a_hold_that_the_final_check_cancels() {
 async fn a_supplier_that_refuses_every_reference_gets_only_one_more() {
     let world = World::new().await;
     let leased = world.claim().await;
-    let script = [ScriptedCall::Create(SendResult::Spent), ScriptedCall::Create(SendResult::Spent)];
+    let script = [ScriptedCall::Create(WriteReply::Spent), ScriptedCall::Create(WriteReply::Spent)];
     assert_eq!(run(&world, leased, Trigger::Request, script).await.0, Outcome::Pending);
 }
 
 #[tokio::test]
 async fn the_job_cancels_the_hold_of_a_closed_order_once_no_confirmation_can_arrive() {
-    let done = || ScriptedCall::Cancel(SendResult::Done { status: 200, result: () });
+    let done =
+        || ScriptedCall::Cancel(WriteReply::Done { status: 200, result: AppliedChange::default() });
     for (sent_ms_ago, cancellation) in [(0, None), (SETTLES_AFTER_MS, Some(done()))] {
         let world = World::new().await;
         let leased = world.take_over(&world.claim_order(false).await, Some(sent_ms_ago)).await;
         world.close_order().await;
         let is_cancelled = cancellation.is_some();
-        let script = [ScriptedCall::LookUp(LookupResult::Held)].into_iter().chain(cancellation);
+        let script = [ScriptedCall::LookUp(Lookup::Held)].into_iter().chain(cancellation);
         let (outcome, _) = run(&world, leased, JOB, script).await;
         assert_eq!(is_completed(&outcome, 422), is_cancelled, "{outcome:?}");
     }

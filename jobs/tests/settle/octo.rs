@@ -12,7 +12,7 @@ use jobs::config::{self, BookingArgs, KeyArgs};
 use reqwest::header::HeaderMap;
 use serde_json::{Value, json};
 
-use super::booking::BookingSystem;
+use super::booking::{BookingSystem, respond_with_headers};
 use super::replies::{applied, status_fault, unreadable, worker_context};
 use super::world::{details, http_settings};
 
@@ -192,6 +192,27 @@ async fn a_reference_that_was_used_before_is_looked_up() {
             "{used_before} {responses:?}"
         );
     }
+}
+
+/// A spent reference is replaced, so an old absence would book again beside the confirmed booking.
+#[tokio::test]
+async fn a_cached_absence_does_not_spend_a_reference() {
+    let Supplier { system, mut server } = Supplier::new().await;
+    let details = &details(1);
+    let new = NewBooking {
+        reference: ID,
+        reservation_id: ID,
+        details,
+        used_before: true,
+        lease_lasts: &|| true,
+    };
+    let serve = async {
+        server.respond(&[(400, GONE)]).await;
+        respond_with_headers(server.next_request().await, 404, "Age: 1\r\n", GONE).await;
+    };
+    let context = worker_context(ID);
+    let (reply, ()) = tokio::join!(system.create(&new, &context), serve);
+    assert_eq!(reply, WriteReply::Unknown(Fault::Outdated));
 }
 
 #[tokio::test]
@@ -595,7 +616,7 @@ async fn an_operator_learns_what_a_booking_says() {
         let responses = [(200, &*booked)];
         let (described, ()) =
             tokio::join!(supplier.system.describe(ID), supplier.server.respond(&responses));
-        assert_eq!(described, expected, "{booked}");
+        assert_eq!(described, Ok(expected), "{booked}");
     }
 }
 

@@ -1,17 +1,17 @@
 //! What an operator does with single keys. `api/tests/it` tests the commands.
 
 use entity::key::{Record, State};
-use entity::lifecycle::{LeasedKey, ReservationEffect};
+use entity::lifecycle::{LeasedKey, NextRecheck, ReservationEffect};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{Details, Reservation};
 use jobs::engine::representation;
-use jobs::operator::booking_list::{self, Export, ListFormat};
+use jobs::operator::booking_list::{self, ExportFormat, ReferenceForms};
 use jobs::operator::{Finding, KeyName, KeyTrace, Operator, OperatorError};
 
 use super::world::{NEITHER, World, details, new_key};
 
 async fn unknown(world: &World, leased: &LeasedKey) -> Record {
-    world.keys.mark_unknown(&leased.lease, Some(0), None).await.unwrap();
+    world.keys.mark_unknown(&leased.lease, Some(0), NextRecheck::Counted(None)).await.unwrap();
     world.record(leased).await.unwrap()
 }
 
@@ -71,7 +71,7 @@ async fn a_change_that_an_operator_settles_keeps_the_client_reference() {
     let action =
         OperatorAction { said: "changed".into(), reason: "r".into(), operator: "o".into() };
     Operator::of(&world.settler(NEITHER))
-        .resolve(&seen, &Finding::Booked("BK-1".into()), &action, true)
+        .settle(&seen, &Finding::Booked("BK-1".into()), Some(&action), true)
         .await
         .unwrap();
     let State::Completed { response, .. } =
@@ -98,9 +98,9 @@ async fn a_list_with_a_hold_that_was_never_confirmed_does_not_say_booked() {
         ("rejected by staff", false),
     ] {
         let list = format!("reference,booking_id,status\n{},BK-1,{status}\n", seen.reference);
-        let mut export = Export::default();
-        export.list = booking_list::read(list.as_bytes(), &ListFormat::default()).unwrap();
-        let evidence = operator.evidence_of(&export, None).await.unwrap();
+        let (format, forms) = (ExportFormat::default(), ReferenceForms::default());
+        let export = booking_list::examine(list.as_bytes(), &format, true, &forms).unwrap();
+        let evidence = operator.evidence(&export, None).await.unwrap();
         let (_, finding) = operator.settle_by(&evidence, vec![seen.clone()], None).await.remove(0);
         assert_eq!(finding.is_ok(), is_booked, "{status}: {finding:?}");
     }

@@ -15,7 +15,6 @@ use crate::replies::{applied, status_fault, unreadable, worker_context};
 mod health;
 mod id_alone;
 mod quirks;
-mod released_trait;
 mod surroundings;
 
 const ID: &str = "01a2844c-c415-72ff-ac79-3d3a552dd1e2";

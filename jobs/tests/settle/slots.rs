@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use entity::lifecycle::LeasedKey;
+use entity::lifecycle::NextRecheck;
 use entity::tables::operator_action::OperatorAction;
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{Outcome, Settler};
@@ -91,7 +92,11 @@ async fn nothing_is_sent_if_the_key_is_forgotten_during_the_wait() {
 async fn an_operator_is_not_believed_if_the_check_got_no_slot() {
     let mut world = World::new().await;
     let leased = world.claim().await;
-    world.keys.mark_unknown(&leased.lease, Some(SETTLES_AFTER_MS * 2), None).await.unwrap();
+    world
+        .keys
+        .mark_unknown(&leased.lease, Some(SETTLES_AFTER_MS * 2), NextRecheck::Counted(None))
+        .await
+        .unwrap();
     let seen = world.record(&leased).await.unwrap();
     let _other = block_the_limiter(&mut world);
     let operator = Operator::of(
@@ -99,6 +104,7 @@ async fn an_operator_is_not_believed_if_the_check_got_no_slot() {
     );
     let action =
         OperatorAction { said: "not booked".into(), reason: "r".into(), operator: "o".into() };
-    let refused = operator.resolve(&seen, &Finding::NotBooked, &action, false).await.unwrap_err();
+    let refused =
+        operator.settle(&seen, &Finding::NotBooked, Some(&action), false).await.unwrap_err();
     assert!(refused.to_string().contains("no turn at the gate in time"), "{refused}");
 }

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use entity::database::{Database, DatabaseSettings};
 use entity::key::{Fingerprint, KeyDigest, Operation, Record, State};
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, Keys, LeasedKey, NewKey, OrderId, Precondition, ReservationEffect,
+    ClaimMode, ClaimResult, CommitDecision, Keys, LeasedKey, NewKey, OrderId, Precondition,
+    ReservationEffect,
 };
 use entity::tables::reservation::{self, Details, Reservation};
 use jobs::booking::HttpSettings;
@@ -112,15 +113,6 @@ impl World {
 
     pub fn settler_for(
         &self,
-        booking: Arc<dyn jobs::booking::BookingSystem>,
-        capabilities: Capabilities,
-        change: impl FnOnce(&mut SettleSettings),
-    ) -> Settler {
-        self.settler_for_adapter(jobs::booking::adapter::of(booking), capabilities, change)
-    }
-
-    pub fn settler_for_adapter(
-        &self,
         booking: Arc<dyn Adapter>,
         capabilities: Capabilities,
         change: impl FnOnce(&mut SettleSettings),
@@ -151,15 +143,7 @@ impl World {
         };
         let (keys, limiter) = (self.keys.clone(), self.limiter.clone().unwrap_or_else(open));
         let tasks = TaskTracker::new();
-        Settler::from_parts(
-            keys,
-            booking,
-            limiter,
-            settings,
-            self.retry_accepted_for,
-            call_log,
-            tasks,
-        )
+        Settler::new(keys, booking, limiter, settings, self.retry_accepted_for, call_log, tasks)
     }
 
     /// Claims a key with the order number 17, whose caller has a 202. `is_ensure`: it is the
@@ -184,7 +168,9 @@ impl World {
     }
 
     pub async fn claim_key(&self, new: NewKey) -> LeasedKey {
-        match self.keys.claim(&Arc::new(new), ClaimMode::Insert).await.unwrap() {
+        let order = new.digest.order(&new.account, &new.request);
+        let (new, decision) = (Arc::new(new), CommitDecision::default());
+        match self.keys.claim(&new, order.as_deref(), ClaimMode::Insert, &decision).await.unwrap() {
             ClaimResult::Leased(leased) => leased,
             other => panic!("the key was not claimed: {other:?}"),
         }

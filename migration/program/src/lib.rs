@@ -32,12 +32,6 @@ pub fn run(program: impl Future<Output = ExitCode>) -> ExitCode {
     ExitCode::FAILURE
 }
 
-/// Starts a task that nobody joins.
-#[deprecated(since = "0.4.0", note = "call `tokio::spawn`")]
-pub fn spawn(task: impl Future<Output = ()> + Send + 'static) {
-    tokio::spawn(task);
-}
-
 /// Tells systemd that the service is ready. `systemctl start` waits for this, and fails if the
 /// process exits first. Does nothing without systemd.
 pub fn tell_systemd_ready() {

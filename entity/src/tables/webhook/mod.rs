@@ -24,9 +24,6 @@ use crate::database::cleanup::id_list;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 
-// Programs written for earlier releases use these names.
-pub use self::{DeliveryOutcome as Next, ResendSelection as Again};
-
 /// How long the secret before the last rotation still signs, too.
 const OLD_SECRET_MS: i64 = 86_400_000;
 

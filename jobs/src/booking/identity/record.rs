@@ -42,7 +42,7 @@ impl SystemRecord {
 /// What identifies a mapping. Its text is `SAMPLE[-at-HASH[-deduplicates][-never-cancels]]`. Other
 /// releases compare that text, so it must not change.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct MappingRecord {
+pub struct MappingRecord {
     /// A fixed UUID in the form that `[reference]` gives it.
     pub(crate) sample_reference: String,
     pub(crate) without_find: Option<WithoutFind>,

@@ -118,7 +118,6 @@ async fn look_up(
                 result = SampleResult::FoundInOtherState;
                 continue;
             }
-            Ok(Standing::Unknown(why)) => why.into(),
             Err(why) => why,
         };
         let is_down = is_outage(&why);

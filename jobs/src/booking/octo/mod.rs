@@ -382,11 +382,7 @@ impl Adapter for OctoBookingSystem {
         Ok(Some(InspectedBooking::new(booking, state)))
     }
 
-    async fn describe(&self, reference: &str) -> Option<Details> {
-        self.try_describe(reference).await.ok()?
-    }
-
-    async fn try_describe(&self, reference: &str) -> Result<Option<Details>, Fault> {
+    async fn describe(&self, reference: &str) -> Result<Option<Details>, Fault> {
         let Some(booking) = self.find(reference).await? else { return Ok(None) };
         let catalogue = self.catalogue().await.ok();
         Ok(self.items.reservation_details(&booking, |item_code| {

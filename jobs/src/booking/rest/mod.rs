@@ -66,10 +66,6 @@ use rows::{BookingRow, COMPARED_FIELDS, State};
 use rules::{Response, RuleMeaning};
 use template::VariableScope;
 
-// Programs written for earlier releases use these names.
-pub use self::MappingError as Mistake;
-pub use crate::compat::check_continuity;
-
 pub(crate) const CHECK_CREDENTIALS: &str = "check the credentials: the secrets of BOOKING_MAPPING, \
      and that its common `headers` are above the first table";
 /// `window` reaches a day beyond each end of a booking.

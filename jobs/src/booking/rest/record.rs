@@ -9,7 +9,7 @@ use crate::booking::identity::{MappingRecord, WithoutFind};
 const SAMPLE_REFERENCE: &str = "00000000-0000-7000-8000-000000000000";
 
 impl Mapping {
-    pub(crate) fn record(&self) -> MappingRecord {
+    pub fn record(&self) -> MappingRecord {
         let hashed = self.reference.as_ref().map(|form| form.hash_uuid(SAMPLE_REFERENCE));
         MappingRecord {
             sample_reference: hashed.unwrap_or_else(|| SAMPLE_REFERENCE.to_owned()),

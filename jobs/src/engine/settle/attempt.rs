@@ -56,8 +56,6 @@ pub(super) struct Attempt<'a> {
     /// The key's row in `waiting_key`, if it waits for approval. It is boxed because most attempts
     /// have none.
     pub(super) waiting: Option<Box<waiting_key::Model>>,
-    /// Why the call had no effect, once the attempt has tried to unclaim the key.
-    pub(super) unclaimed_for: Option<Fault>,
     /// The last lookup failed. The release job then counts the key as unknown, even if it waits for
     /// approval.
     pub(super) lookup_failed: bool,
@@ -95,7 +93,6 @@ impl<'a> Attempt<'a> {
             replacement_reference: None,
             marks: KeyMarks::default(),
             waiting: None,
-            unclaimed_for: None,
             lookup_failed: false,
             pauses: 0,
         }

@@ -15,9 +15,6 @@ use tokio_util::sync::CancellationToken;
 use super::outcome::Outcome;
 use crate::booking::Reason;
 
-// Programs written for earlier releases use this name.
-pub use self::DailyCounts as Counts;
-
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
 pub const BOOKINGS: &str = "bookings";

@@ -44,7 +44,10 @@ async fn leased() -> LeaseFixture {
         trace: None,
     };
     let claim_sent_at = BootInstant::now();
-    let claimed = keys.claim(&Arc::new(new), ClaimMode::Insert).await.expect("a result");
+    let claimed = keys
+        .claim(&Arc::new(new), None, ClaimMode::Insert, &Default::default())
+        .await
+        .expect("a result");
     let ClaimResult::Leased(key) = claimed else { panic!("not leased: {claimed:?}") };
     LeaseFixture { keys, key, claim_sent_at, _folder: folder }
 }

@@ -27,9 +27,6 @@ use crate::process::boot_clock::BootInstant;
 use crate::process::log_limiter::LogLimiter;
 use crate::process::telemetry::REQUEST_ID;
 
-// Programs written for earlier releases use this name.
-pub use self::CallLog as Journal;
-
 /// At most this many entries wait to be written.
 const CAPACITY: usize = 10_000;
 /// Entries are collected for this long, unless the writer is behind.
@@ -213,7 +210,7 @@ impl CallEntry {
             (Fault::ReportedCreated(why), _) => return Self::unknown(why),
             (Fault::Unreadable(_) | Fault::ContentCoding(_), _) => why.to_string(),
             (Fault::Disconnected(_), _) => why.stored_words(),
-            (_, class) if Fault::from(class.clone()) == *why => class.to_string(),
+            (Fault::TimedOut | Fault::Undecided | Fault::NotShown, class) => class.to_string(),
             (_, class) => format!("{class}: {why}"),
         };
         Self { class: "unknown", result: format!("unknown: {words}"), status: None }

@@ -6,7 +6,7 @@ use entity::key::StoredResponse;
 use entity::tables::failed_cancellation::{CancellationFailure, REFUSED};
 
 use crate::booking::adapter::Fault;
-use crate::booking::{NoEffect, Reason, Refusal};
+use crate::booking::{Reason, Refusal};
 use crate::engine::representation;
 
 /// How an attempt ended.
@@ -17,7 +17,7 @@ pub enum Outcome {
     /// The booking system refused a cancellation. That is not stored, so the caller may try again.
     CancellationRefused(Refusal),
     /// The booking system did nothing, and the key is unclaimed.
-    Unclaimed(NoEffect),
+    Unclaimed(Fault),
     /// There is no booking, and the same request may run again.
     Released,
     /// The outcome is still unknown. The release job continues with the key.
@@ -26,12 +26,11 @@ pub enum Outcome {
     LeaseLost,
 }
 
-/// An [`Outcome`] with further details. That enum is public, and cannot gain fields.
+/// The end of an attempt, for the request or the job that started it.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct AttemptResult {
     pub outcome: Outcome,
-    pub unclaimed_for: Option<Fault>,
     /// The outcome is pending only because the request waits for approval.
     pub is_waiting: bool,
 }
@@ -78,13 +77,11 @@ pub enum CancellationOutcome {
 }
 
 impl CancellationOutcome {
-    pub(crate) fn of(AttemptResult { outcome, unclaimed_for, .. }: &AttemptResult) -> Self {
+    pub(crate) fn of(outcome: &Outcome) -> Self {
         match outcome {
             Outcome::Completed(_) => Self::Done,
             Outcome::CancellationRefused(refusal) => Self::Refused(refusal.clone()),
-            Outcome::Unclaimed(why) => {
-                Self::NotSent(unclaimed_for.clone().unwrap_or_else(|| (*why).into()))
-            }
+            Outcome::Unclaimed(why) => Self::NotSent(why.clone()),
             Outcome::Released | Outcome::Pending | Outcome::LeaseLost => Self::Pending,
         }
     }

@@ -11,9 +11,6 @@ use entity::lifecycle::LeaseOrigin;
 use crate::booking::adapter::WriteReply;
 use crate::booking::freshness::LookupStamp;
 
-// Programs written for earlier releases use these names.
-pub use self::{KeySituation as Situation, LeaveAction as Leave};
-
 /// What the booking system can do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Capabilities {

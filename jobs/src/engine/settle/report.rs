@@ -51,7 +51,7 @@ pub(super) fn record_attempt(attempt: &Attempt<'_>, outcome: &Outcome) {
         outcome = outcome.name(),
         "attempt ended"
     );
-    if let (Outcome::Unclaimed(_), Some(why)) = (outcome, &attempt.unclaimed_for) {
+    if let Outcome::Unclaimed(why) = outcome {
         log_unclaimed(attempt, why);
         if record.operation == Operation::Create {
             settler.call_log().log_unsent_order(&record.account, &record.request, end());

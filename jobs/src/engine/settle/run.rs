@@ -74,17 +74,15 @@ impl Settler {
         span.record("outcome", outcome.name());
         report::record_attempt(&attempt, &outcome);
         let is_waiting = attempt.still_awaits_approval(&outcome) && !attempt.lookup_failed;
-        let ended =
-            AttemptResult { outcome, unclaimed_for: attempt.unclaimed_for.take(), is_waiting };
         if attempt.record.operation == Operation::Cancel {
             // Box this future, so that it does not enlarge the future of every booking.
             Box::pin(self.record_cancellation_if_failed(
                 &attempt.record.reservation_id,
-                CancellationOutcome::of(&ended),
+                CancellationOutcome::of(&outcome),
             ))
             .await;
         }
-        ended
+        AttemptResult { outcome, is_waiting }
     }
 
     /// Records a failed cancellation in the reservation's history, and returns `end` unchanged. A

@@ -50,11 +50,10 @@ impl Attempt<'_> {
     /// Deletes the key, because its call had no effect. It also returns `LeaseLost` if the
     /// acknowledgement was lost, or if a duplicate got a 202 that this worker did not know of.
     pub(super) async fn unclaim(&mut self, why: Fault) -> Outcome {
-        self.unclaimed_for = Some(why.clone());
         let knows_202 = self.accepted.freeze_acceptance();
         let stored =
-            self.store_outcome(|| self.settler.keys().try_unclaim(&self.lease, knows_202)).await;
-        let outcome = Outcome::Unclaimed(why.into());
+            self.store_outcome(|| self.settler.keys().unclaim(&self.lease, knows_202)).await;
+        let outcome = Outcome::Unclaimed(why);
         self.report_if_given_up(&outcome).await;
         outcome_if_stored(stored, outcome)
     }
@@ -68,7 +67,7 @@ impl Attempt<'_> {
         let retention_ms = millis(self.settings().retention);
         let keys = self.settler.keys();
         let knows_202 = self.accepted.freeze_acceptance();
-        let release = || keys.try_release(&self.lease, sent, final_check, retention_ms, knows_202);
+        let release = || keys.release(&self.lease, sent, final_check, retention_ms, knows_202);
         let stored = self.store_outcome(release).await;
         self.report_if_given_up(&Outcome::Released).await;
         match stored {
@@ -127,7 +126,7 @@ impl Attempt<'_> {
 
     async fn store_recheck(&mut self, next: NextRecheck) -> Outcome {
         let (keys, sent) = (self.settler.keys(), self.last_sent_ms_ago());
-        let stored = self.store_outcome(|| keys.mark_unknown_until(&self.lease, sent, next)).await;
+        let stored = self.store_outcome(|| keys.mark_unknown(&self.lease, sent, next)).await;
         let is_new = self.origin != LeaseOrigin::Recheck && self.waiting.is_none();
         if stored == Some(Transition::Applied) && is_new {
             self.settler.counts().add(counts::UNKNOWN);

@@ -14,7 +14,7 @@ use crate::booking::is_same_id;
 use crate::operator::OperatorError;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Correction {
+pub enum Correction {
     NumberAdded,
     TimeCleared,
     Both,

@@ -1,4 +1,4 @@
-//! Why a booking is not adopted. The released [`OperatorError`] can get no further variant.
+//! Why a booking is not adopted.
 
 use entity::database::StoreError;
 
@@ -7,7 +7,7 @@ use crate::engine::representation::UnreadableRequest;
 use crate::operator::OperatorError;
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum AdoptionError {
+pub enum AdoptionError {
     #[error("the booking system does not confirm this booking: it has none that is confirmed")]
     NoBooking,
     #[error(

@@ -25,9 +25,9 @@ use crate::booking::{Booking, is_same_id};
 use crate::engine::representation;
 use crate::engine::settle::booking_response_and_effect;
 use crate::process::boot_clock::millis;
-pub(crate) use correction::Correction;
-pub(crate) use error::AdoptionError;
-pub(crate) use values::KnownValues;
+pub use correction::Correction;
+pub use error::AdoptionError;
+pub use values::KnownValues;
 pub(super) use values::{parse_guest, parse_item_code, parse_note};
 
 const MAY_BE_COPY: &str = "several bookings have this reference; if this one is a colleague's \
@@ -36,17 +36,17 @@ const MAY_BE_COPY: &str = "several bookings have this reference; if this one is 
 
 /// A request to adopt one booking.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Adoption {
+pub struct Adoption {
     /// The id that the reservation had, and gets again.
-    pub(crate) id: String,
-    pub(crate) order_number: Option<String>,
-    pub(crate) values: KnownValues,
-    pub(crate) source: Source,
+    pub id: String,
+    pub order_number: Option<String>,
+    pub values: KnownValues,
+    pub source: Source,
 }
 
 /// Where the values of an [`Adoption`] come from.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Source {
+pub enum Source {
     /// An operator has read them in the booking system, so any difference is a mistake.
     Operator {
         booking_id: String,
@@ -84,8 +84,8 @@ impl Adoption {
 
 /// The result of an adoption, or of its preview.
 #[derive(Debug)]
-pub(crate) struct Adopted {
-    pub(crate) reservation: Reservation,
+pub struct Adopted {
+    pub reservation: Reservation,
     /// What has changed in a reservation that was adopted earlier. `None`: the reservation is new.
     pub(super) correction: Option<Correction>,
     pub(super) warnings: Vec<String>,
@@ -105,7 +105,7 @@ struct BookingOwner {
 }
 
 /// Adopts bookings for one account.
-pub(crate) struct Adopter<'a> {
+pub struct Adopter<'a> {
     operator: &'a Operator,
     system: Arc<dyn Adapter>,
     account: &'a str,
@@ -116,7 +116,7 @@ pub(crate) struct Adopter<'a> {
 impl<'a> Adopter<'a> {
     /// Scans the reservations once for all `adoptions`. The scan takes no lock, so it misses a
     /// booking that another operator adopts under another id afterwards.
-    pub(crate) async fn prepare(
+    pub async fn prepare(
         operator: &'a Operator,
         account: &'a str,
         adoptions: &[&Adoption],
@@ -142,7 +142,7 @@ impl<'a> Adopter<'a> {
     ///
     /// # Errors
     /// Nothing was stored, unless the database failed. Repeating the adoption is always safe.
-    pub(crate) async fn adopt(
+    pub async fn adopt(
         &self,
         adoption: &Adoption,
         action: Option<&OperatorAction>,
@@ -206,7 +206,7 @@ impl<'a> Adopter<'a> {
             there: current,
             action: audit_followed_change(first, current, &action.operator),
         });
-        match keys.adopt_with_key(first, adoption.booked_as(), completion, change, action).await? {
+        match keys.adopt(first, adoption.booked_as(), completion, change, action).await? {
             true => Ok(()),
             false => Err(OperatorError::Changed),
         }

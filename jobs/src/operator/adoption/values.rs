@@ -24,13 +24,13 @@ const NO_NOTE: &str = "the item requires a note and none is known, so a `PATCH` 
 
 /// The values that one source has.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct KnownValues {
-    pub(crate) item_code: Option<String>,
-    pub(crate) reserved_by: Option<String>,
-    pub(crate) quantity: Option<i32>,
-    pub(crate) starts_at: Option<Timestamp>,
-    pub(crate) ends_at: Option<Timestamp>,
-    pub(crate) note: Option<String>,
+pub struct KnownValues {
+    pub item_code: Option<String>,
+    pub reserved_by: Option<String>,
+    pub quantity: Option<i32>,
+    pub starts_at: Option<Timestamp>,
+    pub ends_at: Option<Timestamp>,
+    pub note: Option<String>,
 }
 
 impl From<Option<Details>> for KnownValues {
@@ -292,15 +292,15 @@ fn contradicted_fields(
     fields
 }
 
-pub(crate) fn parse_item_code(text: &str) -> Result<String, String> {
+pub fn parse_item_code(text: &str) -> Result<String, String> {
     parse_text(text, 64)
 }
 
-pub(crate) fn parse_guest(text: &str) -> Result<String, String> {
+pub fn parse_guest(text: &str) -> Result<String, String> {
     parse_text(text, 128)
 }
 
-pub(crate) fn parse_note(text: &str) -> Result<String, String> {
+pub fn parse_note(text: &str) -> Result<String, String> {
     parse_text(text, 1000)
 }
 

@@ -26,12 +26,6 @@ pub enum ListError {
          see --reference-column"
     )]
     Columns,
-    #[error("{row}: this reference has no readable booking id")]
-    BookingId { row: String },
-    #[error("{row}: a program has rounded the booking id {booking_id}; export the ids as text")]
-    Rounded { row: String, booking_id: String },
-    #[error("{row}: several references in one place")]
-    References { row: String },
     #[error(
         "a quotation mark after line {line} is never closed, or a note of several lines there \
          contains a reference; close the quotation mark, or put that note on one line, in a text \
@@ -107,11 +101,7 @@ impl From<&ExportError> for Cause {
                 ListError::Columns => Self::new(CauseCode::NoColumns, text),
                 ListError::RowTooLarge(_) | ListError::TooManyRows(_) => {
                     Self::new(CauseCode::Other, text)
-                }
-                // Only `read` fails for a single row.
-                ListError::BookingId { .. }
-                | ListError::Rounded { .. }
-                | ListError::References { .. } => Self::new(CauseCode::Other, text),
+                } // Only `read` fails for a single row.
             },
         }
     }

@@ -28,16 +28,12 @@ use encoding_rs::{Encoding, UTF_8};
 use entity::timestamp::Timestamp;
 
 use super::bookings::{ListedBooking, ListedStatus, created_at_ms};
-pub use crate::compat::examine;
 use crate::process::text_file;
 use columns::{ColumnLayout, ParsedRow};
 pub use error::{ExportError, ListError, RowError, RowPosition};
 pub use forms::ReferenceForms;
 pub(super) use reservations::{ListContext, ListedReservation, read_reservations};
 use table::{CellForm, Table};
-
-// Programs written for earlier releases use these names.
-pub use self::{ReferenceForms as Forms, RowError as Flaw, RowPosition as Place};
 
 /// How a workbook, an old workbook and a compressed file begin.
 const BINARY_FILE_SIGNATURES: [&[u8]; 3] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0", b"\x1f\x8b"];
@@ -165,7 +161,7 @@ impl Export {
 /// # Errors
 /// The list shows nothing about any key. A single row that cannot be read is no error: see
 /// [`Export::skipped`].
-pub fn examine_with(
+pub fn examine(
     bytes: &[u8],
     format: &ExportFormat,
     complete: bool,
@@ -250,37 +246,6 @@ pub fn examine_with(
 
 /// The status of a booking that has cancelled rows and others.
 pub(super) const PARTLY_CANCELLED: &str = "partly cancelled";
-
-/// Like [`examine_with`], but only a whole list with readable rows will do. A reference outside its
-/// column counts as unconfirmed.
-///
-/// # Errors
-/// The list shows nothing about any key.
-pub fn read(bytes: &[u8], format: &ListFormat) -> Result<BookingList, ListError> {
-    let export = examine_with(
-        bytes,
-        &ExportFormat { list: format.clone(), ..ExportFormat::default() },
-        true,
-        &ReferenceForms::default(),
-    )
-    .map_err(|error| match error {
-        ExportError::List(error) => error,
-        ExportError::NoColumn { .. } => ListError::Columns,
-        ExportError::Page(sign) => ListError::Json(format!("it is one page of several ({sign})")),
-    })?;
-    let Export { mut list, skipped, unread, .. } = export;
-    match skipped.into_iter().next().map(|(place, flaw)| (place.to_string(), flaw)) {
-        Some((row, RowError::Rounded(booking_id))) => {
-            return Err(ListError::Rounded { row, booking_id });
-        }
-        Some((row, RowError::SeveralReferences)) => return Err(ListError::References { row }),
-        Some((row, _)) => return Err(ListError::BookingId { row }),
-        None => list
-            .unconfirmed
-            .extend(unread.into_iter().map(|reference| (reference, "unread".into()))),
-    }
-    Ok(list)
-}
 
 fn read_table(
     text: &str,

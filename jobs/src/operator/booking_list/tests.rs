@@ -4,7 +4,15 @@ use crate::process::text_file::DecodeError;
 
 const ID: &str = "017f22e2-79b0-7cc3-98c4-dc0c0c07398f";
 
-fn read_text(text: &str) -> Result<BookingList, ListError> {
+/// Reads a complete list that has no skipped row.
+fn read(bytes: &[u8], format: &ListFormat) -> Result<BookingList, ExportError> {
+    let format = ExportFormat { list: format.clone(), ..ExportFormat::default() };
+    let export = examine(bytes, &format, true, &ReferenceForms::default())?;
+    assert_eq!((export.skipped, export.unread), Default::default());
+    Ok(export.list)
+}
+
+fn read_text(text: &str) -> Result<BookingList, ExportError> {
     read(text.replace('@', ID).as_bytes(), &ListFormat::default())
 }
 
@@ -141,7 +149,10 @@ fn every_encoding_is_read_or_named() {
     assert_eq!(booking_id(with(&[&[0xff, 0xfe], &utf_16[..]].concat(), "").unwrap()), "BK-ä");
     assert_eq!(booking_id(with(&utf_16, "utf-16le").unwrap()), "BK-ä");
     assert_eq!(booking_id(with(&windows, "windows-1252").unwrap()), "BK-ä");
-    assert_eq!(with(&windows, ""), Err(DecodeError { line: 2, encoding: "UTF-8" }.into()));
+    assert_eq!(
+        with(&windows, ""),
+        Err(ListError::from(DecodeError { line: 2, encoding: "UTF-8" }).into())
+    );
     assert!(with(&utf_16, "").is_err());
 }
 
@@ -154,29 +165,12 @@ fn a_list_that_says_nothing_is_an_error() {
         ("reference,booking_id\n", ListError::Empty),
         ("@", ListError::Columns),
         ("BK 1,@", ListError::Columns),
-        ("Reference,Guest 1\n@,Hanako", ListError::Columns),
         (r#"{"results":[["@","BK 1"]]}"#, ListError::Columns),
-        ("@,4.711e15", ListError::Rounded { row: "line 1".into(), booking_id: "4.711e15".into() }),
-        ("@,", ListError::BookingId { row: "line 1".into() }),
-        ("reference,booking_id\n@,\n", ListError::BookingId { row: "line 2".into() }),
         ("reference,booking_id\nORDER-17,BK-1\n", ListError::NothingOfOurs(1)),
         (
             "reference,booking_id\n00000000-0000-4000-8000-000000000000,BK 1",
             ListError::NothingOfOurs(1),
         ),
-        (
-            "@,4.711E+15",
-            ListError::Rounded { row: "line 1".into(), booking_id: "4.711E+15".into() },
-        ),
-        (
-            "@;4,711E+15",
-            ListError::Rounded { row: "line 1".into(), booking_id: "4,711E+15".into() },
-        ),
-        (
-            "reference,booking_id\n@,4711.0",
-            ListError::Rounded { row: "line 2".into(), booking_id: "4711.0".into() },
-        ),
-        ("reference,booking_id\n@ and @,BK-1", ListError::References { row: "line 2".into() }),
         ("PK\u{3}\u{4}...", ListError::NoText("a workbook or a compressed file")),
         ("<table><tr><td>@<td>BK-1</table>", ListError::NoText("HTML or XML")),
         ("reference,booking_id,note\n@,BK-1,\"to the\n@,BK-2,sea\n", ListError::Quote { line: 2 }),
@@ -186,16 +180,40 @@ fn a_list_that_says_nothing_is_an_error() {
             ListError::Quote { line: 2 },
         ),
     ] {
-        assert_eq!(read_text(text), Err(error), "{text}");
+        assert_eq!(read_text(text), Err(error.into()), "{text}");
     }
-    assert!(matches!(read_text("[{"), Err(ListError::Json(_))));
+    assert!(matches!(read_text("[{"), Err(ExportError::List(ListError::Json(_)))));
+    assert!(matches!(read_text("Reference,Guest 1\n@,Hanako"), Err(ExportError::NoColumn { .. })));
+}
+
+#[test]
+fn a_row_without_one_reference_and_a_whole_id_is_skipped() {
+    let rounded = |id: &str| RowError::Rounded(id.into());
+    for (text, line, error) in [
+        ("@,4.711e15", "line 1", rounded("4.711e15")),
+        ("@,4.711E+15", "line 1", rounded("4.711E+15")),
+        ("@;4,711E+15", "line 1", rounded("4,711E+15")),
+        ("reference,booking_id\n@,4711.0", "line 2", rounded("4711.0")),
+        ("@,", "line 1", RowError::NoBookingId),
+        ("reference,booking_id\n@,\n", "line 2", RowError::NoBookingId),
+        ("reference,booking_id\n@ and @,BK-1", "line 2", RowError::SeveralReferences),
+    ] {
+        let Export { list, skipped, .. } = examine_text(text, &ExportFormat::default()).unwrap();
+        let skipped = Vec::from_iter(skipped.into_iter().map(|(row, why)| (row.to_string(), why)));
+        assert_eq!((list.ours, skipped), (vec![], vec![(line.into(), error)]), "{text}");
+    }
 }
 
 const OTHER: &str = "017f22e2-79b0-7cc3-98c4-dc0c0c073990";
 
 /// `@` is our reference, and `%` another one of ours.
 fn examine_text(text: &str, format: &ExportFormat) -> Result<Export, ExportError> {
-    examine(text.replace('@', ID).replace('%', OTHER).as_bytes(), format, true)
+    examine(
+        text.replace('@', ID).replace('%', OTHER).as_bytes(),
+        format,
+        true,
+        &ReferenceForms::default(),
+    )
 }
 
 fn export(text: &str) -> Export {
@@ -343,7 +361,11 @@ fn one_page_of_several_is_not_complete() {
             "{sign}"
         );
         assert_eq!(
-            examine(text.as_bytes(), &ExportFormat::default(), false).unwrap().list.ours.len(),
+            examine(text.as_bytes(), &ExportFormat::default(), false, &ReferenceForms::default())
+                .unwrap()
+                .list
+                .ours
+                .len(),
             1,
             "it still shows bookings"
         );
@@ -425,7 +447,7 @@ fn the_limit_counts_rows_columns_and_the_objects_around_rows() {
     let format = ExportFormat { max_rows: Some(3), ..ExportFormat::default() };
     let examine = |text: &str| {
         let text = text.replace('@', &format!(r#"{{"reference":"{ID}","id":"BK-1"}}"#));
-        examine_with(text.as_bytes(), &format, false, &ReferenceForms::default()).err()
+        examine(text.as_bytes(), &format, false, &ReferenceForms::default()).err()
     };
     assert_eq!(examine("[@,@,@]"), None);
     for text in [
@@ -441,7 +463,7 @@ fn the_limit_counts_rows_columns_and_the_objects_around_rows() {
 #[test]
 fn json_of_any_depth_leaves_the_stack_intact() {
     let deep = format!("{}{}", "[".repeat(100_000), "]".repeat(100_000));
-    assert!(matches!(read_text(&deep), Err(ListError::Json(_))));
+    assert!(matches!(read_text(&deep), Err(ExportError::List(ListError::Json(_)))));
 }
 
 #[test]

@@ -43,16 +43,16 @@ pub(super) async fn run(
         }
         Err(error) => return Err(error.into()),
     };
-    let found = operator.look_up_rejecting_stale(&id).await?;
+    let found = operator.look_up(&id).await?;
     if let Some(key) = key
         && let Some(warning) = operator.warning_for(&key, &Finding::NotBooked).await?
     {
-        match (warning.code.parse(), &found) {
-            (Ok(CauseCode::ParkedBeforeMove), Lookup::NotFound) => {
+        match (warning.code, &found) {
+            (CauseCode::ParkedBeforeMove, Lookup::NotFound) => {
                 return Ok(NOT_FOUND_AFTER_MOVE.into());
             }
-            (Ok(CauseCode::ReportedCreated), Lookup::Found(_)) => {}
-            (Ok(CauseCode::ReportedCreated), _) => {
+            (CauseCode::ReportedCreated, Lookup::Found(_)) => {}
+            (CauseCode::ReportedCreated, _) => {
                 print_warning(format_args!("warning: {warning}"));
                 if found == Lookup::NotFound {
                     return Ok("not found, but reported as created\n".into());
@@ -74,8 +74,8 @@ async fn look_up_unknown_uuid(
     let has_hyphens = typed.contains('-');
     // A mapping's hashed reference may consist of 32 hexadecimal digits too.
     let may_be_hash = !has_hyphens && operator.adapter()?.form_of(id).len() == typed.len();
-    let found = match operator.look_up_rejecting_stale(id).await? {
-        Lookup::NotFound if may_be_hash => operator.look_up_rejecting_stale(typed).await?,
+    let found = match operator.look_up(id).await? {
+        Lookup::NotFound if may_be_hash => operator.look_up(typed).await?,
         found => found,
     };
     if matches!(found, Lookup::NotFound) {

@@ -279,8 +279,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                 && !operator.keys.is_waiting(key).await?
             {
                 let warning = operator.warning_for(key, &Finding::NotBooked).await?;
-                if let Some(warning) = warning.filter(|it| it.has_code(CauseCode::ReportedCreated))
-                {
+                if let Some(warning) = warning.filter(|it| it.code == CauseCode::ReportedCreated) {
                     let _ = writeln!(text, "warning           {warning}");
                 }
                 text += &format_question(key, reservation.as_ref());
@@ -348,7 +347,9 @@ async fn resolve(
     let said = (!action.dry_run).then(|| action.audit_action(finding.said(key.operation)));
     let state = match operator.settle(&key, finding, said.as_ref(), force).await {
         Ok(state) => state,
-        Err(why) if matches!(why.error, OperatorError::Taken) => {
+        Err(OperatorError::Declined(why))
+            if matches!(why.code, CauseCode::BookingIdTaken | CauseCode::BookingIdRepeated) =>
+        {
             let harm = "with a wrong id, --force lets a DELETE cancel another guest's booking";
             return Err(format!("{why}; check the id; {harm}").into());
         }

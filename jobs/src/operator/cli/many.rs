@@ -111,8 +111,7 @@ pub(super) async fn schedule_rechecks(
             };
             let cause = declined.cause();
             // These are the same for every key.
-            if cause.has_code(CauseCode::NothingToAsk) || cause.has_code(CauseCode::DatabaseFailed)
-            {
+            if matches!(cause.code, CauseCode::NothingToAsk | CauseCode::DatabaseFailed) {
                 return Err(declined.into());
             }
             let _ = writeln!(text, "{}  left: {cause}", key.reference);
@@ -131,7 +130,7 @@ pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<Strin
         settle.complete,
     )
     .await?;
-    let evidence = operator.evidence_with_cause(&export, settle.listed_at).await?;
+    let evidence = operator.evidence(&export, settle.listed_at).await?;
     let name = operator_name();
     let by = settle.reason.as_deref().filter(|_| settle.apply).map(|reason| (reason, &*name));
     let mut text = format_parse_summary(&export);
@@ -144,14 +143,14 @@ pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<Strin
             break;
         }
         let warnings = operator.settle_warnings(&Vec::from_iter(&page)).await?;
-        for (key, finding) in operator.settle_with_causes(&evidence, page, by).await {
+        for (key, finding) in operator.settle_by(&evidence, page, by).await {
             // After a restore every key is parked, and a list is the usual way to settle them.
             if let Some(warning) = finding.as_ref().ok().and_then(|it| warnings.get(&key, it))
                 && matches!(
-                    warning.code.parse(),
-                    Ok(CauseCode::ParkedBeforeMove
+                    warning.code,
+                    CauseCode::ParkedBeforeMove
                         | CauseCode::ReportedCreated
-                        | CauseCode::CancellationMayMiss)
+                        | CauseCode::CancellationMayMiss
                 )
             {
                 print_warning(format_args!("warning: {}: {warning}", key.reference));

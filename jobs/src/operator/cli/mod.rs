@@ -97,7 +97,7 @@ async fn read_booking_export(
 ) -> Result<Export, String> {
     let (name, bytes) = list_file::read_named(file).await?;
     let forms = operator.forms().await.map_err(|error| error.to_string())?;
-    booking_list::examine_with(&bytes, format, complete, &forms)
+    booking_list::examine(&bytes, format, complete, &forms)
         .map_err(|error| format!("{name}: {error}"))
 }
 

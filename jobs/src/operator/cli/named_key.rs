@@ -4,7 +4,7 @@ use entity::key::Record;
 use program::terminal::print_warning;
 
 use crate::operator::name_clash::NameMatches;
-use crate::operator::{DeclinedAction, KeyName, KeyTrace, Operator, OperatorError};
+use crate::operator::{KeyName, KeyTrace, Operator, OperatorError};
 
 pub(super) async fn for_read(
     operator: &Operator,
@@ -16,10 +16,10 @@ pub(super) async fn for_read(
 pub(super) async fn for_write(
     operator: &Operator,
     name: &KeyName,
-) -> Result<Record, DeclinedAction> {
+) -> Result<Record, OperatorError> {
     let matches = operator.match_name(name).await?;
     matches.check_for_write()?;
-    Ok(choose_and_warn(matches)?.into_key()?)
+    choose_and_warn(matches)?.into_key()
 }
 
 fn choose_and_warn(matches: NameMatches) -> Result<KeyTrace, OperatorError> {

@@ -75,8 +75,8 @@ pub(super) async fn run(
     &Refresh { dry_run, follow_changes }: &Refresh,
 ) -> Result<String, Box<dyn Error>> {
     let system = operator.adapter()?;
-    let refresher = Refresher::with_adapter(operator.keys.clone(), system.clone())
-        .with_timing(&operator.settings.timing);
+    let refresher =
+        Refresher::new(operator.keys.clone(), system.clone(), &operator.settings.timing);
     if !operator.settings.capabilities.lookup {
         return Err("the booking system answers no lookups (BOOKING_LOOKUP, or no [find] in \
              BOOKING_MAPPING), so it cannot be asked"
@@ -108,7 +108,7 @@ pub(super) async fn run(
             }
             let mut found = ask(one).await?;
             for _ in 1..MAX_TRIES {
-                if found.result == RefreshOutcome::Unanswered(Unknown::Status(429)) {
+                if found.fault().cloned().map(Unknown::from) == Some(Unknown::Status(429)) {
                     found = ask(one).await?;
                 }
             }
@@ -197,7 +197,7 @@ const fn remark_on_rest(outage: &OutageDetector) -> &'static str {
 impl RefreshCounts {
     /// Returns the words for a finding that a person should see.
     fn count_and_describe(&mut self, found: RefreshReport, would: &str) -> Option<String> {
-        self.outage.record(found.fault.as_ref());
+        self.outage.record(found.fault());
         let (count, words) = match found.result {
             RefreshOutcome::Same => (&mut self.same, None),
             RefreshOutcome::Cancelled => (&mut self.cancelled, Some(format!("{would}cancelled"))),
@@ -213,7 +213,6 @@ impl RefreshCounts {
                 (&mut self.busy, Some("skipped: its caller is changing it".into()))
             }
             RefreshOutcome::Unanswered(why) => {
-                let why = found.fault.map_or_else(|| why.to_string(), |fault| fault.to_string());
                 (&mut self.unanswered, Some(format!("no clear answer: {why}")))
             }
         };
@@ -255,18 +254,19 @@ impl RefreshCounts {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::booking::adapter::Fault;
 
     #[test]
     fn only_an_outage_ends_a_run() {
         for (why, gives_up) in [
-            (Unknown::TimedOut, true),
-            (Unknown::Status(503), true),
-            (Unknown::Status(404), false),
-            (Unknown::Unreadable, false),
+            (Fault::TimedOut, true),
+            (Fault::Status { status: 503, retry_after: None }, true),
+            (Fault::Status { status: 404, retry_after: None }, false),
+            (Fault::Unreadable(None), false),
         ] {
             let mut counts = RefreshCounts::default();
             for _ in 0..10 {
-                counts.count_and_describe(RefreshReport::inconclusive(why.clone().into()), "");
+                counts.count_and_describe(RefreshReport::inconclusive(why.clone()), "");
             }
             assert_eq!(counts.outage.should_give_up(), gives_up, "{why}");
         }

@@ -193,15 +193,8 @@ fn build_settler(
     let tasks = TaskTracker::new();
     // No caller has a 202 from this process.
     let retry_accepted_for = Duration::ZERO;
-    let settler = Settler::from_parts(
-        keys,
-        system,
-        limiter,
-        settings,
-        retry_accepted_for,
-        call_log.clone(),
-        tasks,
-    );
+    let settler =
+        Settler::new(keys, system, limiter, settings, retry_accepted_for, call_log.clone(), tasks);
     Ok((settler, call_log))
 }
 

@@ -75,7 +75,7 @@ impl ScheduledJob {
     ///
     /// With a `settings_reader`, each run first reads the settings of the server. With an
     /// `identity`, it then checks that it has the booking system of the latest server.
-    pub(crate) fn release_with_server_settings(
+    pub(crate) fn release(
         job: ReleaseStaleLeases,
         settings_reader: Option<Arc<ServerSettingsReader>>,
         identity: Option<Arc<IdentityCheck>>,
@@ -130,7 +130,7 @@ impl ScheduledJob {
             let job = job.clone();
             Box::pin(async move {
                 Ok(RunReport {
-                    sentence: job.run_with_report(&stop).await?.sentence(),
+                    sentence: job.run_once(&stop).await?.sentence(),
                     settled_nothing: false,
                 })
             })

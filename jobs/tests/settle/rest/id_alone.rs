@@ -77,3 +77,23 @@ async fn no_other_row_and_no_error_of_the_lookup_changes_the_result() {
         }
     }
 }
+
+#[tokio::test]
+async fn an_id_alone_is_a_booking_unless_the_file_names_pending() {
+    let only_id = ("is = \"booked\"", "is = 'booked', id = '= body.id'");
+    for (state, is_done) in [("row.state", true), ("'booked' if row.ok else 'pending'", false)] {
+        let mut mapped = MappedSystem::with(&[only_id, ("row.state", state)]).await;
+        let details = &details(&json!({}));
+        let new = NewBooking {
+            reference: ID,
+            reservation_id: ID,
+            details,
+            used_before: false,
+            lease_lasts: &|| true,
+        };
+        let (context, responses) = (Context::new(ID), [(201, r#"{"id":7}"#), (200, &list(&[]))]);
+        let (result, ()) =
+            tokio::join!(mapped.system.create(&new, &context), mapped.server.respond(&responses));
+        assert_eq!(matches!(result, WriteReply::Done { .. }), is_done, "{state}");
+    }
+}
