@@ -45,7 +45,7 @@ test("both tabs have the same type sizes, backgrounds and times", async (t) => {
         const looks = [];
         for (const tab of ["", "/reservations"]) {
             const page = await open(screen, `${tab}#${id}`);
-            const look = { start: await page.locator("#facts dd", { hasText: "15:00" }).textContent() };
+            const look = { start: await page.locator("#facts dd", { hasText: /2031.*15:00/ }).textContent() };
             for (const part of ["body", "#detail", "#detail h3", "#detail .badge", "#search input", "thead th", ".note"]) {
                 look[part] = await page.locator(part).first().evaluate((one) => [getComputedStyle(one).fontSize, getComputedStyle(one).backgroundColor]);
             }

@@ -1,7 +1,7 @@
 /** Plays an incident in the operator's console: responses of the booking system are lost, and a person settles the keys. */
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
-import { after, afterEach, before, test } from "node:test";
+import { after, afterEach, before, beforeEach, test } from "node:test";
 
 import { launch } from "./chromium.mjs";
 import { startService, TOKEN } from "./service.mjs";
@@ -9,15 +9,17 @@ import { startService, TOKEN } from "./service.mjs";
 let browser, service;
 before(async () => {
   browser = await launch();
-  // Without lookups and deduplication only a person can tell.
-  service = await startService({ BOOKING_IDEMPOTENT: "false", BOOKING_LOOKUP: "false", BOOKING_TIMEOUT: "3s", ANSWER_WITHIN: "4s", LEASE: "4s" });
 });
-after(async () => {
-  await browser?.close();
+after(() => browser?.close());
+// Each test has its own service, because the unknown keys of another would still send events and calls.
+beforeEach(async () => {
+  // Without lookups and deduplication only a person can tell.
+  service = await startService({ BOOKING_IDEMPOTENT: "false", BOOKING_LOOKUP: "false", BOOKING_TIMEOUT: "3s", ANSWER_WITHIN: "4s", LEASE: "4s", SHUTDOWN_GRACE: "0s" });
+});
+afterEach(async () => {
+  await Promise.all(browser.contexts().map((context) => context.close()));
   await service?.stop();
 });
-// An open page goes on asking the server.
-afterEach(() => Promise.all(browser.contexts().map((context) => context.close())));
 
 async function open(options, link = "") {
   const context = await browser.newContext(options);
@@ -51,7 +53,7 @@ test("an operator finds the stuck keys and settles them", async () => {
   assert.deepEqual(await page.locator("#keys .item strong").allTextContents(), ["DROP", "ERROR", "DROP"]);
   await page.locator("#health li.bad", { hasText: "Booking system" }).getByText("calls failed").waitFor();
   await page.locator("#advice").getByText("Never guess").waitFor();
-  // The charts of a picture need some traffic. The sandbox lists only 100 bookings, and the next test needs those above.
+  // The charts of a picture need some traffic.
   for (let i = 0; process.env.SCREENSHOTS && i < 45; i += 1) {
     await Promise.all(Array.from({ length: i % 4 ? 1 : 2 }, (_, n) => book(`traffic-${i}-${n}`, "ROOM-101")));
     await page.waitForTimeout(1000);
@@ -100,7 +102,6 @@ for (const [name, options] of [["a desk", { viewport: { width: 1100, height: 100
     const { page, problems } = await open({ locale: "en-GB", ...options });
     await page.getByLabel("Operator token").fill(service.operatorToken);
     await page.keyboard.press("Enter");
-    const before = await (await fetch(`${service.url}/reservations?status=confirmed&limit=100`, { headers: { Authorization: `Bearer ${TOKEN}` } })).json();
     // The gate pauses an item that keeps failing, and a request without a turn leaves no key.
     const send = async (key) => {
       const { code } = await (await book(key, "ERROR")).json();
@@ -118,9 +119,9 @@ for (const [name, options] of [["a desk", { viewport: { width: 1100, height: 100
     await form.getByRole("button", { name: "Preview" }).click();
     await page.getByText("would become: completed").waitFor();
     await page.getByRole("button", { name: "Settle as the list says" }).click();
-    assert.match(await page.getByText(/Done: \d+ changed/).textContent(), / 0 left as they are/);
+    await page.getByText("Done: 30 changed, 0 left as they are").waitFor();
     const now = await (await fetch(`${service.url}/reservations?status=confirmed&limit=100`, { headers: { Authorization: `Bearer ${TOKEN}` } })).json();
-    assert.ok(now.items.length >= Math.min(100, before.items.length + 30), `${before.items.length}, then ${now.items.length}`);
+    assert.equal(now.items.length, 30);
     assert.deepEqual(problems, []);
   });
 }
@@ -135,7 +136,6 @@ for (const [name, options] of [["a desk", { locale: "en-GB", viewport: { width: 
     context.after(() => receiver.close());
     service.run("webhook", "create", "--account", "acme", `http://127.0.0.1:${receiver.address().port}/`);
     const number = service.run("webhook", "list").split("\n").at(-1).split(" ")[0];
-    context.after(() => service.run("webhook", "delete", "--force", number));
     const order = `<b>${Math.random()}</b>`;
     assert.equal((await book(order, "ROOM-101", { client_reference: order })).status, 201);
 
@@ -143,7 +143,8 @@ for (const [name, options] of [["a desk", { locale: "en-GB", viewport: { width: 
     await page.locator("#login input").fill(service.operatorToken);
     await page.keyboard.press("Enter");
     await page.locator("#webhooks summary").click();
-    const event = page.locator("#deliveries tbody tr", { hasText: "500" });
+    const answeredWith = (answer) => page.locator(`#deliveries tbody tr:has(td:nth-child(6):text-is("${answer}"))`);
+    const event = answeredWith(500);
     await event.waitFor();
     assert.equal(await event.locator("td:nth-child(2)").textContent(), order, "user text is text");
     await event.locator("button:visible").last().click();
@@ -151,7 +152,7 @@ for (const [name, options] of [["a desk", { locale: "en-GB", viewport: { width: 
     status = 204;
     await event.waitFor({ state: "detached" });
     await page.locator("#which select").selectOption("");
-    await page.locator("#deliveries tbody tr", { hasText: "204" }).first().waitFor();
+    await answeredWith(204).waitFor();
 
     // Nothing but this sends a delivered event again.
     const before = calls.length;
@@ -298,7 +299,7 @@ test("a key that a filter hides is no longer selected", async () => {
   const reference = await lose();
   const { page } = await signedIn({ locale: "en-GB" });
   await page.getByRole("checkbox", { name: reference }).check();
-  await page.getByText("1 selected").waitFor();
+  await page.getByText("1 selected", { exact: true }).waitFor();
   await page.locator("#filter [name=older]").selectOption("86400");
   await page.locator("#keys").waitFor({ state: "hidden" });
   assert.equal(await page.locator("#many").isVisible(), false);

@@ -250,7 +250,8 @@ test("an order is booked once, shows its ticket and is cancelled, on every visit
       assert.deepEqual([made.status, (await execute(page, ENSURE)).status], [201, 200], visit);
       const ticket = await execute(page, TICKET);
       assert.ok(ticket.request.url().endsWith(`${made.headers["location"]}/booking`));
-      assert.match(ticket.text, /^[^]*200[^]*ticket/);
+      assert.equal(ticket.status, 200);
+      assert.match(ticket.text, /ticket/);
       assert.equal((await execute(page, CANCEL)).status, 204);
       assert.match((await execute(page, ENSURE)).text, /"cancelled"/);
       assert.deepEqual(faults, []);

@@ -101,7 +101,8 @@ class Service:
     def events(self, event: str) -> list[dict[str, Any]]:
         """Reads `booked`, `changed` or `cancelled` events from the sandbox's own file, which has no paging."""
         path = self.folder / "reservations.sandbox.jsonl"
-        lines = path.read_text().splitlines() if path.exists() else []
+        # The sandbox may still be writing the last line, for another case.
+        lines = path.read_bytes().split(b"\n")[:-1] if path.exists() else []
         return [entry for entry in map(json.loads, lines) if entry["event"] == event]
 
     def bookings(self, reserved_by: str) -> list[dict[str, Any]]:
