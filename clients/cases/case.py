@@ -104,6 +104,11 @@ class Case:
     def call(self, item: str = "ROOM", quantity: int = 1, **more: Any) -> dict[str, Any]:
         return self.start(item, quantity, **more).outcome()
 
+    def call_with_reference(self, reference: str, **more: Any) -> dict[str, Any]:
+        """Rust's `create` takes no reference of the caller, so Python stands in for it. Rust must still read such a record."""
+        body = {"item_code": "ROOM", "quantity": 1, "reserved_by": self.caller, "client_reference": reference}
+        return self.call(body=body, language="python" if self.language == "rust" else None, **more)
+
     def file(self, intent: str = "order/1") -> Path:
         """The newest file of the intent, which holds its record."""
         first = self.store / f"{hashlib.sha256(intent.encode()).hexdigest()}.json"

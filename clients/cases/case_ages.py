@@ -212,12 +212,12 @@ def server_that_goes_back_while_an_attempt_is_lost(c: Case) -> None:
 @faults(p.kill_before, forgetful=True)
 def lost_attempt_that_arrives_after_the_look_up(c: Case) -> None:
     """The order has a reference of the caller, so the server cannot find its reservation by the intent."""
-    mine = {"item_code": "ROOM", "quantity": 1, "reserved_by": c.caller, "client_reference": "mine"}
-    assert c.call(body=mine)["result"] == "killed"
+    assert c.call_with_reference("mine")["result"] == "killed"
     assert c.call(operation="look-up")["result"] == "nothing"
     c.deliver(c.proxy.seen[0])
     c.let_a_day_pass()
-    outcome = c.call(body=mine)
+    assert c.call(operation="resume", wanted=["order/1"])["outcomes"] == {"order/1": "unknown"}
+    outcome = c.call_with_reference("mine")
     assert (outcome["result"], c.bookings()) == ("unknown", 1), outcome
 
 
@@ -236,6 +236,5 @@ def intent_is_the_reference_of_the_reservation(c: Case) -> None:
     c.check(c.call(), "done", requests=2)
     assert c.record()["answer"]["body"]["client_reference"] == "order/1", c.record()
     assert c.call(intent="a\nb")["result"] == "done" and b"client_reference" not in c.proxy.seen[-1].body
-    mine = {"item_code": "ROOM", "quantity": 1, "reserved_by": c.caller, "client_reference": "mine"}
-    assert [c.call(intent="order/3", body=mine)["result"] for _ in range(2)] == ["done", "done"]
+    assert [c.call_with_reference("mine", intent="order/3")["result"] for _ in range(2)] == ["done", "done"]
     assert b'"mine"' in c.proxy.seen[-1].body

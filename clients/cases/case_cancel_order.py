@@ -4,7 +4,7 @@ from typing import Any
 
 import proxy as p
 from case import PROBLEM, Case, faults
-from case_ensure import OLD_SERVER, ensure, prefer_async
+from case_ensure import ensure, prefer_async
 
 BUSY = p.problem(409, "reservation-busy", "same_key", 1)
 
@@ -46,13 +46,6 @@ def cancel_order_reports_a_refusal(c: Case) -> None:
     outcome = cancel(c)
     c.check(outcome, "rejected", code="booking-rejected", requests=1, bookings=0)
     assert outcome["intent"] == "order/1", outcome
-
-
-@faults(OLD_SERVER)
-def cancel_order_names_a_server_that_is_too_old(c: Case) -> None:
-    outcome = cancel(c)
-    c.check(outcome, "needs-correction", code="method-not-allowed", requests=1, bookings=0)
-    assert "older than 0.5.0" in outcome["message"], outcome
 
 
 @faults(p.problem(503, "outcome-pending", "same_key", 3600))

@@ -7,10 +7,8 @@ from contextlib import closing
 from typing import Any
 
 import proxy as p
-from case import PROBLEM, Case, faults
+from case import Case, faults
 
-#: What release 0.3.0 responds, because it takes `ensure` for the id of a reservation.
-OLD_SERVER = p.respond_with(405, PROBLEM | {"status": 405, "code": "method-not-allowed", "retry": "corrected"})
 GATEWAY_404 = p.respond_with(404, {"message": "no route matched"})
 EXTRAS = {"contact": {"email": "taro@example.com", "phone": "+81 3 0000 0000"}, "metadata": {"席": "12A", "empty": ""}}
 
@@ -129,13 +127,6 @@ def ensure_sends_contact_and_metadata(c: Case) -> None:
     check(c, ensure(c, body=body), "key-reused", requests=3)
     for outcome in (made, again, c.call(operation="get", id=made["id"])):
         assert {name: outcome[name] for name in EXTRAS} == EXTRAS, outcome
-
-
-@faults(OLD_SERVER)
-def ensure_names_a_server_that_is_too_old(c: Case) -> None:
-    outcome = ensure(c)
-    check(c, outcome, "needs-correction", code="method-not-allowed", requests=1, bookings=0)
-    assert "older than 0.4.0" in outcome["message"] and outcome["intent"] == "order/1", outcome
 
 
 @faults(p.problem(503, "outcome-pending", "same_key", 3600))

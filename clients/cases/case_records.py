@@ -1,6 +1,7 @@
 """Cases: what the store holds, and which requests and settings the helper accepts."""
 
 import json
+import re
 import shutil
 import socket
 import time
@@ -69,7 +70,7 @@ def unwritable_store_sends_nothing(c: Case) -> None:
 def intent_may_have_any_name(c: Case) -> None:
     names = ["予約" * 60, "A", "a", "../a", "a/b", "a" * 300, "x\ny"]
     outcomes = [c.call(intent=name) for name in names]
-    assert len({outcome.get("id") for outcome in outcomes}) == len(names) and None not in outcomes, outcomes
+    assert len({outcome.get("id") for outcome in outcomes} - {None}) == len(names), outcomes
     digests = {c.file(name).name.split(".")[0] for name in names}
     assert {file.name.split(".")[0] for file in c.store.iterdir()} == digests and len(digests) == len(names)
     assert {file.stat().st_mode & 0o777 for file in c.store.iterdir()} == {0o600}, "others may read the records"
@@ -91,11 +92,10 @@ def another_request_under_the_same_intent_is_not_sent(c: Case) -> None:
 
 @faults()
 def another_reference_is_another_request(c: Case) -> None:
-    body = {"item_code": "ROOM", "quantity": 1, "reserved_by": c.caller}
-    c.check(c.call(body=body | {"client_reference": "mine"}), "done", requests=1)
-    c.check(c.call(body=body), "intent-mismatch", requests=1)
-    assert c.call(intent="order/2", body=body)["attempts"] == 1
-    assert c.call(intent="order/2", body=body | {"client_reference": "order/2"})["attempts"] == 0
+    c.check(c.call_with_reference("mine"), "done", requests=1)
+    c.check(c.call(), "intent-mismatch", requests=1)
+    assert c.call(intent="order/2")["attempts"] == 1
+    assert c.call_with_reference("order/2", intent="order/2")["attempts"] == 0
 
 
 @faults(p.then(p.forward_only, p.problem(503, "outcome-pending", "same_key", 3600)))
@@ -141,7 +141,7 @@ def settings_are_checked(c: Case) -> None:
         outcome = c.call(**{name: value})
         named = outcome.get("message", "").replace("attemptTimeout", "attempt_timeout").replace("keepFor", "keep_for")
         assert outcome["result"] == "invalid-setting" and name in named.replace("baseUrl", "base_url"), outcome
-        assert name == "token" or str(value) in named, outcome
+        assert name == "token" or re.search(rf"not \W?{re.escape(str(value))}", named), outcome
     assert list(c.store.iterdir()) == [] and c.proxy.seen == []
 
 

@@ -112,7 +112,7 @@ func main() {
 
 	for _, note := range []string{"proxy: new member", "proxy: new value"} {
 		_, _, err = create(newKey(), body("ROOM", 1, note), "wait=20")
-		must((err != nil) == (os.Args[3] == "go-released"), note, err)
+		must(err == nil, note, err)
 	}
 
 	read, _, err := client.ReservationsAPI.GetReservation(background, made.Id).Execute()

@@ -18,7 +18,7 @@ from urllib.parse import parse_qs
 
 import httpx
 import yaml
-from run import BUILD, CLIENTS, DOCUMENT, HERE, RELEASED, TOKEN, run
+from run import BUILD, CLIENTS, DOCUMENT, HERE, TOKEN, run
 
 sys.path.insert(0, str(CLIENTS / "cases"))
 
@@ -44,9 +44,9 @@ def typescript(sdk: str) -> Command:
     return ["node", source.with_suffix(".js")]
 
 
-def go(sdk: str, version: str) -> Command:
-    folder = shutil.copytree(SOURCES / "go", BUILD / sdk / "operations", dirs_exist_ok=True)
-    run("go", "build", "-o", "operations", "main.go", version, cwd=folder)
+def go() -> Command:
+    folder = shutil.copytree(SOURCES / "go", BUILD / "go/operations", dirs_exist_ok=True)
+    run("go", "build", "-o", "operations", "main.go", cwd=folder)
     return [folder / "operations"]
 
 
@@ -58,8 +58,7 @@ PROGRAMS: dict[str, Callable[[], Command]] = {
     "orval": lambda: typescript("orval"),
     "ruby": lambda: ["ruby", "-I", BUILD / "ruby/generated/lib", SOURCES / "operations.rb"],
     "rust": lambda: [target(CLIENTS / "rust") / "debug/examples/operations"],
-    "go": lambda: go("go", "current.go"),
-    "go-released": lambda: go("go-released", "released.go"),
+    "go": go,
 }
 
 
@@ -79,7 +78,6 @@ def operations(document: Any) -> Iterator[tuple[str, set[str]]]:
 
 
 def check(name: str, service: Service, api: httpx.Client) -> None:
-    is_released = name == "go-released"
     sent: dict[str, set[str]] = {}
     faults: list[str] = []
 
@@ -92,15 +90,14 @@ def check(name: str, service: Service, api: httpx.Client) -> None:
             faults.append(f"{x.command} {x.path} got {status} {body.decode()}")
         x.respond(status, headers, body)
 
-    order = ORDER | {"client_reference": name} | ({} if is_released else EXTRAS)
+    order = ORDER | {"client_reference": name} | EXTRAS
     # Every field has a value, so `clear` can list none.
-    change = CHANGE | ({} if is_released else {"clear": []})
-    by_start = "" if is_released else "&starts_from=2030-01-01T00:00:00Z"
-    cursor = api.get(f"/reservations?limit=1{by_start}").json()["next_cursor"]
+    change = CHANGE | {"clear": []}
+    cursor = api.get("/reservations?limit=1&starts_from=2030-01-01T00:00:00Z").json()["next_cursor"]
     with p.Proxy(service.port) as proxy:
         proxy.server.otherwise, proxy.server.question_faults = record, [record]
         run(*PROGRAMS[name](), proxy.url, TOKEN, json.dumps(order), json.dumps(change), cursor)
-    for pattern, names in operations(read(RELEASED if is_released else DOCUMENT)):
+    for pattern, names in operations(read(DOCUMENT)):
         if not any(re.fullmatch(pattern, line) and names <= has for line, has in sent.items()):
             faults.append(f"no request {pattern} has all of {sorted(names)}")
     assert not faults, (name, faults)

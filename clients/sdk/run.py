@@ -1,6 +1,6 @@
 """Generates an SDK in each language from openapi.yaml, checks its list of operations and uses it against the server.
 
-    python run.py [python|typescript|rust|go|go-released ...]
+    python run.py [python|typescript|rust|go ...]
 
 A warning from a generator counts as a failure. The SDKs go to clients/.build, or next to the program that uses them.
 """
@@ -24,7 +24,6 @@ import proxy as p  # noqa: E402
 from service import ROOT, Service, target  # noqa: E402
 
 DOCUMENT = ROOT / "openapi.yaml"
-RELEASED = HERE / "released/openapi-0.3.0.yaml"
 BUILD = CLIENTS / ".build/sdk"
 TOKEN = "a-token-for-this-run-only-0123456789"
 
@@ -114,7 +113,7 @@ def rust(url: str, token: str) -> None:
 
 def openapi_generator(language: str, properties: str, *more: str, source: Path = DOCUMENT, name: str = "", may_warn: bool = False) -> Path:
     """Returns the folder whose subfolder `generated` holds the SDK."""
-    folder = BUILD / (name or (language if source == DOCUMENT else f"{language}-released"))
+    folder = BUILD / (name or language)
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     # This generator warns about a relative server address. The programs set the address anyway.
@@ -125,10 +124,11 @@ def openapi_generator(language: str, properties: str, *more: str, source: Path =
     return folder
 
 
-def build_go(source: Path, options: str) -> Path:
+def build_go() -> Path:
+    options = "packageName=reservations,withGoMod=false,enumClassPrefix=true,enumUnknownDefaultCase=true"
     only = "apis,models,supportingFiles=client.go:configuration.go:response.go:utils.go"
     only += ",apiTests=false,modelTests=false,apiDocs=false,modelDocs=false"
-    folder = openapi_generator("go", f"packageName=reservations,withGoMod=false,{options}", "--global-property", only, source=source)
+    folder = openapi_generator("go", options, "--global-property", only)
     (folder / "generated").rename(folder / "reservations")
     (folder / "go.mod").write_text("module check\n\ngo 1.19\n")
     shutil.copy(HERE / "main.go", folder)
@@ -138,7 +138,7 @@ def build_go(source: Path, options: str) -> Path:
 
 
 def go(url: str, token: str) -> None:
-    folder = build_go(DOCUMENT, "enumClassPrefix=true,enumUnknownDefaultCase=true")
+    folder = build_go()
     found = re.findall(
         r"^func \(a \*\w+Service\) (\w+)Execute\(", "".join(file.read_text() for file in folder.glob("reservations/api_*.go")), re.MULTILINE
     )
@@ -147,11 +147,6 @@ def go(url: str, token: str) -> None:
     shutil.copytree(HERE / "go-shop", folder / "shop")  # kill_shops.py runs it
     run("go", "vet", ".", cwd=folder / "shop")
     run("go", "build", "-o", "shop", ".", cwd=folder / "shop")
-
-
-def go_released(url: str, token: str) -> None:
-    """This SDK fails on any member or value that release 0.3.0 did not have. An account that uses nothing new must see none."""
-    run(build_go(RELEASED, "enumClassPrefix=true") / "check", url, token, "go-released")
 
 
 def scripted(x: p.Exchange) -> None:
@@ -176,7 +171,6 @@ SDKS: dict[str, Callable[[str, str], None]] = {
     "typescript": typescript,
     "rust": rust,
     "go": go,
-    "go-released": go_released,
 }
 
 

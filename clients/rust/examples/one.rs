@@ -64,12 +64,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
             if let Some(earlier) = task["earlier"].as_str() {
                 client.create(earlier, &body).await?;
             }
-            describe(match task["body"]["client_reference"].as_str() {
-                Some(reference) => {
-                    client.create_with_reference(text("intent"), &body, reference).await.map(Some)
-                }
-                None => client.create(text("intent"), &body).await.map(Some),
-            })?
+            describe(client.create(text("intent"), &body).await.map(Some))?
         }
         "change" => describe(
             client

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::client::Settings;
 use crate::response::{Failure, Inconclusive, Success, read};
-use crate::{Error, Problem, Record};
+use crate::{Error, IntentRecord, Problem};
 
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 /// Keeps a `pause` of zero and `Retry-After: 0` from causing a busy loop.
@@ -57,7 +57,7 @@ impl Outgoing {
         }
     }
 
-    pub(crate) fn keyed(record: &Record, prefer: Option<String>) -> Self {
+    pub(crate) fn keyed(record: &IntentRecord, prefer: Option<String>) -> Self {
         let create = record.method == "POST";
         Self {
             method: if create { Method::POST } else { Method::PATCH },

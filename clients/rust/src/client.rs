@@ -16,7 +16,7 @@ use crate::server::Server;
 use crate::store::NoStore;
 use crate::{
     Booking, ChangeReservation, Error, Extras, IntentRecord, IntentStore, NewReservation, Problem,
-    Reservation, SavedAnswer, SavedRequest, Store,
+    Reservation, SavedAnswer, SavedRequest,
 };
 
 const LARGEST_PAUSE_SETTING: Duration = Duration::from_secs(3600);
@@ -64,7 +64,7 @@ impl Client {
     /// # Errors
     /// [`Error::Setting`] if `base_url` is invalid. [`Error::Request`] if the HTTP client cannot be
     /// created.
-    pub fn new(base_url: &str, store: impl Store + 'static) -> Result<Self, Error> {
+    pub fn new(base_url: &str, store: impl IntentStore + 'static) -> Result<Self, Error> {
         let url = reqwest::Url::parse(base_url)
             .ok()
             .filter(|url| matches!(url.scheme(), "http" | "https") && url.has_host());
@@ -97,7 +97,7 @@ impl Client {
         };
         Ok(Self {
             settings,
-            store: store.into_intent_store(),
+            store: Box::new(store),
             respond_async: false,
             server: Server::default(),
             witness: Mutex::default(),
@@ -209,29 +209,7 @@ impl Client {
         intent: &str,
         reservation: &NewReservation,
     ) -> Result<Answer, Error> {
-        self.create_with(intent, to_map(reservation)).await
-    }
-
-    /// Creates a reservation with your own `client_reference`, which must have 1 to 255 characters.
-    ///
-    /// [`Client::create`] uses the intent as the reference if the server supports it.
-    /// The client can find a lost reservation only if the reference is the intent.
-    ///
-    /// # Errors
-    /// Like [`Client::create`].
-    pub async fn create_with_reference(
-        &self,
-        intent: &str,
-        reservation: &NewReservation,
-        client_reference: &str,
-    ) -> Result<Answer, Error> {
-        let mut body = to_map(reservation);
-        body.insert("client_reference".to_owned(), client_reference.into());
-        self.create_with(intent, body).await
-    }
-
-    async fn create_with(&self, intent: &str, body: Map<String, Value>) -> Result<Answer, Error> {
-        let request = SavedRequest { if_match: None, body };
+        let request = SavedRequest { if_match: None, body: to_map(reservation) };
         self.begin(intent, "POST", "/reservations".to_owned(), request)
             .await
             .map_err(|error| error.with_intent(intent))
@@ -391,7 +369,7 @@ impl Client {
     pub async fn resume_one(&self, intent: &str) -> Result<Option<Answer>, Error> {
         let Some(record) = self.stored(intent)? else { return Ok(None) };
         let request = record.request.clone();
-        self.continue_with(None, record, request, None, None)
+        self.continue_with(record, request, None, None)
             .await
             .map(Some)
             .map_err(|error| error.with_intent(intent))

@@ -9,10 +9,6 @@ use crate::models::is_reservation;
 use crate::outcome::list_path;
 use crate::{Answer, Client, Error, Extras, NewReservation};
 
-const NO_ENSURE: &str = "older than 0.4.0 and has no ensure. This attempt booked nothing";
-const NO_CANCEL: &str =
-    "older than 0.5.0 and cannot cancel an order. This attempt cancelled nothing";
-
 impl Client {
     /// Books an order unless it has a reservation, and returns the reservation as it is now. It
     /// needs no store.
@@ -64,7 +60,7 @@ impl Client {
         let (done, attempts) = self
             .settle_at(outgoing, &list_path(reference))
             .await
-            .map_err(|error| explained(error, NO_ENSURE).with_intent(reference))?;
+            .map_err(|error| error.with_intent(reference))?;
         let replayed = done.replayed || done.answer.status == 200;
         finish_with_extras(done.answer, replayed, attempts)
             .map_err(|error| error.with_intent(reference))
@@ -85,16 +81,6 @@ impl Client {
             ..Outgoing::unkeyed(Method::POST, "/reservations/cancel".to_owned(), 204, |_| true)
         };
         let done = self.settle_at(outgoing, &list_path(reference)).await;
-        done.map(drop).map_err(|error| explained(error, NO_CANCEL).with_intent(reference))
+        done.map(drop).map_err(|error| error.with_intent(reference))
     }
-}
-
-/// An old server gets no keyed request instead. That could book twice: no store would keep its key.
-fn explained(mut error: Error, too_old: &str) -> Error {
-    if let Error::NeedsCorrection { problem, .. } = &mut error
-        && problem.code == "method-not-allowed"
-    {
-        problem.detail = format!("The server is {too_old}. Upgrade every process of the server.");
-    }
-    error
 }

@@ -16,7 +16,7 @@ use crate::request::{is_same, reference, respell, with_reference};
 use crate::response::{Failure, Inconclusive};
 use crate::server::{Facts, is_old};
 use crate::spelling::other_case;
-use crate::{Answer, Client, Error, IntentRecord, Record, SavedAnswer, SavedRequest, State};
+use crate::{Answer, Client, Error, IntentRecord, SavedAnswer, SavedRequest, State};
 
 const CHECK_IT: &str =
     "check whether the request took effect, because a new intent could book twice";
@@ -51,7 +51,7 @@ impl Client {
             });
         }
         let intent = &self.stored_name(intent)?;
-        let unsent = IntentRecord::from(Record {
+        let unsent = IntentRecord {
             intent: intent.to_owned(),
             key: uuid::Uuid::new_v4().to_string(),
             created_at_ms: 0,
@@ -61,25 +61,13 @@ impl Client {
             replaced: Vec::new(),
             state: State::Correctable,
             answer: None,
-        });
+            token: None,
+            witness: None,
+            lost: false,
+        };
         // Fails before anything is stored if the request cannot be sent.
         request(&self.settings, &Outgoing::keyed(&unsent, None), self.settings.attempt_timeout)?;
-        let mut call = None;
-        let mut facts = self.server.remembered();
-        if facts.is_none()
-            && self.store.is_earlier_store()
-            && matches!(self.store.find_intent(intent), Ok(None))
-        {
-            // Such a store may never update the time of a record, so `begin` must get it.
-            let mut asking = Call::new(&self.settings)?;
-            while facts.is_none() {
-                match self.server.ask(&asking).await {
-                    Ok(told) => facts = Some(told),
-                    Err(failure) => asking.pause(failure).await?,
-                }
-            }
-            call = Some(asking);
-        }
+        let facts = self.server.remembered();
         let begun =
             facts.map_or_else(|| unsent.clone(), |facts| self.opened(&unsent, &wanted, facts));
         // The key must be durable before the first attempt, so that a retry after a crash uses the
@@ -91,13 +79,12 @@ impl Client {
         }
         let ready = facts.filter(|_| record.key == begun.key);
         let prefer = (self.respond_async && method == "POST").then(|| "respond-async".to_owned());
-        self.continue_with(call, record, wanted, ready, prefer).await
+        self.continue_with(record, wanted, ready, prefer).await
     }
 
     /// Continues an intent with its stored request.
     pub(crate) async fn continue_with(
         &self,
-        call: Option<Call<'_>>,
         record: IntentRecord,
         wanted: SavedRequest,
         ready: Option<Facts>,
@@ -106,12 +93,10 @@ impl Client {
         if record.state != State::Correctable {
             check_is_same(&record, &wanted)?;
         }
-        if let Some(answer) = record.record.answer {
+        if let Some(answer) = record.answer {
             return finish(answer, false, 0);
         }
-        let call = call
-            .map_or_else(|| Call::new(&self.settings), Ok)
-            .map_err(|error| self.located(error, &record))?;
+        let call = Call::new(&self.settings).map_err(|error| self.located(error, &record))?;
         self.expect_policy(&record);
         let is_fresh = ready.is_some() || record.state == State::Correctable;
         let mut task = Task { call, record, wanted, ready, is_fresh, prefer };
@@ -135,7 +120,7 @@ impl Client {
         if is_unsent(&record) {
             return Ok(None);
         }
-        if let Some(answer) = record.record.answer {
+        if let Some(answer) = record.answer {
             return finish(answer, false, 0).map(Some);
         }
         let mut call = Call::new(&self.settings).map_err(|error| self.located(error, &record))?;
@@ -151,12 +136,12 @@ impl Client {
         record.state = if answer.is_some() { State::Final } else { State::Correctable };
         record.lost |= answer.is_none();
         record.answer = answer;
-        let stored = self.save(&record)?.record;
+        let stored = self.save(&record)?;
         stored.answer.map(|answer| finish(answer, false, call.attempts)).transpose()
     }
 
     /// A request with our reference shows that the policy could be read.
-    fn expect_policy(&self, record: &Record) {
+    fn expect_policy(&self, record: &IntentRecord) {
         if !is_unsent(record) && reference(&record.request) == Some(&record.intent) {
             self.server.expect_policy();
         }
@@ -382,7 +367,7 @@ impl Client {
         self.remember(&answer);
         let mut done = task.record.clone();
         (done.state, done.answer) = (State::Final, Some(answer.clone()));
-        let stored = self.save(&done)?.record;
+        let stored = self.save(&done)?;
         check_is_same(&stored, &task.wanted)?;
         finish(stored.answer.unwrap_or(answer), replayed, task.call.attempts)
     }
@@ -404,7 +389,7 @@ impl Client {
             return Err(error);
         }
         check_is_same(&stored, &task.wanted)?;
-        stored.record.answer.map_or(Err(error), |answer| finish(answer, false, task.call.attempts))
+        stored.answer.map_or(Err(error), |answer| finish(answer, false, task.call.attempts))
     }
 
     /// Remembers a reservation, unless the server forgets it together with its key.
@@ -449,16 +434,16 @@ impl Client {
             .map_err(|source| Error::Store { intent: intent.to_owned(), source })
     }
 
-    fn located(&self, error: Error, record: &Record) -> Error {
+    fn located(&self, error: Error, record: &IntentRecord) -> Error {
         error.with_location(&format!("{}{}", self.settings.shown_url, path_to_look_at(record)))
     }
 }
 
-fn is_unsent(record: &Record) -> bool {
+fn is_unsent(record: &IntentRecord) -> bool {
     record.state == State::Correctable && record.created_at_ms == 0
 }
 
-fn check_is_same(record: &Record, wanted: &SavedRequest) -> Result<(), Error> {
+fn check_is_same(record: &IntentRecord, wanted: &SavedRequest) -> Result<(), Error> {
     let same = is_same(&record.intent, &record.request, wanted);
     if same { Ok(()) } else { Err(Error::IntentMismatch { intent: record.intent.clone() }) }
 }

@@ -23,6 +23,6 @@ pub use self::{
         Booking, ChangeReservation, Clearable, Contact, Differences, Extras, FieldError,
         NewReservation, Problem, Reservation, Retry, Status,
     },
-    record::{IntentRecord, Record, SavedAnswer, SavedRequest, State},
-    store::{IntentStore, MemoryStore, Store},
+    record::{IntentRecord, SavedAnswer, SavedRequest, State},
+    store::{IntentStore, MemoryStore},
 };

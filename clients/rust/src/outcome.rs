@@ -10,7 +10,7 @@ use crate::models::{KeyStatus, ReservationList, is_reservation};
 use crate::request::{has, reference, values_of};
 use crate::response::{Failure, Success};
 use crate::server::{CLOCKS_DIFFER_MS, Facts};
-use crate::{Error, Problem, Record, Retry, SavedAnswer};
+use crate::{Error, IntentRecord, Problem, Retry, SavedAnswer};
 
 /// Escapes the same characters as the other helpers, because records hold the path and all helpers
 /// read them.
@@ -26,7 +26,7 @@ pub(crate) fn list_path(reference: &str) -> String {
 }
 
 /// The path that shows what was booked for an intent.
-pub(crate) fn path_to_look_at(record: &Record) -> String {
+pub(crate) fn path_to_look_at(record: &IntentRecord) -> String {
     match reference(&record.request) {
         Some(reference) => list_path(reference),
         None => record.path.clone(),
@@ -36,7 +36,7 @@ pub(crate) fn path_to_look_at(record: &Record) -> String {
 /// What the server knows about the key of an intent, or `None` if it does not know the key.
 pub(crate) async fn ask_for_key(
     call: &mut Call<'_>,
-    record: &Record,
+    record: &IntentRecord,
 ) -> Result<Option<KeyStatus>, Failure> {
     let operation = if record.method == "POST" { "createReservation" } else { "changeReservation" };
     let path = format!(
@@ -56,7 +56,7 @@ pub(crate) async fn ask_for_key(
 /// still open.
 pub(crate) async fn read_outcome(
     call: &mut Call<'_>,
-    record: &Record,
+    record: &IntentRecord,
     key: KeyStatus,
 ) -> Result<SavedAnswer, Failure> {
     match key.reservation_id.filter(|_| key.state == "completed") {
@@ -72,7 +72,7 @@ pub(crate) async fn read_outcome(
 /// Finds the reservation of an intent whose key the server does not know.
 pub(crate) async fn find_by_reference(
     call: &mut Call<'_>,
-    record: &Record,
+    record: &IntentRecord,
     facts: Facts,
 ) -> Result<Option<SavedAnswer>, Failure> {
     // Another reference may belong to many reservations.
@@ -101,7 +101,7 @@ pub(crate) async fn find_by_reference(
 
 async fn read_reservation(
     call: &mut Call<'_>,
-    record: &Record,
+    record: &IntentRecord,
     id: &str,
 ) -> Result<SavedAnswer, Failure> {
     let read = match call.get(reservation_path(id), is_reservation).await {
@@ -138,7 +138,7 @@ async fn read_reservation(
 /// Returns the outcome, or `None` if the server knows neither the key nor a reservation.
 pub(crate) async fn find_outcome(
     call: &mut Call<'_>,
-    record: &Record,
+    record: &IntentRecord,
     facts: Facts,
 ) -> Result<Option<SavedAnswer>, Failure> {
     match ask_for_key(call, record).await? {

@@ -1,7 +1,6 @@
 //! The record of an intent, as every store holds it. All helpers write the same JSON.
 
 use std::io;
-use std::ops::{Deref, DerefMut};
 
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
@@ -46,11 +45,9 @@ pub struct SavedAnswer {
 
 /// An intent with its request, its key and, at the end, its final response.
 ///
-/// It keeps the members of the first releases, so that programs which name all of them still
-/// compile.
-/// [`IntentRecord`] adds the later ones.
+/// Serialize it as a whole, because it has private fields. Its JSON is what all libraries write.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Record {
+pub struct IntentRecord {
     /// The name that you passed.
     pub intent: String,
     /// Idempotency key, without quotes.
@@ -71,15 +68,6 @@ pub struct Record {
     /// Set if and only if `state` is [`State::Final`].
     #[serde(deserialize_with = "Option::deserialize")]
     pub answer: Option<SavedAnswer>,
-}
-
-/// A [`Record`] with the members that later releases added. Serialize it as a whole: its JSON is
-/// what all helpers write.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct IntentRecord {
-    /// The members of the first releases.
-    #[serde(flatten)]
-    pub record: Record,
     /// Fingerprint of the token, or `Some(None)` without a token. Records of earlier releases have
     /// none.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
@@ -92,26 +80,6 @@ pub struct IntentRecord {
     /// book.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) lost: bool,
-}
-
-impl From<Record> for IntentRecord {
-    fn from(record: Record) -> Self {
-        Self { record, token: None, witness: None, lost: false }
-    }
-}
-
-impl Deref for IntentRecord {
-    type Target = Record;
-
-    fn deref(&self) -> &Record {
-        &self.record
-    }
-}
-
-impl DerefMut for IntentRecord {
-    fn deref_mut(&mut self) -> &mut Record {
-        &mut self.record
-    }
 }
 
 fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<String>>, D::Error> {

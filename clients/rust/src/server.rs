@@ -10,7 +10,7 @@ use serde::Deserialize as _;
 use crate::call::{Call, Outgoing};
 use crate::models::Policy;
 use crate::response::{Failure, Inconclusive, date, read};
-use crate::{Problem, Record};
+use crate::{IntentRecord, Problem};
 
 const REMEMBERED_FOR: Duration = Duration::from_secs(600);
 const RECENT: Duration = Duration::from_secs(60);
@@ -102,7 +102,7 @@ impl Server {
 }
 
 /// Whether the server may have forgotten the key, and would book again.
-pub(crate) fn is_old(record: &Record, facts: Facts, keep_for: Duration) -> bool {
+pub(crate) fn is_old(record: &IntentRecord, facts: Facts, keep_for: Duration) -> bool {
     let longest =
         facts.retention_ms.map_or(u64::MAX, |retention| retention / 6 * 5).min(to_ms(keep_for));
     match facts.now_ms.checked_sub(record.created_at_ms) {

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::io;
 use std::sync::{Mutex, PoisonError};
 
-use crate::{IntentRecord, Record, State};
+use crate::{IntentRecord, State};
 
 /// Implement it on your own database, or use [`FileStore`](crate::FileStore).
 ///
@@ -30,107 +30,21 @@ pub trait IntentStore: Send + Sync {
 
     /// Returns the intent's record, or `None` if it has none.
     ///
+    /// Without this method the client cannot look up or resume an intent. It also takes a UUID in
+    /// the other letter case for a new intent, and books again.
+    ///
     /// # Errors
     /// If the record cannot be read.
-    fn find_intent(&self, intent: &str) -> io::Result<Option<IntentRecord>>;
+    fn find_intent(&self, _intent: &str) -> io::Result<Option<IntentRecord>> {
+        Err(io::Error::new(io::ErrorKind::Unsupported, "the store has no method find_intent"))
+    }
 
     /// Returns the intents whose record is not final.
     ///
     /// # Errors
     /// If the records cannot be read.
-    fn unfinished(&self) -> io::Result<Vec<String>>;
-
-    #[doc(hidden)]
-    fn is_earlier_store(&self) -> bool {
-        false
-    }
-}
-
-/// The interface of the first releases. Stores that implement it still work, but the client cannot
-/// list their intents.
-///
-/// Implement [`IntentStore`] instead. Every [`IntentStore`] is a `Store` too.
-pub trait Store: Send + Sync {
-    /// Adds the record unless the intent has one, in one atomic step. Returns the record that is
-    /// now stored.
-    ///
-    /// # Errors
-    /// If the record cannot be written or read. The client then sends nothing.
-    fn begin(&self, intent: &str, record: &Record) -> io::Result<Record>;
-
-    /// Replaces the intent's record.
-    ///
-    /// # Errors
-    /// If the record cannot be written. The request may already have been sent.
-    fn save(&self, intent: &str, record: &Record) -> io::Result<()>;
-
-    /// Returns the intent's record, or `None` if it has none.
-    ///
-    /// # Errors
-    /// If the record cannot be read.
-    fn find(&self, _intent: &str) -> io::Result<Option<Record>> {
-        Err(io::Error::new(io::ErrorKind::Unsupported, "the store has no method find"))
-    }
-
-    #[doc(hidden)]
-    fn into_intent_store(self) -> Box<dyn IntentStore>
-    where
-        Self: Sized + 'static,
-    {
-        Box::new(EarlierStore(self))
-    }
-}
-
-impl<S: IntentStore> Store for S {
-    fn begin(&self, _: &str, record: &Record) -> io::Result<Record> {
-        self.begin_intent(&record.clone().into()).map(|stored| stored.record)
-    }
-
-    fn save(&self, _: &str, record: &Record) -> io::Result<()> {
-        self.save_intent(&record.clone().into()).map(drop)
-    }
-
-    fn find(&self, intent: &str) -> io::Result<Option<Record>> {
-        Ok(self.find_intent(intent)?.map(|stored| stored.record))
-    }
-
-    fn into_intent_store(self) -> Box<dyn IntentStore>
-    where
-        Self: 'static,
-    {
-        Box::new(self)
-    }
-}
-
-/// A store that a program wrote for an earlier release.
-struct EarlierStore<S>(S);
-
-impl<S: Store> IntentStore for EarlierStore<S> {
-    fn begin_intent(&self, record: &IntentRecord) -> io::Result<IntentRecord> {
-        self.0.begin(&record.intent, record).map(IntentRecord::from)
-    }
-
-    /// `save` may replace a final record, so a response that another process stores at this moment
-    /// can be lost.
-    fn save_intent(&self, record: &IntentRecord) -> io::Result<IntentRecord> {
-        let stored = self.begin_intent(record)?;
-        if stored.state == State::Final {
-            return Ok(stored);
-        }
-        self.0.save(&record.intent, record)?;
-        Ok(record.clone())
-    }
-
-    fn find_intent(&self, intent: &str) -> io::Result<Option<IntentRecord>> {
-        Ok(self.0.find(intent)?.map(IntentRecord::from))
-    }
-
     fn unfinished(&self) -> io::Result<Vec<String>> {
         Err(io::Error::new(io::ErrorKind::Unsupported, "the store has no method unfinished"))
-    }
-
-    fn is_earlier_store(&self) -> bool {
-        true
     }
 }
 

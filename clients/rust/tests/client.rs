@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use reservation_client::{
     ChangeReservation, Client, Error, FileStore, IntentRecord, IntentStore, MemoryStore,
-    NewReservation, Record, SavedAnswer, SavedRequest, State, Store as _,
+    NewReservation, SavedAnswer, State,
 };
 
 /// Only for clients that send nothing.
@@ -145,15 +145,7 @@ fn a_final_record_is_never_replaced() {
         [Box::new(MemoryStore::default()), Box::new(FileStore::new(&folder.0).expect("a store"))];
     for store in stores {
         let open = record("order");
-        let body = serde_json::json!({
-            "id": "1", "status": "confirmed", "item_code": "ROOM", "quantity": 1,
-            "reserved_by": "taro", "starts_at": null,
-            "ends_at": null, "note": null, "booking_id": "b", "created_at": "2026-12-01T10:00:00Z",
-            "updated_at": "2026-12-01T10:00:00Z",
-        });
-        let mut done = open.clone();
-        (done.state, done.answer) =
-            (State::Final, Some(SavedAnswer { status: 201, etag: None, body }));
+        let done = finished(open.clone());
         assert_eq!(store.begin_intent(&open).expect("begun"), open);
         assert_eq!(store.unfinished().expect("a list"), ["order"]);
         std::thread::scope(|scope| {
@@ -197,7 +189,7 @@ async fn records_of_earlier_releases_are_read() {
             fs::copy(file.path(), folder.0.join(file.file_name())).expect("a copy");
         }
         assert_eq!(
-            store.find("order-refused").expect("a record").map(|record| record.state),
+            store.find_intent("order-refused").expect("a record").map(|record| record.state),
             Some(State::Correctable)
         );
         assert_eq!(store.unfinished().expect("a list").len(), 2);
@@ -232,18 +224,46 @@ fn plain_http_needs_no_ca_certificates() {
 }
 
 fn record(intent: &str) -> IntentRecord {
-    let request = SavedRequest { if_match: None, body: serde_json::Map::new() };
-    IntentRecord::from(Record {
-        intent: intent.to_owned(),
-        key: "key".to_owned(),
-        created_at_ms: 1,
-        method: "POST".to_owned(),
-        path: "/reservations".to_owned(),
-        request,
-        replaced: Vec::new(),
-        state: State::Open,
-        answer: None,
-    })
+    let json = serde_json::json!({
+        "intent": intent, "key": "key", "created_at_ms": 1,
+        "method": "POST", "path": "/reservations", "request": {"if_match": null, "body": room()},
+        "replaced": [], "state": "open", "answer": null,
+    });
+    serde_json::from_value(json).expect("a record")
+}
+
+fn finished(mut record: IntentRecord) -> IntentRecord {
+    let body = serde_json::json!({
+        "id": "1", "status": "confirmed", "item_code": "ROOM", "quantity": 1,
+        "reserved_by": "taro", "starts_at": null,
+        "ends_at": null, "note": null, "booking_id": "b", "created_at": "2026-12-01T10:00:00Z",
+        "updated_at": "2026-12-01T10:00:00Z",
+    });
+    record.state = State::Final;
+    record.answer = Some(SavedAnswer { status: 201, etag: None, body });
+    record
+}
+
+#[tokio::test]
+async fn a_store_with_begin_and_save_alone_works_also_for_a_uuid() {
+    struct Blind(MemoryStore);
+    impl IntentStore for Blind {
+        fn begin_intent(&self, record: &IntentRecord) -> std::io::Result<IntentRecord> {
+            self.0.begin_intent(record)
+        }
+
+        fn save_intent(&self, record: &IntentRecord) -> std::io::Result<IntentRecord> {
+            self.0.save_intent(record)
+        }
+    }
+    let (store, intent) = (Blind(MemoryStore::default()), "8E03978E-40D5-43E8-BC93-6894A57F9324");
+    store.save_intent(&finished(record(intent))).expect("saved");
+    let client = Client::new(NO_SERVER, store).expect("a client").deadline(Duration::ZERO);
+    let made = client.create(intent, &room()).await.expect("the stored response");
+    assert_eq!((made.reservation.id.as_str(), made.attempts), ("1", 0));
+    // `None` or an empty list would deny an intent that exists.
+    assert!(matches!(client.look_up(intent).await, Err(Error::Store { .. })));
+    assert!(client.unfinished().is_err());
 }
 
 #[test]

@@ -1,13 +1,10 @@
 /** Books or cancels an order, without a store: the server recognises the order by its reference. */
 import { Call, type Outgoing } from "./call.js";
 import type { Answer } from "./client.js";
-import { OutcomeUnknown, refusal, ReservationError } from "./errors.js";
+import { OutcomeUnknown, ReservationError } from "./errors.js";
 import { encode } from "./json.js";
 import { isReservation, type NewReservation, type Reservation } from "./models.js";
 import { display, type Settings } from "./settings.js";
-
-const NO_ENSURE = "older than 0.4.0 and has no ensure. This attempt booked nothing";
-const NO_CANCEL = "older than 0.5.0 and cannot cancel an order. This attempt cancelled nothing";
 
 export async function ensure(settings: Settings, reference: string, reservation: NewReservation): Promise<Answer> {
   check(reference);
@@ -24,8 +21,7 @@ export async function ensure(settings: Settings, reference: string, reservation:
     mayFind: true,
     isExpected: isReservation,
   };
-  // An old server gets no keyed request instead. That could book twice: no store would keep its key.
-  const { done, attempts } = await settle(settings, reference, outgoing, NO_ENSURE);
+  const { done, attempts } = await settle(settings, reference, outgoing);
   const replayed = done.replayed || done.status === 200;
   return { reservation: done.body, etag: done.etag, replayed, attempts };
 }
@@ -39,7 +35,7 @@ export async function cancelOrder(settings: Settings, reference: string): Promis
     success: 204,
     isExpected: (value): value is undefined => value === undefined,
   };
-  await settle(settings, reference, outgoing, NO_CANCEL);
+  await settle(settings, reference, outgoing);
 }
 
 function check(reference: unknown): void {
@@ -48,17 +44,13 @@ function check(reference: unknown): void {
 }
 
 /** Repeats the request until its response is final, and names the order in every error. */
-async function settle<T>(settings: Settings, reference: string, outgoing: Outgoing<T>, tooOld: string) {
+async function settle<T>(settings: Settings, reference: string, outgoing: Outgoing<T>) {
   const call = new Call(settings);
   try {
     const done = await call.repeat(() => call.send(outgoing));
     return { done, attempts: call.attempts };
   } catch (error) {
     if (!(error instanceof ReservationError)) throw error;
-    if (error.problem?.code === "method-not-allowed") {
-      const detail = `The server is ${tooOld}. Upgrade every process of the server.`;
-      throw refusal({ ...error.problem, detail }, call.attempts).withIntent(reference);
-    }
     if (error instanceof OutcomeUnknown) error.withWhere(`${settings.shownUrl}/reservations?client_reference=${encodeURIComponent(reference)}`);
     throw error.withIntent(reference);
   }

@@ -33,7 +33,6 @@ const CHECK_IT = "check whether the request took effect, because a new intent co
 export class Intents {
   readonly #settings: Settings;
   readonly #store: AnyStore;
-  readonly #isEarlierStore: boolean;
   readonly #server = new Server();
   readonly #token: Promise<string | null | undefined>;
   /** The last reservation that this client saw on the server. */
@@ -42,7 +41,6 @@ export class Intents {
   constructor(settings: Settings, store: AnyStore) {
     this.#settings = settings;
     this.#store = store;
-    this.#isEarlierStore = store.find !== undefined && store.unfinished === undefined;
     this.#token = fingerprint(settings.token);
   }
 
@@ -57,20 +55,14 @@ export class Intents {
       // Fails before anything is stored if the request is not valid JSON. Also drops undefined members, as stores do.
       const unsent = check(intent, JSON.parse(encode(draft)));
       const wanted = unsent.request;
-      let asking: Call | undefined;
-      let facts = this.#server.remembered();
-      if (facts === undefined && this.#isEarlierStore && (await this.#find(intent)) === undefined) {
-        // Such a store may never update the time of a record, so `begin` must get it.
-        const call = (asking = new Call(this.#settings));
-        facts = await call.repeat(() => this.#server.ask(call));
-      }
+      const facts = this.#server.remembered();
       // The key must be durable before the first attempt, so that a retry after a crash uses the same one.
       const record = check(intent, await this.#store.begin(intent, facts ? await this.#opened(unsent, wanted, facts) : unsent));
       // The server reads an id in capitals as the same id.
       if (record.method !== method || record.path.toLowerCase() !== path.toLowerCase()) {
         throw new IntentMismatch(`this intent was started with another operation, ${REPEAT_IT}`);
       }
-      return this.#settle(asking ?? new Call(this.#settings), record, wanted, { ready: record.key === key ? facts : undefined, respondAsync });
+      return this.#settle(new Call(this.#settings), record, wanted, { ready: record.key === key ? facts : undefined, respondAsync });
     });
   }
 
@@ -296,17 +288,12 @@ export class Intents {
 
   /** Returns the record that is now stored. It is another one if another call has stored the final response. */
   async #save(record: IntentRecord): Promise<IntentRecord> {
-    if (this.#isEarlierStore) {
-      // It replaces final records too.
-      const stored = await this.#find(record.intent);
-      if (stored?.state === "final") return stored;
-    }
     const saved: unknown = await this.#store.save(record.intent, record);
     try {
       const stored = check(record.intent, saved);
       return stored.state === "final" ? stored : record;
     } catch {
-      return record; // a store of an earlier release returns nothing, or the result of its driver
+      return record; // `save` may return nothing
     }
   }
 

@@ -62,7 +62,7 @@ export interface Store {
   begin(intent: string, record: IntentRecord): Promise<IntentRecord>;
   /**
    * Replaces the intent's record unless the stored one is `final`, in one atomic step.
-   * Returns the record that is now stored. If it returns nothing, as in earlier releases, the record counts as saved.
+   * Returns the record that is now stored. If it returns nothing, the record counts as saved.
    */
   save(intent: string, record: IntentRecord): Saved;
   /** Returns the intent's record, or `undefined` if it has none. */
@@ -71,7 +71,7 @@ export interface Store {
   unfinished?(): Promise<string[]>;
 }
 
-/** An `IntentRecord` or nothing. Only `any` lets programs compile that declare `Promise<void>`, as earlier releases did. */
+/** An `IntentRecord` or nothing. Only `any` lets a store compile that declares `Promise<void>`. */
 export type Saved = Promise<any>;
 
 /** A store may lack `find` and `unfinished`. Then the client cannot look up or resume intents. */

@@ -209,26 +209,6 @@ test("FileStore says that a file system has no hard links", async () => {
   assert.deepEqual(await readdir(folder), []);
 });
 
-test("a store of an earlier release keeps the final record of another program", async () => {
-  const records = new Map<string, IntentRecord>([["order", { ...OPEN, state: "correctable", created_at_ms: Date.now() }]]);
-  const store = {
-    begin: async (intent: string, record: IntentRecord) => records.get(intent) ?? (records.set(intent, record), record),
-    save: async (intent: string, record: IntentRecord) => void records.set(intent, record),
-    find: async (intent: string) => records.get(intent),
-  };
-  const server = new FakeServer();
-  const options: ClientOptions = {
-    ...server.options,
-    fetch: async (request) => {
-      // The other program gets its response while this one asks for the time.
-      records.set("order", { ...records.get("order")!, state: "final", answer: FINAL.answer });
-      return server.options.fetch!(request);
-    },
-  };
-  assert.equal((await new Client("http://shop.test", store, options).create("order", ROOM)).reservation.id, MADE.id);
-  assert.deepEqual([server.seen, records.get("order")?.state], [[], "final"]);
-});
-
 test("a store with begin and save alone works", async () => {
   const records = new Map<string, IntentRecord>();
   const store = {
@@ -236,8 +216,38 @@ test("a store with begin and save alone works", async () => {
     save: async (intent: string, record: IntentRecord) => void records.set(intent, record),
   };
   const client = new Client("http://shop.test", store, new FakeServer().options);
-  const made = await client.create("order", ROOM);
-  assert.deepEqual(await client.create("order", ROOM), { ...made, attempts: 0 });
+  for (const intent of ["order", "8E03978E-40D5-43E8-BC93-6894A57F9324"]) {
+    const made = await client.create(intent, ROOM);
+    assert.deepEqual(await client.create(intent, ROOM), { ...made, attempts: 0 });
+  }
   await assert.rejects(client.lookUp("order"), /no method find/);
   await assert.rejects(client.unfinished(), /no method unfinished/);
+});
+
+test("a save that returns no record counts as done", async () => {
+  for (const result of [undefined, 1, { changes: 1 }, { intent: "order", state: "final" }]) {
+    const inner = new MemoryStore();
+    const store: Store = {
+      begin: (intent, record) => inner.begin(intent, record),
+      save: (intent, record) => inner.save(intent, record).then(() => result),
+      find: (intent) => inner.find(intent),
+    };
+    const client = new Client("http://shop.test", store, new FakeServer().options);
+    assert.deepEqual([(await client.create("order", ROOM)).attempts, (await client.create("order", ROOM)).attempts], [1, 0]);
+  }
+});
+
+test("the final record of another program stays, and nothing is sent", async () => {
+  const [store, server] = [new MemoryStore(), new FakeServer()];
+  const refused = await store.begin("order", { ...OPEN, state: "correctable", created_at_ms: Date.now() });
+  const options: ClientOptions = {
+    ...server.options,
+    fetch: async (request) => {
+      // The other program gets its response while this one asks for the time.
+      await store.save("order", { ...refused, state: "final", answer: FINAL.answer });
+      return server.options.fetch!(request);
+    },
+  };
+  assert.equal((await new Client("http://shop.test", store, options).create("order", ROOM)).reservation.id, MADE.id);
+  assert.deepEqual([server.seen, (await store.find("order"))?.state], [[], "final"]);
 });

@@ -7,14 +7,11 @@ from typing import Any, cast
 from urllib.parse import quote
 
 from ._call import Call
-from ._errors import OutcomeUnknown, ReservationError, refused
+from ._errors import OutcomeUnknown, ReservationError
 from ._intents import Answer
 from ._models import NewReservation, Reservation
 from ._response import Inconclusive, Success
 from ._settings import Settings
-
-_NO_ENSURE = "older than 0.4.0 and has no ensure. This attempt booked nothing"
-_NO_CANCEL = "older than 0.5.0 and cannot cancel an order. This attempt cancelled nothing"
 
 
 async def ensure(call: Call, settings: Settings, reference: str, reservation: NewReservation) -> Answer:
@@ -22,8 +19,7 @@ async def ensure(call: Call, settings: Settings, reference: str, reservation: Ne
     body: dict[str, Any] = {name: value for name, value in reservation.items() if value is not None}
     if body.setdefault("client_reference", reference) != reference:
         raise ValueError(f"client_reference must be absent or {reference!r}, not {body['client_reference']!r}")
-    # An old server gets no keyed request instead. That could book twice: no store would keep its key.
-    with _explained(settings, reference, _NO_ENSURE):
+    with _explained(settings, reference):
         done = await call.repeat(partial(_attempt, call, settings, body, {}))
     return Answer(cast(Reservation, done.body), done.etag, done.replayed or done.status == 200, call.attempts)
 
@@ -40,7 +36,7 @@ async def _attempt(call: Call, settings: Settings, body: dict[str, Any], headers
 async def cancel_order(call: Call, settings: Settings, reference: str) -> None:
     _check(reference)
     body = {"client_reference": reference}
-    with _explained(settings, reference, _NO_CANCEL):
+    with _explained(settings, reference):
         await call.repeat(partial(call.send, "POST", "/reservations/cancel", 204, body=body))
 
 
@@ -50,16 +46,11 @@ def _check(reference: str) -> None:
 
 
 @contextmanager
-def _explained(settings: Settings, reference: str, too_old: str) -> Iterator[None]:
+def _explained(settings: Settings, reference: str) -> Iterator[None]:
     """Names the order in every error."""
     try:
         yield
     except ReservationError as error:
-        if error.problem and error.code == "method-not-allowed":
-            detail = f"The server is {too_old}. Upgrade every process of the server."
-            error = refused({**error.problem, "detail": detail}, error.attempts)
-            error.intent = reference
-            raise error from None
         error.intent = reference
         if isinstance(error, OutcomeUnknown):
             error.where = f"{settings.shown_base}/reservations?client_reference={quote(reference, safe='')}"

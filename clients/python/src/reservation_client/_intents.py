@@ -7,7 +7,6 @@ import uuid
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from functools import partial
 from typing import Any, cast
 from urllib.parse import quote
 
@@ -52,7 +51,6 @@ class Intents:
     def __init__(self, settings: Settings, store: AnyStore, io: Io) -> None:
         self._settings = settings
         self._store = store
-        self._is_earlier_store = hasattr(store, "find") and not hasattr(store, "unfinished")
         self._io = io
         # The last answer of the server about its time.
         self._server: Server | None = None
@@ -89,9 +87,6 @@ class Intents:
             wanted = cast(Record, decode(encode(wanted)))
             given = wanted["request"]
             server = self._remembered_server()
-            if server is None and self._is_earlier_store and await self._find(intent) is None:
-                # Such a store may never update the time of a record, so `begin` must get it.
-                server = await call.repeat(partial(self._ask, call))
             if server is not None:
                 wanted = self._opened(wanted, given, server)
             # The key must be durable before the first attempt, so that a retry after a crash uses the same one.
@@ -294,14 +289,10 @@ class Intents:
 
     async def _save(self, record: Record) -> Record:
         """Returns the record that is stored now: another call may have stored a final response first."""
-        if self._is_earlier_store:  # it replaces final records too
-            stored = await self._find(record["intent"])
-            if stored is not None and stored["state"] == "final":
-                return stored
         saved = await self._io.call(self._store.save, record["intent"], record)
         try:
             return stored if _is_final(stored := check(record["intent"], saved)) else record
-        except DamagedRecord:  # a store of an earlier release returns nothing, or the result of its driver
+        except DamagedRecord:  # `save` may return nothing
             return record
 
     async def _stored_name(self, intent: str) -> str:

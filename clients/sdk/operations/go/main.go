@@ -1,5 +1,4 @@
-// Every operation with `openapi-generator -g go`. ../../operations.py builds it with one of the
-// other two files, and runs it.
+// Every operation with `openapi-generator -g go`. ../../operations.py builds and runs it.
 package main
 
 import (
@@ -44,12 +43,17 @@ func main() {
 	must(keys.GetIdempotencyPolicy(ctx).Execute())
 	creation := api.CreateReservation(ctx).CreateReservation(order)
 	id := must(creation.IdempotencyKey(key).Prefer(wait).Execute()).Id
-	list := api.ListReservations(ctx).Status("confirmed").ClientReference(key)
-	cancelOrder := ofVersion(api, id, list.Limit(5).Cursor(os.Args[5]).IfNoneMatch(old))
+	ensured := argument[sdk.EnsureReservation](3)
+	must(api.EnsureReservation(ctx).EnsureReservation(ensured).Prefer(wait).Execute())
+	must(api.GetBooking(ctx, id).Execute())
+	must(api.RefreshReservation(ctx, id).Follow("changes").Execute())
+	list := api.ListReservations(ctx).Status("confirmed").ClientReference(key).ItemCode("ROOM")
+	list = list.StartsFrom(ensured.GetStartsAt()).StartsBefore(ensured.GetEndsAt())
+	must(list.Limit(5).Cursor(os.Args[5]).IfNoneMatch(old).Execute())
 	changing := api.ChangeReservation(ctx, id).ChangeReservation(change)
 	must(changing.IdempotencyKey(key).IfMatch("*").Prefer(wait).Execute())
 	must(keys.GetIdempotencyKey(ctx, key).Operation("changeReservation").Execute())
 	must(api.GetReservation(ctx, id).IfNoneMatch(old).Execute())
 	done(api.CancelReservation(ctx, id).IfMatch("*").Execute())
-	cancelOrder()
+	done(api.CancelOrder(ctx).CancelOrder(*sdk.NewCancelOrder(key)).Execute())
 }
