@@ -314,7 +314,7 @@ test("the lookup, the preview and the result warn of a key that was parked befor
     assert.ok((await states()).every((state) => state === "released"));
 });
 
-test("Dismiss takes only the entry that was clicked, and nothing at a server that lacks `kind`", async (t) => {
+test("Dismiss takes only the entry that was clicked", async (t) => {
     const { system, send, get, open } = await setUp(t, true, { SCHEDULER: "off", RETRY_ACCEPTED_FOR: "0s" });
     const order = { client_reference: "order-1" };
     const { id } = await (await send("POST", "/reservations", { ...BODY, ...order })).json();
@@ -327,14 +327,6 @@ test("Dismiss takes only the entry that was clicked, and nothing at a server tha
     const page = await open(DESK);
     const click = (hasText) => page.locator("#attention li", { hasText }).getByRole("button").click();
 
-    // A process of 0.12.0 answers so, here after another process has passed the preview.
-    await click("was given up");
-    await page.fill("#confirm [name=reason]", "told the shop");
-    await page.locator("#yes:enabled").waitFor();
-    const json = { code: "request-invalid", detail: "The request is not valid." };
-    await page.route("**/dismiss", (route) => route.fulfill({ status: 400, json }), { times: 1 });
-    await page.click("#yes");
-    await page.locator("#message", { hasText: "an earlier version" }).waitFor();
     assert.deepEqual(await kinds(), ["not_cancelled", "broken_promise"]);
 
     const end = await holdNext(page, `reservations/${id}/dismiss`, () => click("was given up"));

@@ -129,15 +129,6 @@ test("a key shows the result of its request, the reason, and what a retry gets",
     service.run("person", "erase", "--reserved-by", "Late Guest", "--reason", "asked");
     for (const part of ["#result", "#latest"]) await page.locator(part, { hasText: "erased" }).waitFor();
     assert.doesNotMatch(await page.locator("main").textContent(), /Late Guest|sold out/i);
-
-    // A server of 0.11.0 does not say which key is an order.
-    await page.route("**/operator/keys/*", async (route) => {
-        const json = await get(new URL(route.request().url()).pathname);
-        delete json.key.is_order;
-        await route.fulfill({ json });
-    });
-    assert.doesNotMatch(await timelineOf(page, "order-1"), /retry|counts as new/);
-    await page.unrouteAll({ behavior: "wait" });
 });
 
 test("in an outage, what needs a person is on top, and an update keeps the focus and the selection", async (t) => {

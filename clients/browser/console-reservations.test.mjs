@@ -270,7 +270,7 @@ test("an order number is shown while the search goes on, and stays if the search
     assert.deepEqual(await names(), ["Emi Hamasaki", "Team 3042"]);
     assert.equal(await page.locator(":focus").textContent(), "Emi Hamasaki");
 
-    // A process of 0.6.0 refuses the new member.
+    // If only the exact search fails, the whole search has its matches too.
     await page.route(/search$/, (route) =>
         isExact(route) ? route.fulfill({ status: 400, json: { detail: "no" } }) : route.continue(),
     );

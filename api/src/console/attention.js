@@ -26,15 +26,8 @@ let showsAll = false;
 /** @param {Entry} entry */
 const nameOf = (entry) => entry.client_reference ?? entry.reservation_id;
 
-/**
- * A process of 0.12.0 refuses `kind`. The page does not ask again without it, because another entry could go.
- * @type {(entry: Entry, body: object, signal?: AbortSignal) => Promise<unknown>}
- */
-const postDismissal = ({ reservation_id: id, kind }, body, signal) =>
-    ask(`reservations/${id}/dismiss`, { ...body, kind }, signal).catch((error) => {
-        const isBodyRefused = error.cause?.code === "request-invalid" && !error.cause.cause;
-        throw isBodyRefused ? new Error(t("olderServerDismiss")) : error;
-    });
+/** @type {(entry: Entry, body: object, signal?: AbortSignal) => Promise<unknown>} */
+const postDismissal = ({ reservation_id: id, kind }, body, signal) => ask(`reservations/${id}/dismiss`, { ...body, kind }, signal);
 
 /**
  * The given-up changes of one reservation go together, so the modal lists them all.

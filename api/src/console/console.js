@@ -139,13 +139,11 @@ function showSelection() {
 
 const LATEST = 20;
 
-/** `keys` is absent if they could not be read. A server of 0.10.0 lists the oldest first, so a full page of it may lack the latest. */
+/** `keys` is absent if they could not be read. */
 function showLatest(keys) {
-  const isOldestFirst = keys?.length > 1 && keys[0].reference < keys[1].reference;
-  const latest = !isOldestFirst ? keys : keys.length < LATEST ? keys.reverse() : [];
-  showEmptiness("no-latest", latest, isOldestFirst ? "olderServer" : "noKeys");
-  $("why-reference").hidden = !latest?.length;
-  showKeys("latest", latest ?? [], { open: show });
+  showEmptiness("no-latest", keys, "noKeys");
+  $("why-reference").hidden = !keys?.length;
+  showKeys("latest", keys ?? [], { open: show });
 }
 
 async function readLatest() {

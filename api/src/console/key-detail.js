@@ -54,13 +54,12 @@ function facts(detail) {
 
 /** @param {KeyDetail} detail */
 export function drawKey(detail) {
-    // A server of 0.11.0 says only beside the key that it waits.
-    const key = detail.key && { waits_for_approval: detail.waits_for_approval, ...detail.key };
+    const { key } = detail;
     $("detail").hidden = false;
     update($("name"), [new Text(detail.reference)]);
     update($("result"), key ? [resultBadge(key), element("strong", key.item_code ?? "")] : []);
-    update($("facts"), facts({ ...detail, key }));
-    update($("history"), timeline({ ...detail, key }));
+    update($("facts"), facts(detail));
+    update($("history"), timeline(detail));
     setHidden($("to-reservation"), !key && !detail.reservation_status);
     $("to-reservation").setAttribute("href", `${ROOT}/console/reservations#${key?.reservation_id ?? detail.reference}`);
     setHidden($("settle"), key?.state !== "outcome_unknown");

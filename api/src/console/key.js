@@ -1,4 +1,4 @@
-// What a key says about its request. Earlier servers lack the optional fields, and the page then claims nothing.
+// What a key says about its request.
 import { element, t } from "./page.js";
 
 /**

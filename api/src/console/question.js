@@ -116,7 +116,7 @@ export function bookingValues({ key, request, reservation, changed_fields: chang
 }
 
 /**
- * The values to compare for a change. A server of 0.10.0 does not send them.
+ * The values to compare for a change. A change may have none that differ.
  * @type {(detail: Detail) => HTMLElement[]}
  */
 export function comparison({ key, changed_fields: fields }) {

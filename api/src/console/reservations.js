@@ -118,7 +118,7 @@ function showList(found) {
 
 /**
  * A search takes seconds in a large database, so the matches of an id or an order number are shown
- * first. If they cannot be read, as from a process of 0.6.0, the whole search has them too.
+ * first. If they cannot be read, the whole search has them too.
  * @type {(text: string, signal: AbortSignal) => Promise<List>}
  */
 async function readMatches(text, signal) {

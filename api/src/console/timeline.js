@@ -94,11 +94,10 @@ function operatorLine(line) {
 }
 
 /**
- * Whether the caller chose this key. Orders and cancellations have other rules for retries, and an earlier server does
- * not say which creation is an order.
+ * Whether the caller chose this key. Orders and cancellations have other rules for retries.
  * @param {Key} key
  */
-const isCallersKey = (key) => (key.operation === CREATION ? key.is_order === false : key.operation !== CANCELLATION);
+const isCallersKey = (key) => (key.operation === CREATION ? !key.is_order : key.operation !== CANCELLATION);
 
 /**
  * The end of the lease, the next check or the expiry, if the key has one.
