@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 
 import { startBookingSystem } from "./booking-system.mjs";
 import { launch } from "./chromium.mjs";
-import { eventually, expectNoViolations, SHORT_WINDOW, startConsole } from "./console-fixture.mjs";
+import { eventually, expectNoViolations, holdNext, SHORT_WINDOW, startConsole } from "./console-fixture.mjs";
 
 let browser;
 before(async () => {
@@ -36,6 +36,36 @@ for (const path of ["", "/reservations"]) {
         assert.ok(!(await page.content()).includes(GUEST.reserved_by));
     });
 }
+
+/** Sends a request as the page does. The result says whether the page still has a token after the reply. */
+const askInPage = (page, ...request) => page.evaluate(async ([path, body]) => {
+    const { ask, hasToken } = await import("/console/session.js");
+    await ask(path, body).catch(() => {});
+    return hasToken();
+}, request).catch(() => false);
+
+test("a session that ends during an action does not deny its effect", async (t) => {
+    const { open } = await startConsole(t, browser);
+    const page = await open();
+    await page.getByText("None is stuck.").waitFor();
+    await holdNext(page, "settle", () => void askInPage(page, "settle", { keys: [] }));
+    await page.route("**/operator/summary", (route) => route.fulfill({ status: 401, json: { retry: "corrected" } }), { times: 1 });
+    await page.locator("#message:visible", { hasText: "check whether your last action has taken effect" }).waitFor();
+});
+
+test("a late refusal does not end the session that has begun since", async (t) => {
+    const { service } = await startConsole(t, browser);
+    const page = await browser.newPage();
+    t.after(() => page.close());
+    await page.goto(`${service.url}/console`);
+    let keepsToken;
+    const refuse = await holdNext(page, "keys/late", () => void (keepsToken = askInPage(page, "keys/late")));
+    await page.locator("#login input").fill(service.operatorToken);
+    await page.keyboard.press("Enter");
+    await page.getByText("None is stuck.").waitFor();
+    await refuse();
+    assert.equal(await keepsToken, true);
+});
 
 test("a gateway's 403 does not end the session", async (t) => {
     const { open } = await startConsole(t, browser);

@@ -155,6 +155,15 @@ test("folding empty filters keeps the selection", async (t) => {
     assert.match(await page.textContent("#selected"), /^2 selected/);
 });
 
+test("the reason for one selection does not go to the next", async (t) => {
+    const { page, a, b } = await twoUnknownKeys(t);
+    await rowOf(page, a).getByRole("checkbox").check();
+    await page.fill("#many [name=reason]", "checked");
+    await rowOf(page, a).getByRole("checkbox").uncheck();
+    await rowOf(page, b).getByRole("checkbox").check();
+    assert.equal(await page.inputValue("#many [name=reason]"), "");
+});
+
 test("a key that waits for approval shows its stale lease", async (t) => {
     const { page, get, a } = await twoUnknownKeys(t);
     const json = await get(`/operator/keys/${a}`);
@@ -169,7 +178,7 @@ test("a key that waits for approval shows its stale lease", async (t) => {
 async function breakGateway(page) {
     let isBroken = true;
     await page.route("**/operator/**", (route) => (isBroken ? route.fulfill({ status: 502, body: "Bad Gateway" }) : route.fallback()));
-    for (const [part, hasText] of [["#none", "could not be read"], ["#message", "502"]]) await page.locator(part, { hasText }).waitFor();
+    for (const [part, hasText] of [["#none", "could not be read"], ["#message", "(502)"]]) await page.locator(part, { hasText }).waitFor();
     return async () => {
         isBroken = false;
         // A poll draws its message last, and on a busy machine the polls overlap.
@@ -221,7 +230,7 @@ test("the error of a decision outlasts the polls", async (t) => {
     await Promise.all([page.waitForResponse("**/resolve"), page.click("#yes")]);
     await page.waitForResponse("**/operator/summary");
     await repair();
-    assert.match(await page.textContent("#message"), /502.*may have taken effect/);
+    assert.match(await page.textContent("#message"), /\(502\).*may have taken effect/);
     await page.click("#settle-yes");
     await page.click("#yes");
     await page.locator("#message.good").waitFor();
@@ -257,7 +266,7 @@ test("a gateway's 404 is an outage, and does not deny the key", async (t) => {
     await answerBooked(page, a);
     await page.route("**/resolve", (route) => route.fulfill({ status: 404, body: "no route" }));
     await page.click("#yes");
-    await page.locator("#message", { hasText: /404.*may have taken effect/ }).waitFor();
+    await page.locator("#message", { hasText: /\(404\).*may have taken effect/ }).waitFor();
 });
 
 test("the service's own 404 says that there is no such key, also after a poll", async (t) => {

@@ -81,6 +81,16 @@ test("another body under the key of an unfinished creation does not finish it", 
     assert.deepEqual(contentOf((await execute(page)).request), contentOf(sent));
 });
 
+test("a request that the browser cannot send does not replace an unfinished one", async (t) => {
+    const page = await openForms(t, browser, service.url, [CREATE]);
+    const sent = await loseResponse(page, CREATE);
+    await field(page, CREATE, "Idempotency-Key").fill("テスト");
+    await page.click(`${CREATE} .execute`);
+    await page.locator(`${CREATE} .result-line`, { hasText: "was not sent" }).waitFor();
+    await reload(page, CREATE);
+    assert.equal(await field(page, CREATE, "Idempotency-Key").inputValue(), sent.headers()["idempotency-key"]);
+});
+
 test("a change and a cancellation keep their reservation through a reload", async (t) => {
     const page = await openForms(t, browser, service.url, [ENSURE, CHANGE, CANCEL]);
     await execute(page, ENSURE);
