@@ -1,5 +1,5 @@
-//! The table and the diagram in `docs/reference/recovery.md` say what `key_state` does, no more and
-//! no less.
+//! The table and the diagram in `entity/src/key/transitions.md` say what `key_state` does, no more
+//! and no less.
 #![allow(clippy::expect_used, reason = "a test that cannot go on says so and stops")]
 
 use std::collections::BTreeMap;
@@ -103,11 +103,11 @@ fn differences(source: &str, said: &Transitions, done: &Transitions) -> Vec<Stri
 #[test]
 fn the_pages_say_what_the_code_does() {
     let done = moves_of_the_code();
-    let machine = page("docs/reference/recovery.md");
+    let machine = page("entity/src/key/transitions.md");
     let mut faults =
-        differences("table of docs/reference/recovery.md", &moves_of_the_table(&machine), &done);
+        differences("table of entity/src/key/transitions.md", &moves_of_the_table(&machine), &done);
     faults.extend(differences(
-        "diagram of docs/reference/recovery.md",
+        "diagram of entity/src/key/transitions.md",
         &moves_of_the_diagram(&machine),
         &done,
     ));

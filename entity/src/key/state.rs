@@ -3,6 +3,7 @@
 //! This file touches no database. The SQL of each transition takes its filter from
 //! [`Event::state_filter`], a test compares the diagrams in the documentation with [`next`], and
 //! the model checker runs it.
+#![doc = include_str!("transitions.md")]
 
 use std::fmt;
 
@@ -42,7 +43,7 @@ pub enum KeyState {
     OutcomeUnknown,
 }
 
-/// An event that moves a key, as in `docs/reference/recovery.md`.
+/// An event that moves a key, as in `transitions.md`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, VariantArray)]
 pub enum Event {
     /// A request takes a fresh key, or a released one if it is the same request.

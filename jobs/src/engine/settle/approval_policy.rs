@@ -2,6 +2,7 @@
 //!
 //! No step here sends the request again or releases the key. Like `policy.rs`, these functions use
 //! no clock, no network and no database, and the model checker runs them.
+#![doc = include_str!("approval_policy.md")]
 
 use super::policy::{KeySituation, Timing};
 use crate::booking::freshness::{LookupStamp, WriteHistory};

@@ -1,6 +1,7 @@
 //! Decides what the lookups around a change or a cancellation mean, for our own protocol
 //! (`docs/reference/recovery.md#changes-and-cancellations`). These functions are pure, and
 //! `change/look_first.rs` carries their results out.
+#![doc = include_str!("change_policy.md")]
 
 use entity::tables::reservation::{Details, Reservation};
 use serde::{Deserialize, Serialize};

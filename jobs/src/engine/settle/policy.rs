@@ -2,6 +2,7 @@
 //!
 //! These functions use no clock, no network and no database. The model checker runs them over every
 //! order of events.
+#![doc = include_str!("policy.md")]
 
 use std::time::Duration;
 
