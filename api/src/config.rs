@@ -311,8 +311,7 @@ fn parse_size(text: &str) -> Option<usize> {
 }
 
 fn rate_limit(text: &str) -> Result<RateLimit, String> {
-    // A bare number counts per second.
-    let RateOrOff(rate) = text.parse().or_else(|_| format!("{text}/s").parse::<RateOrOff>())?;
+    let RateOrOff(rate) = text.parse()?;
     Ok(RateLimit(rate.map(|rate| (rate.count, rate.period))))
 }
 
@@ -352,7 +351,7 @@ mod tests {
             rate_limit("600/m"),
             Ok(RateLimit(NonZeroU32::new(600).map(|n| (n, Duration::from_secs(60)))))
         );
-        for bad in ["", "0/s", "5/d", "x"] {
+        for bad in ["", "0/s", "5/d", "5", "x"] {
             assert!(rate_limit(bad).is_err(), "{bad}");
         }
         assert!(cors_origins("https://a.example, http://localhost:3000").is_ok());

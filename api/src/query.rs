@@ -1,7 +1,6 @@
 //! Reads the query string strictly: an unknown parameter is an error, so a misspelled one is never
 //! silently ignored.
 
-use chrono::DateTime;
 use entity::spelling;
 use entity::timestamp::{NotATimestamp, Timestamp};
 use percent_encoding::percent_decode_str;
@@ -67,17 +66,5 @@ pub(crate) fn parse_timestamp(text: &str) -> Result<Timestamp, NotATimestamp> {
     spelling::time(text)
         .ok()
         .or_else(|| text.rsplit_once(' ').and_then(with_plus))
-        .or_else(|| parse_loose_timestamp(text))
         .ok_or(NotATimestamp)
-}
-
-/// Reads what only a query may have, because released versions accept it there: a `+` for each
-/// space, and hours, minutes and seconds without their leading zeros.
-fn parse_loose_timestamp(text: &str) -> Option<Timestamp> {
-    let text = text.replace(" UTC", " +0000").replace(' ', "+");
-    let formats = ["%FT%T%.f%z", "%F+%T+%z"];
-    let at = formats.iter().find_map(|format| DateTime::parse_from_str(&text, format).ok())?;
-    // chrono also takes "31-5-2", in the year 31.
-    let has_whole_date = text.starts_with(&at.format("%F").to_string());
-    Timestamp::from_micros(at.timestamp_micros()).ok().filter(|_| has_whole_date)
 }

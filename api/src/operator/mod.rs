@@ -111,7 +111,7 @@ impl OperatorApi {
     /// How many keys wait, and for how long
     #[oai(path = "/summary", method = "get", operation_id = "getSummary")]
     async fn summary(&self, request: &Request) -> Result<Json<SummaryBody>> {
-        let (service, _) = lenient_operator_context(request)?;
+        let (service, _) = operator(request, &[])?;
         let keys = service.keys.clone();
         let db = service.db().clone();
         let read = async move {
@@ -141,7 +141,10 @@ impl OperatorApi {
         /// List the newest key first. `after` then leads to older keys.
         newest_first: Query<Option<bool>>,
     ) -> Result<Json<Vec<KeyBody>>> {
-        let (service, _) = lenient_operator_context(request)?;
+        let (service, _) = operator(
+            request,
+            &["state", "account", "older_than_s", "limit", "after", "newest_first"],
+        )?;
         let filter = filter(state.0.map(Into::into), account.0, older_than_s.0, limit.0, after.0);
         let keys = service.keys.clone();
         let order = if newest_first.0 == Some(true) {
@@ -164,7 +167,7 @@ impl OperatorApi {
         /// A reference, a reservation's id, a `client_reference`, a booking id, the `Request-Id` of a response, or a key that a caller sent.
         name: Path<String>,
     ) -> Result<Json<KeyDetailBody>> {
-        let (service, _) = lenient_operator_context(request)?;
+        let (service, _) = operator(request, &[])?;
         let found = service.operator.find(&KeyName::Any(name.0)).await.map_err(problem)?;
         let id = match &found {
             KeyTrace::Key(key) => key.reservation_id.clone(),
@@ -198,7 +201,7 @@ impl OperatorApi {
         request: &Request,
         reference: Path<String>,
     ) -> Result<Json<BookingBody>> {
-        let (service, _) = lenient_operator_context(request)?;
+        let (service, _) = operator(request, &[])?;
         let key = service.operator.find_key(&KeyName::Any(reference.0)).await.map_err(problem)?;
         let found = service.operator.look_up(&key.reservation_id).await.map_err(problem)?;
         let carried_out = service.operator.carried_out(&key, &found).await.map_err(problem)?;
@@ -230,7 +233,7 @@ impl OperatorApi {
         let ResolveBody { booking_id, not_booked, force, reason, attempt, dry_run } = body.0;
         let action = ActionBody { reason, attempt, dry_run };
         let finding = parse_finding(booking_id, not_booked)?;
-        let (service, caller) = lenient_operator_context(request)?;
+        let (service, caller) = operator(request, &[])?;
         let key = find_unchanged_key(&service.operator, reference.0, &action).await?;
         let warning = service.operator.warning_for(&key, &finding).await.map_err(problem)?;
         let warning = warning.map(Into::into);
@@ -255,7 +258,7 @@ impl OperatorApi {
         reference: Path<String>,
         body: DerivedJson<ActionBody>,
     ) -> Result<Json<DoneBody>> {
-        let (service, caller) = lenient_operator_context(request)?;
+        let (service, caller) = operator(request, &[])?;
         let key = find_unchanged_key(&service.operator, reference.0, &body.0).await?;
         let said = || OperatorAction {
             said: AuditWord::LookAgain.into(),
@@ -473,18 +476,6 @@ fn parse_finding(booking_id: Option<String>, not_booked: bool) -> Result<Finding
 /// than the `known` ones: without a misspelt filter the operation would reach every key.
 fn operator(request: &Request, known: &[&str]) -> Result<(Arc<Service>, OperatorCaller), Problem> {
     QueryParameters::read(request, known)?;
-    lenient_operator_context(request)
-}
-
-/// For the operations of release 0.2.0, whose callers may send parameters of their own. Only
-/// `dry_run` is refused: it belongs in the body, and ignoring it would carry out what was meant as
-/// a trial.
-fn lenient_operator_context(request: &Request) -> Result<(Arc<Service>, OperatorCaller), Problem> {
-    if form_urlencoded::parse(request.uri().query().unwrap_or_default().as_bytes())
-        .any(|(name, _)| name == "dry_run")
-    {
-        return Err(crate::query::invalid("dry_run", "is not in the API description"));
-    }
     let caller = request.data::<OperatorCaller>().cloned().ok_or_else(Problem::internal)?;
     Ok((Service::of(request)?, caller))
 }

@@ -271,7 +271,6 @@ async fn only_documented_query_parameters_are_accepted(case: &Case) {
             }
         }
     }
-    // Callers of release 0.2.0 may send parameters of their own.
     for path in [
         "summary",
         "keys",
@@ -280,17 +279,13 @@ async fn only_documented_query_parameters_are_accepted(case: &Case) {
         "deliveries",
     ] {
         let reply = service.get(&format!("/operator/{path}?_=1")).token(&token).unchecked().await;
-        assert_eq!(reply.status == 400, path == "deliveries", "{path}: {reply:?}");
+        assert!(reply.expect_problem(400, "request-invalid").text().contains("`_`"), "{path}");
     }
     let trial =
         json!({"reason": "r", "attempt": key["attempt"], "booking_id": "BK-9", "dry_run": true});
-    let reply = service
-        .request("POST", &format!("/operator/keys/{reference}/resolve?_=1"))
-        .token(&token)
-        .unchecked()
-        .json(&trial)
-        .await;
-    assert_eq!(reply.status, 200, "{reply:?}");
+    let path = format!("/operator/keys/{reference}/resolve?_=1");
+    let reply = service.request("POST", &path).token(&token).unchecked().json(&trial).await;
+    assert!(reply.expect_problem(400, "request-invalid").text().contains("`_`"), "{reply:?}");
     let misspelt = service.get("/operator/keys?state=unknown").token(&token).unchecked().await;
     assert!(misspelt.text().contains("the query parameter `state` cannot be read"), "{misspelt:?}");
     let now = service.get(&format!("/operator/keys/{reference}")).token(&token).unchecked().await;

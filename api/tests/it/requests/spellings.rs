@@ -12,7 +12,7 @@ tests!(both [
     an_id_is_the_same_in_any_case,
     a_time_is_the_same_in_every_spelling,
 ] sqlite [
-    flags_and_queries_read_their_further_spellings,
+    only_flags_read_further_spellings,
     utf_8_has_several_names,
 ]);
 
@@ -124,7 +124,7 @@ async fn a_time_is_the_same_in_every_spelling(case: &Case) {
     }
 }
 
-async fn flags_and_queries_read_their_further_spellings(case: &Case) {
+async fn only_flags_read_further_spellings(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     let post =
         |time: &str| service.post(&case.key(), &changed(&case.body(), json!({"starts_at": time})));
@@ -137,7 +137,7 @@ async fn flags_and_queries_read_their_further_spellings(case: &Case) {
     }
     for time in ["T1:0:0-0000", "%2B10:00:00%2B%2B0900"] {
         let page = service.get(&format!("/reservations?starts_from=2031-05-01{time}")).await;
-        assert_eq!(page.json()["items"][0]["id"], id, "{time}");
+        page.expect_problem(400, "request-invalid");
     }
 }
 

@@ -66,7 +66,7 @@ pub enum KeysCommand {
         booking_id: String,
         /// The reference under which the booking system knows it, if it is another one (OCTO: its
         /// `uuid`)
-        #[arg(long, value_name = "REFERENCE", alias = "booked-as")]
+        #[arg(long, value_name = "REFERENCE")]
         booking_reference: Option<String>,
         /// Account that gets the reservation
         #[arg(long, value_parser = account)]
