@@ -28,7 +28,6 @@ impl Items {
         created: &UsedVariables,
         searched: &UsedVariables,
         all: &UsedVariables,
-        tolerated: &mut Vec<MappingError>,
     ) -> Result<Self, MappingError> {
         let table = node.into_table()?;
         if table.fields.is_empty() {
@@ -42,7 +41,7 @@ impl Items {
                      book the same thing",
                 ));
             }
-            listed.insert(code, MappedItem::read(node, created, searched, all, tolerated)?);
+            listed.insert(code, MappedItem::read(node, created, searched, all)?);
         }
         let wildcard = listed.remove("*");
         Ok(Self { listed, wildcard })
@@ -82,14 +81,12 @@ pub(super) struct MappedItem {
 
 impl MappedItem {
     /// `created` and `searched` are the names that the requests of `[create]` and `[find]` use, and
-    /// `all` those of the whole file. For `tolerated`, see
-    /// [`UsedVariables::check_tolerating_slices`].
+    /// `all` those of the whole file.
     fn read(
         node: TomlNode,
         created: &UsedVariables,
         searched: &UsedVariables,
         all: &UsedVariables,
-        tolerated: &mut Vec<MappingError>,
     ) -> Result<Self, MappingError> {
         let mut table = node.into_table()?;
         let mut fields =
@@ -104,17 +101,14 @@ impl MappedItem {
                 .filter(|time| !created.has(time))
                 .map(str::to_owned),
         );
-        searched.check_tolerating_slices(tolerated, |searched| {
-            let is_required = |field: &&String| {
-                requires.contains(field) || (*field == "starts_at" && searched.has("window"))
-            };
-            match forbids.iter().find(is_required) {
-                Some(both) => Err(table.place.error(format!(
-                    "requires `{both}`, but forbids it, or [create] does not send it"
-                ))),
-                None => Ok(()),
-            }
-        })?;
+        let is_required = |field: &&String| {
+            requires.contains(field) || (*field == "starts_at" && searched.has("window"))
+        };
+        if let Some(both) = forbids.iter().find(is_required) {
+            return Err(table.place.error(format!(
+                "requires `{both}`, but forbids it, or [create] does not send it"
+            )));
+        }
         // No lookup could find a booking without its start.
         if searched.has("window") && !forbids.iter().any(|field| field == "starts_at") {
             requires.push("starts_at".to_owned());
@@ -133,14 +127,13 @@ impl MappedItem {
                 "is used by no expression, and is not `requires`, `forbids` or `max_quantity`",
             ));
         }
-        all.check_tolerating_slices(tolerated, |all| {
-            match all.fields("item").find(|(name, _)| !table.fields.contains_key(*name)) {
-                Some((name, place)) => Err(table
-                    .place
-                    .error(format!("lacks `{name}`, which line {} uses", place.line))),
-                None => Ok(()),
-            }
-        })?;
+        if let Some((name, place)) =
+            all.all.fields("item").find(|(name, _)| !table.fields.contains_key(*name))
+        {
+            return Err(table
+                .place
+                .error(format!("lacks `{name}`, which line {} uses", place.line)));
+        }
         let values =
             table.fields.into_iter().map(|(name, node)| (name, node.into_json())).collect();
         Ok(Self { values, requires, forbids, max_quantity })

@@ -84,9 +84,6 @@ pub struct RestBookingSystem {
     secret_scope: VariableScope,
     session: Option<LoginSession>,
     lookup_failures: id_alone::LookupFailures,
-    /// These mistakes fail `booking check`, but do not stop a start; see
-    /// [`uses::UsedVariables::check_tolerating_slices`].
-    tolerated: Vec<MappingError>,
 }
 
 /// Leaves out the secrets.
@@ -183,16 +180,8 @@ impl RestBookingSystem {
         secret: impl Fn(&str) -> Option<String>,
     ) -> Result<Self, Box<dyn Error>> {
         let mut secrets = Map::new();
-        let mut tolerated = mapping.uses.tolerated.clone();
         for (name, place) in mapping.uses.all.fields("secret") {
-            let is_sliced = !mapping.uses.unsliced.fields("secret").any(|(used, _)| used == name);
-            match checked_secret(name, secret(name), place.line) {
-                Ok(value) => _ = secrets.insert(name.to_owned(), value.into()),
-                Err(message) if is_sliced => {
-                    tolerated.push(MappingError { line: place.line, message })
-                }
-                Err(message) => return Err(message.into()),
-            }
+            secrets.insert(name.to_owned(), checked_secret(name, secret(name), place.line)?.into());
         }
         // The mapping says how to send a token.
         let settings = HttpSettings { token: None, ..settings.clone() };
@@ -202,7 +191,7 @@ impl RestBookingSystem {
         let open = |login| LoginSession::new(login, &client, &settings, &secrets);
         let session = mapping.login.as_ref().map(open).transpose()?;
         let lookup_failures = id_alone::LookupFailures::default();
-        Ok(Self { client, mapping, secrets, secret_scope, session, lookup_failures, tolerated })
+        Ok(Self { client, mapping, secrets, secret_scope, session, lookup_failures })
     }
 
     /// The names that expressions have for a booking. Without `details`, an expression that needs
@@ -450,11 +439,6 @@ impl RestBookingSystem {
 impl Adapter for RestBookingSystem {
     /// Looks up a reference that nobody has used.
     async fn check(&self) -> Result<(), CheckError> {
-        for error in &self.tolerated {
-            if !transcript::record_problem(error) {
-                tracing::warn!("BOOKING_MAPPING: {error}");
-            }
-        }
         let Some(&item_code) = self.mapping.items_to_probe().first() else { return Ok(()) };
         let reference = uuid::Uuid::now_v7().to_string();
         let sample = crate::booking::probe_details(item_code);

@@ -176,16 +176,11 @@ impl Template {
         };
         let unsliced = placed(&used);
         used.extend(language::variables_in(source));
-        let own = UsedVariables { all: placed(&used), unsliced, tolerated: Vec::new() };
-        own.check_tolerating_slices(&mut uses.tolerated, |used| {
-            let mut wholes = used.0.keys().filter_map(|name| name.split('.').next());
-            match wholes.find(|whole| *whole != "omit" && !names.contains(whole)) {
-                Some(whole) => {
-                    Err(place.error(format!("uses `{whole}`; this place has {}", names.join(", "))))
-                }
-                None => Ok(()),
-            }
-        })?;
+        let own = UsedVariables { all: placed(&used), unsliced };
+        let mut wholes = own.all.0.keys().filter_map(|name| name.split('.').next());
+        if let Some(whole) = wholes.find(|whole| *whole != "omit" && !names.contains(whole)) {
+            return Err(place.error(format!("uses `{whole}`; this place has {}", names.join(", "))));
+        }
         uses.add(&own);
         let form = TemplateForm::Expression {
             compiled: Box::new(compiled),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::comparisons::next_token;
-use super::document::{MappingError, SourceLocation};
+use super::document::SourceLocation;
 
 /// Names such as `item.room`, each with one of its places.
 #[derive(Debug, Default)]
@@ -35,9 +35,6 @@ pub(super) struct UsedVariables {
     pub(super) all: VariableNames,
     /// The names that are used outside a slice, so their values are not cut.
     pub(super) unsliced: VariableNames,
-    /// The mistakes in these expressions that [`UsedVariables::check_tolerating_slices`] has
-    /// tolerated.
-    pub(super) tolerated: Vec<MappingError>,
 }
 
 impl UsedVariables {
@@ -48,19 +45,6 @@ impl UsedVariables {
     pub(super) fn add(&mut self, other: &Self) {
         self.all.0.extend(other.all.0.clone());
         self.unsliced.0.extend(other.unsliced.0.clone());
-        self.tolerated.extend(other.tolerated.clone());
-    }
-
-    /// Runs a check that may object to a name. An objection to a sliced name only goes into
-    /// `tolerated`, because 0.8.0 did not see such names, and its files must still start.
-    pub(super) fn check_tolerating_slices(
-        &self,
-        tolerated: &mut Vec<MappingError>,
-        check: impl Fn(&VariableNames) -> Result<(), MappingError>,
-    ) -> Result<(), MappingError> {
-        check(&self.unsliced)?;
-        tolerated.extend(check(&self.all).err());
-        Ok(())
     }
 }
 

@@ -12,7 +12,7 @@ tests!(sqlite [
     the_expression_of_the_manual_escapes_quotes_for_odata,
     only_a_401_without_a_rule_has_no_effect,
     names_inside_a_slice_count,
-    a_new_objection_to_a_slice_warns_and_fails_the_check,
+    a_mistake_inside_a_slice_stops_the_start,
 ]);
 
 async fn the_wildcard_takes_plain_codes_that_are_not_listed(case: &Case) {
@@ -146,7 +146,7 @@ rules = [{ status = 200, is = "done" }]
     assert!(reply.expect_problem(422, "booking-rejected").text().contains("erased"), "{reply:?}");
 }
 
-async fn a_new_objection_to_a_slice_warns_and_fails_the_check(case: &Case) {
+async fn a_mistake_inside_a_slice_stops_the_start(case: &Case) {
     let system = OwnSystem::start(case, Search).await;
     for (table, expression, says) in [
         ("[find]", "reserved_by[:3]", "uses `reserved_by`"),
@@ -156,10 +156,7 @@ async fn a_new_objection_to_a_slice_warns_and_fails_the_check(case: &Case) {
         ("[cancel]", "secret.UNSET[:3]", "UNSET is not set"),
     ] {
         let edits = [LISTED, (table, &format!("{table}\nquery.x = \"= {expression}\""))];
-        expect_failure(&system.run("booking check", &edits).await, says);
-        let service = system.program("api", &edits).start().await;
-        service.post(&case.key(), &request()).await.expect_created();
-        expect_log(&service, says).await;
-        system.state().rows.clear();
+        let ended = system.program("api", &edits).run().await;
+        assert!(ended.expect_refusal().stderr.contains(says), "{ended:?}");
     }
 }
