@@ -29,6 +29,7 @@ impl BookingCheck<'_> {
         match self.look_up_rejecting_cached(&Context { details, ..Context::new(&new_key()) }).await
         {
             Lookup::NotFound => Ok(()),
+            Lookup::Unknown(why @ Fault::NoConnection(_)) => Err(why.to_string()),
             Lookup::Unknown(why) => {
                 let advice = self.advice_for(Some(&why));
                 Err(format!(

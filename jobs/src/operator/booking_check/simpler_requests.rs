@@ -41,6 +41,12 @@ impl BookingCheck<'_> {
                 trial.details.reserved_by = ASCII_GUEST.into();
             }
             match self.book_and_verify(trial).await {
+                // No other quantity, name or time helps.
+                Err(why) if self.system.lacks_item(&asked.item_code) => {
+                    let file =
+                        if self.mapping.is_some() { "BOOKING_MAPPING" } else { "OCTO_ITEMS" };
+                    return Err(format!("{why}\ngive --book an item of {file}"));
+                }
                 Err(why) if trial.was_refused => refused.push((trial, why)),
                 Err(why) => return Err(why),
                 Ok(()) => {
@@ -56,7 +62,10 @@ impl BookingCheck<'_> {
             }
         }
         let why = refused.pop().map(|(_, why)| why).unwrap_or_default();
-        Err(format!("{why}\n{}", self.advice_for_refusal(&asked)))
+        let (item, advice) = (&asked.item_code, self.advice_for_refusal(&asked));
+        Err(format!(
+            "{why}\ncheck that the system has the item `{item}`, and that it is free\n{advice}"
+        ))
     }
 
     fn advice_for_refusal(&self, asked: &Details) -> String {

@@ -7,6 +7,8 @@ tests!(sqlite [
     a_single_room_passes_with_one_guest,
     a_quantity_that_the_user_names_is_not_lowered,
     a_system_that_needs_times_gets_advice_that_works,
+    an_item_that_the_file_lacks_gets_no_advice_about_times,
+    the_first_error_names_a_refused_connection,
 ]);
 
 async fn refusing(case: &Case, count: usize, body: Value) -> OwnSystem<'_> {
@@ -30,6 +32,27 @@ async fn a_quantity_that_the_user_names_is_not_lowered(case: &Case) {
     let checked = system.run(r#"booking check --book A --with {"quantity":2}"#, &[]).await;
     expect_failure(&checked, "At most 1.");
     assert!(!checked.stdout.contains(r#""people":1"#), "{checked:?}");
+}
+
+async fn an_item_that_the_file_lacks_gets_no_advice_about_times(case: &Case) {
+    let system = OwnSystem::start(case, TutorialFile::CancelById).await;
+    let checked = system.run("booking check --book B", &[("[items.\"*\"]", "[items.A]")]).await;
+    expect_failure(&checked, "give --book an item of BOOKING_MAPPING");
+    assert!(
+        !checked.stderr.contains("--with") && !checked.stdout.contains("Trying"),
+        "{checked:?}"
+    );
+}
+
+async fn the_first_error_names_a_refused_connection(case: &Case) {
+    let url = format!("http://127.0.0.1:{}", free_port());
+    let check = case.program("jobs").set("BOOKING_URL", &url);
+    let checked = check.arguments(["booking", "check", "--book", "A"]).run().await;
+    let first = checked.expect_refusal().stderr.lines().next().unwrap();
+    assert!(
+        first.starts_with(&format!("jobs: no connection: {url}: Connection refused")),
+        "{first}"
+    );
 }
 
 async fn a_system_that_needs_times_gets_advice_that_works(case: &Case) {
