@@ -4,7 +4,7 @@
 use sea_orm_migration::sea_orm::sqlx::postgres::PgSslMode;
 
 use crate::connect::{ConnectError, postgres_options};
-use crate::postgres_url::{ROOT_CERTIFICATE, decode, for_sqlx, non_empty_env_var, parameter};
+use crate::postgres_url::{ROOT_CERTIFICATE, non_empty_env_var, parameter};
 use crate::tls_advice;
 
 /// Returns a warning if the URL or the environment names a CA that nothing uses.
@@ -22,23 +22,11 @@ pub fn unchecked_certificate_warning(url: &str) -> Option<&'static str> {
 /// Adds the likely cause to a failed connection.
 pub(crate) fn add_advice(url: &str, mut error: ConnectError) -> ConnectError {
     if let ConnectError::Unreachable { reason, .. } = &mut error
-        && let Some(advice) =
-            ca_file_advice(url, reason).or_else(|| advice(url, reason).map(Into::into))
+        && let Some(advice) = advice(url, reason)
     {
         *reason = format!("{reason}; {advice}");
     }
     error
-}
-
-fn ca_file_advice(url: &str, reason: &str) -> Option<String> {
-    if !tls_advice::is_missing_ca(reason) {
-        return None;
-    }
-    let url = for_sqlx(url).ok()?;
-    let in_url = parameter(&url, &ROOT_CERTIFICATE).map(decode);
-    let file = in_url.or_else(|| non_empty_env_var("PGSSLROOTCERT"))?;
-    let advice = tls_advice::for_ca_file(&program::settings_file::read(&file).ok()?)?;
-    Some(format!("{file} {advice}"))
 }
 
 /// The server words its errors in its own language, so only those of rustls are read.
@@ -49,6 +37,8 @@ fn advice(url: &str, reason: &str) -> Option<&'static str> {
         Some("hostaddr replaces the host name that the certificate must have, so remove hostaddr")
     } else if let Some(advice) = tls_advice::for_error(reason) {
         Some(advice)
+    } else if tls_advice::is_missing_ca(reason) {
+        Some("sslrootcert must name the CA's PEM file, without a byte order mark")
     } else if ["user", "password", "dbname"].iter().any(has_plus) {
         Some("a + in a parameter of DATABASE_URL means a space, so write a plus sign as %2B")
     } else {

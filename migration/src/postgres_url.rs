@@ -92,16 +92,6 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     // As in libpq, an empty host is the default socket.
     parameters.retain(|parameter| *parameter != ("host", ""));
     replace_host_by_address(&mut parameters);
-    // Our programs rename `PGHOSTADDR` at their start, but one that uses this library may not.
-    let default_address = non_empty_env_var("PGHOSTADDR");
-    if let Some(address) = &default_address
-        && last_value(&parameters, &["hostaddr"]).is_none()
-    {
-        if has_host || last_value(&parameters, &["host"]).is_some() {
-            return Err("PGHOSTADDR could override its host, so unset PGHOSTADDR".into());
-        }
-        parameters.extend([("host", address.as_str()), ("hostaddr", address.as_str())]);
-    }
 
     let setting = |names: &[&str], variable| {
         last_value(&parameters, names).map(str::to_owned).or_else(|| non_empty_env_var(variable))

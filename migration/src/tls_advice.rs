@@ -25,26 +25,14 @@ pub fn is_missing_ca(error: &str) -> bool {
     error.contains("UnknownIssuer") || error.contains("No CA certificates")
 }
 
-/// Explains why rustls silently skips a certificate of this file. The text follows the file's name.
-pub(crate) fn for_ca_file(content: &[u8]) -> Option<&'static str> {
-    let is_utf_16 = matches!(content, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
-    // If files were joined, the mark may be in the middle.
-    let hides_block = String::from_utf8_lossy(content).contains("\u{feff}-----BEGIN");
-    (is_utf_16 || hides_block)
-        .then_some("has a byte order mark (BOM); save it as UTF-8 without a BOM")
-}
+/// rustls skips a file or a block that it cannot read, so the advice also names the format.
+pub const MISSING_CA: &str = "no trusted CA has signed the certificate; SSL_CERT_FILE must name \
+                              your CA's PEM file, without a byte order mark";
 
-/// Returns what is wrong with `SSL_CERT_FILE`. rustls skips such a file without an error.
-#[doc(hidden)]
-#[must_use]
-pub fn for_ssl_cert_file() -> Option<String> {
-    let content = match std::fs::read(std::env::var_os("SSL_CERT_FILE")?) {
-        Ok(content) => content,
-        Err(error) => return Some(format!("SSL_CERT_FILE cannot be read: {error}")),
-    };
-    if let Some(advice) = for_ca_file(&content) {
-        return Some(format!("SSL_CERT_FILE {advice}"));
+/// Returns the text of an error of an HTTP client, followed by what to do about it.
+pub fn with_advice(error: &str) -> String {
+    match for_error(error).or(is_missing_ca(error).then_some(MISSING_CA)) {
+        Some(advice) => format!("{error}; {advice}"),
+        None => error.into(),
     }
-    let has_block = String::from_utf8_lossy(&content).contains("BEGIN CERTIFICATE");
-    (!has_block).then(|| "SSL_CERT_FILE has no block `BEGIN CERTIFICATE`".into())
 }

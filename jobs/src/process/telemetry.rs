@@ -253,9 +253,8 @@ fn build_tracer_provider(program: &'static str) -> Result<Option<SdkTracerProvid
     // The exporter's HTTP client needs it. Fails if it is installed already, which is fine.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let exporter = opentelemetry_otlp::SpanExporter::builder().with_http().build();
-    let exporter = exporter.map_err(|error| match migration::tls_advice::for_ssl_cert_file() {
-        Some(advice) => format!("OTEL_EXPORTER_OTLP_ENDPOINT: {error}; {advice}"),
-        None => format!("OTEL_EXPORTER_OTLP_ENDPOINT: {error}"),
+    let exporter = exporter.map_err(|error| {
+        format!("OTEL_EXPORTER_OTLP_ENDPOINT: {error}; check it, and SSL_CERT_FILE if that is set")
     })?;
     let resource = Resource::builder().with_service_name(service_name(program));
     Ok(Some(

@@ -9,16 +9,15 @@ pub struct DecodeError {
     pub encoding: &'static str,
 }
 
-/// Decodes a file. A byte order mark counts more than `encoding`. Lines may end as on an old Mac.
+/// Decodes a file. A byte order mark counts more than `encoding`.
 ///
 /// # Errors
 /// [`DecodeError`] names the first line that is in another encoding.
 pub fn decode(bytes: &[u8], encoding: &'static Encoding) -> Result<String, DecodeError> {
     let (text, encoding, malformed) = encoding.decode(bytes);
     if malformed {
-        let before = text.split('\u{fffd}').next().unwrap_or_default().replace("\r\n", "\n");
-        let line = 1 + before.matches(['\n', '\r']).count();
+        let line = 1 + text.split('\u{fffd}').next().unwrap_or_default().matches('\n').count();
         return Err(DecodeError { line, encoding: encoding.name() });
     }
-    Ok(if text.contains('\n') { text.into_owned() } else { text.replace('\r', "\n") })
+    Ok(text.into_owned())
 }

@@ -52,13 +52,7 @@ pub(super) fn root_cause(error: &(dyn Error + 'static)) -> String {
     if let Some(source) = error.source() {
         return root_cause(source);
     }
-    let text = error.to_string();
-    if tls_advice::is_missing_ca(&text)
-        && let Some(advice) = tls_advice::for_ssl_cert_file()
-    {
-        return format!("{text}; {advice}");
-    }
-    text
+    tls_advice::with_advice(&error.to_string())
 }
 
 /// Resolves names to public addresses only. It is asked for each new connection, so a name that

@@ -578,11 +578,7 @@ fn an_error_in_the_file_names_its_line() {
             "format = 1\ndetails.a = \"= secret.KEY\"",
             "line 2: `details.a` uses `secret`",
         ),
-        (
-            "\"60s\"",
-            "“60s”",
-            "line 3: string values must be quoted, expected literal string; the quotation marks here are typographic",
-        ),
+        ("\"60s\"", "“60s”", "line 3: string values must be quoted, expected literal string"),
         ("[items.A]", &reference("0123456789", 19), "line 7: `reference` has only 63 bits"),
         ("[items.A]", &reference("abcABC", 40), "line 8: `reference.alphabet` must have"),
         ("max_quantity", "max_quantiy", "line 9: `items.A.max_quantiy` is used by no expression"),
@@ -606,7 +602,7 @@ fn an_error_in_the_file_names_its_line() {
         (
             "= reserved_by",
             "=\u{a0}reserved_by",
-            "line 13: `create.json.name` is no expression: unexpected character; a space here is a no-break space",
+            "line 13: `create.json.name` is no expression: unexpected character",
         ),
         ("= reserved_by", "= now()", "line 13: `create.json.name` uses `now`"),
         (

@@ -21,7 +21,7 @@ tests!(sqlite [
     a_certificate_page_of_nginx_is_no_refusal,
     an_expired_certificate_is_named_and_books_after_its_renewal: "needs openssl",
     an_alert_on_a_connection_that_may_be_old_proves_nothing: "needs openssl",
-    converted_and_joined_files_are_read: "needs openssl",
+    a_converted_file_is_read_and_a_damaged_one_is_refused: "needs openssl",
     a_certificate_that_only_openssl_accepts_is_explained: "needs openssl",
     a_byte_order_mark_in_the_ca_file_is_named: "needs openssl",
     a_failed_handshake_of_tls_1_2_suggests_a_client_certificate: "needs openssl",
@@ -182,7 +182,7 @@ async fn an_alert_on_a_connection_that_may_be_old_proves_nothing(case: &Case) {
     service.post(&key, &case.body()).await.expect_problem(503, "outcome-pending");
 }
 
-async fn converted_and_joined_files_are_read(case: &Case) {
+async fn a_converted_file_is_read_and_a_damaged_one_is_refused(case: &Case) {
     make_certificates(case);
     let upstream = case.upstream().await;
     let front = TlsProxy::start(case, &upstream, "good.crt").await;
@@ -194,9 +194,11 @@ async fn converted_and_joined_files_are_read(case: &Case) {
         check().await.expect_success();
     }
     let good = read(case, "good.crt");
-    for first in [&format!("\u{feff}{good}\u{feff}"), good.trim_end()] {
+    for first in [&format!("\u{feff}{good}\u{feff}"), good.trim_end(), &read(case, "all.key")] {
         set_ours(case, first);
-        check().await.expect_success();
+        let ended = check().await;
+        let says = format!("{SETTING} cannot be used");
+        assert!(ended.expect_refusal().stderr.contains(&says), "{ended:?}");
     }
 }
 
@@ -213,7 +215,7 @@ async fn a_certificate_that_only_openssl_accepts_is_explained(case: &Case) {
 }
 
 async fn a_byte_order_mark_in_the_ca_file_is_named(case: &Case) {
-    const SAYS: &str = "SSL_CERT_FILE has a byte order mark";
+    const SAYS: &str = "SSL_CERT_FILE must name your CA's PEM file, without a byte order mark";
     make_certificates(case);
     set_ours(case, &read(case, "good.crt"));
     let upstream = case.upstream().await;
@@ -233,7 +235,7 @@ async fn a_byte_order_mark_in_the_ca_file_is_named(case: &Case) {
     }
     let traced = front.before(case.jobs(&upstream)).set("OTEL_EXPORTER_OTLP_ENDPOINT", url);
     let ended = traced.arguments(["token", "list"]).run().await;
-    assert!(ended.expect_refusal().stderr.contains(SAYS), "{ended:?}");
+    assert!(ended.expect_refusal().stderr.contains("SSL_CERT_FILE"), "{ended:?}");
 }
 
 /// Starts OpenSSL's server with TLS 1.2. It demands a client certificate. Returns its URL.

@@ -95,6 +95,6 @@ async fn a_byte_order_mark_before_the_ca_is_named(case: &Case) {
     ] {
         let setup = case.program("migration").set("DATABASE_URL", &url).set(setting, value);
         let ended = setup.arguments(["status"]).run().await;
-        assert!(ended.expect_refusal().stderr.contains("our ca.crt has a byte order"), "{ended:?}");
+        assert!(ended.expect_refusal().stderr.contains("without a byte order mark"), "{ended:?}");
     }
 }

@@ -368,20 +368,3 @@ async fn no_timeout_of_the_database_ends_the_build_of_an_index(case: &Case) {
     dump.release().await;
     assert_eq!(build.wait_for_exit().await, Some(0));
 }
-
-/// Runs itself again with the variable, like a program that uses only our library.
-#[test]
-fn the_library_lets_pghostaddr_override_no_host() {
-    let Ok(address) = std::env::var("PGHOSTADDR") else {
-        let mut again = std::process::Command::new(std::env::current_exe().unwrap());
-        again.arg("the_library_lets_pghostaddr_override_no_host").env("PGHOSTADDR", "127.0.0.2");
-        let report = String::from_utf8(again.output().unwrap().stdout).unwrap();
-        assert!(report.contains("ok. 1 passed"), "{report}");
-        return;
-    };
-    let options = migration::connect::postgres_options;
-    assert_eq!(options("postgres:///x").unwrap().get_host(), address);
-    for url in ["postgres://localhost/x", "postgres:///x?host=localhost"] {
-        assert!(options(url).unwrap_err().to_string().contains("unset PGHOSTADDR"), "{url}");
-    }
-}

@@ -9,7 +9,7 @@ tests!(sqlite [
     a_file_above_the_limit_is_refused,
     a_certificate_of_the_database_above_the_limit_is_refused,
     a_file_at_the_limit_and_a_pipe_are_read,
-    a_full_width_space_is_named_after_the_parsers_error,
+    a_full_width_space_gets_the_parsers_error,
     a_full_width_space_may_stand_in_a_string_or_a_comment,
 ]);
 
@@ -94,7 +94,7 @@ async fn a_file_at_the_limit_and_a_pipe_are_read(case: &Case) {
     rooms.program(case, "api").set("BOOKING_MAPPING", pipe_of(case, "rooms.toml")).start().await;
 }
 
-async fn a_full_width_space_is_named_after_the_parsers_error(case: &Case) {
+async fn a_full_width_space_gets_the_parsers_error(case: &Case) {
     let rooms = Rooms::start().await;
     let api = || rooms.program(case, "api");
     for (program, text, error) in [
@@ -104,7 +104,7 @@ async fn a_full_width_space_is_named_after_the_parsers_error(case: &Case) {
     ] {
         std::fs::write(case.folder().join("rooms.toml"), text).unwrap();
         let said = refusal(program).await;
-        assert!(said.contains(error) && said.contains("full-width space"), "{said}");
+        assert!(said.contains(error), "{said}");
     }
 }
 

@@ -9,8 +9,8 @@ use serde::Deserialize;
 
 use super::messages::Booking;
 use super::time;
+use crate::booking::is_same_id;
 use crate::booking::zone::Zone;
-use crate::booking::{is_same_id, typography};
 use crate::process::text_file;
 
 /// The items by their `item_code`.
@@ -112,10 +112,7 @@ impl Items {
             let line = before.matches('\n').count();
             let message = match code_with_dot(text) {
                 Some(code) => format!("the dot in {code} needs quotes: [items.\"{code}\"]"),
-                None => typography::with_hints(
-                    error.message(),
-                    text.lines().nth(line).unwrap_or_default(),
-                ),
+                None => error.message().replace('\n', " "),
             };
             format!("line {}: {message}", line + 1)
         })?;
@@ -187,7 +184,6 @@ mod tests {
         );
         let spaced = Items::parse(&TOUR.replace("unit =", "unit\u{a0}=")).unwrap_err();
         assert!(spaced.starts_with("line 4: "), "{spaced}");
-        assert!(spaced.ends_with("; a space here is a no-break space; type it again"), "{spaced}");
     }
 
     #[test]
@@ -203,7 +199,6 @@ mod tests {
         for bytes in [
             format!("\u{feff}{text}").into_bytes(),
             text.replace('\n', "\r\n").into_bytes(),
-            text.replace('\n', "\r").into_bytes(),
             [0xff, 0xfe].into_iter().chain(utf_16).collect(),
         ] {
             assert_eq!(read(&bytes), items, "{}", String::from_utf8_lossy(&bytes));

@@ -6,8 +6,6 @@ use serde_json::Value;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::booking::typography;
-
 /// Something wrong in the file, found at the start or when an expression fails. The message
 /// contains no value of a request or a response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -58,8 +56,7 @@ pub(super) fn parse(text: &str) -> Result<TomlNode, MappingError> {
     let lines = LineIndex(text.match_indices('\n').map(|(at, _)| at).collect());
     let root = DeTable::parse(text).map_err(|error| {
         let line = lines.line_at(error.span().map_or(0, |span| span.start));
-        let written = text.lines().nth(line - 1).unwrap_or_default();
-        MappingError { line, message: typography::with_hints(error.message(), written) }
+        MappingError { line, message: error.message().replace('\n', " ") }
     })?;
     lines.build_node(String::new(), Spanned::new(0..0, DeValue::Table(root.into_inner())))
 }

@@ -77,8 +77,7 @@ pub(super) fn redacted_cause(error: &Error) -> String {
 pub(super) fn compile(source: &str) -> Result<Expression<'static, 'static>, String> {
     let compiled = ENVIRONMENT.compile_expression_owned(source.to_owned());
     let compiled = compiled.map_err(|error| {
-        let error = error.detail().unwrap_or("syntax error");
-        format!("is no expression: {}", crate::booking::typography::with_hints(error, source))
+        format!("is no expression: {}", error.detail().unwrap_or("syntax error"))
     })?;
     // The library would notice an unknown name only when a booking needs it.
     let code = strip_string_literals(source).replace('|', " | ");

@@ -304,6 +304,10 @@ fn decode(bytes: &[u8], encoding: &'static Encoding) -> Result<String, ListError
         "" => Err(ListError::Empty),
         text if text.contains('\0') => Err(ListError::Nul),
         page if page.starts_with('<') => Err(ListError::NoText("HTML or XML")),
+        // The checks for open quotation marks and overlooked references count lines by LF.
+        text if text.contains('\r') && !text.contains('\n') => {
+            Err(ListError::NoText("a Macintosh file, whose lines end with CR alone"))
+        }
         // White space at the ends stays: a tab there is an empty field, and a line counts.
         _ => Ok(text),
     }

@@ -19,7 +19,6 @@ fn usual_exports_are_read() {
         "=\"@\",=\"BK 1\"",
         "\u{feff}@,BK 1",
         "reference,booking_id\r\n\r\n@,BK 1\r\n,,\r\n",
-        "reference,booking_id\r@,BK 1\r",
         "sep=;\nBooking ID;Guest;Reference\nBK 1;\"Sato; Hanako\";@\n;;\n",
         "Bookings in May\n\nreference\tstatus\tbooking_id\n@\tconfirmed\tBK 1",
         "ORDER-17,BK-2\n@,BK 1",
@@ -179,6 +178,10 @@ fn a_list_that_says_nothing_is_an_error() {
         ("reference,booking_id\n@ and @,BK-1", ListError::References { row: "line 2".into() }),
         ("PK\u{3}\u{4}...", ListError::NoText("a workbook or a compressed file")),
         ("<table><tr><td>@<td>BK-1</table>", ListError::NoText("HTML or XML")),
+        (
+            "reference,booking_id\r@,BK 1\r",
+            ListError::NoText("a Macintosh file, whose lines end with CR alone"),
+        ),
         ("reference,booking_id,note\n@,BK-1,\"to the\n@,BK-2,sea\n", ListError::Quote { line: 2 }),
         // The next such mark ends the text, and the row between them would be overlooked.
         (
