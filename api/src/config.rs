@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use jobs::config::{
     BookingArgs, DatabaseArgs, KeyArgs, Protocol, ScheduleArgs, account, duration, duration_or_zero,
@@ -33,7 +34,7 @@ pub enum Command {
     /// Run only the sandbox booking system, on SANDBOX_LISTEN
     Sandbox {
         /// Its protocol; BOOKING_PROTOCOL if absent
-        #[arg(long)]
+        #[arg(long, value_parser = sandbox_protocol())]
         protocol: Option<Protocol>,
     },
     /// Check OCTO_ITEMS against the supplier at BOOKING_URL, and exit
@@ -45,6 +46,13 @@ pub enum Command {
     /// Tell an account about its reservations: create, list and test webhooks
     #[command(subcommand)]
     Webhook(WebhookCommand),
+}
+
+/// No sandbox speaks what a mapping describes.
+fn sandbox_protocol() -> impl TypedValueParser<Value = Protocol> {
+    let names =
+        [Protocol::Http, Protocol::Octo].into_iter().filter_map(|it| it.to_possible_value());
+    PossibleValuesParser::new(names).try_map(|name| Protocol::from_str(&name, false))
 }
 
 #[derive(Debug, Clone, Args)]

@@ -6,8 +6,7 @@ use std::process::ExitCode;
 
 use api::config::{Arguments, Command};
 use api::{openapi, serve};
-use clap::{CommandFactory as _, Parser};
-use jobs::config::ExtraArgs;
+use clap::CommandFactory as _;
 use jobs::operator::cli;
 use mimalloc::MiMalloc;
 use program::arguments::{parse_as, show_used_settings};
@@ -16,16 +15,6 @@ use program::terminal::{print_error, show};
 /// A request takes 10 to 20 % less processor time than with the allocator of the C library.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
-
-// Programs construct `Arguments`, so it cannot gain a setting. It gives the name and the help.
-#[derive(Parser)]
-#[command(name = "api")]
-struct AllArguments {
-    #[command(flatten)]
-    extra: ExtraArgs,
-    #[command(flatten)]
-    arguments: Arguments,
-}
 
 /// The help begins with these settings, in this order.
 const FIRST_SETTINGS: [&str; 7] =
@@ -36,7 +25,7 @@ fn main() -> ExitCode {
 }
 
 async fn parse_and_run() -> ExitCode {
-    let arguments: AllArguments = match parse_as(command()) {
+    let arguments: Arguments = match parse_as(command()) {
         Ok(arguments) => arguments,
         Err(code) => return code,
     };
@@ -58,11 +47,12 @@ async fn parse_and_run() -> ExitCode {
 
 fn command() -> clap::Command {
     // clap prints the settings without a heading first.
-    show_used_settings(AllArguments::command(), uses_setting).mut_args(|setting| {
-        match FIRST_SETTINGS.iter().position(|name| setting.get_id() == name) {
-            Some(position) => setting.help_heading(None).display_order(position),
-            None => setting,
-        }
+    show_used_settings(Arguments::command(), uses_setting).mut_args(|setting| match FIRST_SETTINGS
+        .iter()
+        .position(|name| setting.get_id() == name)
+    {
+        Some(position) => setting.help_heading(None).display_order(position),
+        None => setting,
     })
 }
 
@@ -74,12 +64,9 @@ fn uses_setting(command: &[&str], setting: &str) -> bool {
     }
 }
 
-async fn run(all: AllArguments) -> Result<(), Box<dyn Error>> {
-    let AllArguments { extra, arguments } = all;
-    let Arguments { command, settings } = arguments;
-    extra.set_globals(&settings.booking);
+async fn run(Arguments { command, settings }: Arguments) -> Result<(), Box<dyn Error>> {
     let command = match command {
-        None => return serve::serve(settings, &extra).await,
+        None => return serve::serve(settings).await,
         Some(Command::Sandbox { protocol }) => {
             return serve::serve_sandbox(protocol, settings).await;
         }

@@ -15,9 +15,7 @@ use tokio_util::task::TaskTracker;
 use crate::booking::adapter::Adapter;
 use crate::booking::http_advice;
 use crate::booking::identity::{IdentityCheck, IdentityError, Occasion, StartupPace};
-use crate::config::{
-    self, BookingArgs, BuiltInAdapter, ExtraArgs, KeyArgs, ScheduleArgs, ServerSettingsReader,
-};
+use crate::config::{self, BookingArgs, KeyArgs, ScheduleArgs, ServerSettingsReader};
 use crate::engine::settle::Settler;
 use crate::engine::settle::journal::CallLog;
 use crate::gate::Priority;
@@ -63,9 +61,7 @@ pub async fn warn_of_bare_404(settings: BookingArgs) {
     if !settings.has_own_protocol() || !settings.booking_lookup {
         return;
     }
-    let Ok(BuiltInAdapter::Http(system)) = config::built_in_adapter(&settings, url, None) else {
-        return;
-    };
+    let Ok(system) = config::http(&settings, url) else { return };
     if let Some(why) = system.find_bare_404().await {
         tracing::warn!(
             %why,
@@ -91,6 +87,7 @@ pub struct WorkerRuntime {
     tasks: TaskTracker,
     recovery_calls: usize,
     key_retention: Duration,
+    webhook_proxy: Option<Url>,
     scheduler: Option<Scheduler>,
 }
 
@@ -102,7 +99,6 @@ impl WorkerRuntime {
         PreparedSystem { adapter: system, pace }: PreparedSystem,
         booking: &BookingArgs,
         key_settings: &KeyArgs,
-        extra: &ExtraArgs,
         stop_signal: &mut StopSignal,
     ) -> Result<Self, Box<dyn Error>> {
         let identity = config::identity_check(booking).with_pace(&pace);
@@ -118,15 +114,7 @@ impl WorkerRuntime {
         let limiter = config::gate(booking);
         let settings = config::settle_settings(booking, key_settings);
         Ok(Self {
-            settler: Settler::new(
-                keys,
-                system,
-                limiter,
-                settings,
-                extra.retry_accepted_for,
-                call_log.clone(),
-                tasks.clone(),
-            ),
+            settler: Settler::new(keys, system, limiter, settings, call_log.clone(), tasks.clone()),
             stop: CancellationToken::new(),
             call_log,
             worker,
@@ -135,6 +123,7 @@ impl WorkerRuntime {
             tasks,
             recovery_calls: usize::try_from(booking.recovery_calls)?,
             key_retention: key_settings.key_retention,
+            webhook_proxy: booking.webhook_proxy.clone(),
             scheduler: None,
         })
     }
@@ -174,7 +163,8 @@ impl WorkerRuntime {
     pub(crate) fn webhook_job(&self) -> ScheduledJob {
         let db = self.settler.keys().db().clone();
         let metrics = self.settler.metrics().clone();
-        scheduled::webhook_job(db, metrics, self.worker.clone(), self.stop.clone())
+        let proxy = self.webhook_proxy.clone();
+        scheduled::webhook_job(db, proxy, metrics, self.worker.clone(), self.stop.clone())
     }
 
     /// Runs the jobs by their schedules until [`Self::drain`].

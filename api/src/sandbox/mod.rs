@@ -31,7 +31,7 @@ const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
 /// database.
 pub fn file_beside(database_url: &str, protocol: Protocol) -> Storage {
     let extension = match protocol {
-        Protocol::Http => "sandbox.jsonl",
+        Protocol::Http | Protocol::Rest => "sandbox.jsonl",
         Protocol::Octo => "octo.jsonl",
     };
     match migration::connect::sqlite_file(database_url) {
@@ -63,7 +63,7 @@ pub async fn start(
                 .map(drop)
                 .boxed())
         }
-        Protocol::Http => {
+        Protocol::Http | Protocol::Rest => {
             let ledger = Arc::new(Ledger::new(storage));
             // This read makes an unusable file stop the start instead of the first booking.
             routes::with_ledger(&ledger, |ledger| ledger.newest(1).map(drop))

@@ -4,19 +4,15 @@
 use std::convert::Infallible;
 
 use entity::database::Database;
-use jobs::config::{ExtraArgs, months_warning, retention_warning};
+use jobs::config::{months_warning, retention_warning};
 use jobs::process::telemetry::protocol_warning;
 use migration::postgres_advice::unchecked_certificate_warning;
 use migration::sqlite_path::{mounted_file_warning, unexpanded_path_warning};
 
 use crate::config::Settings;
 
-pub(crate) async fn log(
-    db: &Database,
-    settings: &Settings,
-    extra: &ExtraArgs,
-) -> Result<(), Infallible> {
-    for warning in settings_warnings(settings, extra).into_iter().chain(protocol_warning()) {
+pub(crate) async fn log(db: &Database, settings: &Settings) -> Result<(), Infallible> {
+    for warning in settings_warnings(settings).into_iter().chain(protocol_warning()) {
         tracing::warn!("{warning}");
     }
     match db.other_token_writers().await {
@@ -34,7 +30,6 @@ pub(crate) async fn log(
 
 fn settings_warnings(
     Settings { database, booking, keys, schedule, http }: &Settings,
-    extra: &ExtraArgs,
 ) -> Vec<String> {
     let unprotected =
         [booking.clear_text_warning(), unchecked_certificate_warning(&database.database_url)];
@@ -52,7 +47,7 @@ fn settings_warnings(
         ("DRAIN_DELAY", http.drain_delay),
         ("IDLE_TIMEOUT", http.idle_timeout),
         ("LEASE", keys.lease),
-        ("RETRY_ACCEPTED_FOR", extra.retry_accepted_for),
+        ("RETRY_ACCEPTED_FOR", booking.retry_accepted_for),
         ("SHUTDOWN_GRACE", schedule.shutdown_grace),
         ("WAIT_LIMIT", http.wait_limit),
     ];

@@ -229,6 +229,8 @@ fn every_response_is_classified_as_documented() {
         timeout: second,
         connect_timeout: second,
         keep_connections: false,
+        proxy: None,
+        client_certificate: None,
     };
     let system = HttpBookingSystem::new(&settings).unwrap();
     let details = Details {

@@ -1,23 +1,19 @@
-//! `BOOKING_CLIENT_CERTIFICATE`. Like the proxies, it belongs to the process. Only the client of
-//! the booking system reads it.
+//! Reads `BOOKING_CLIENT_CERTIFICATE`.
 
-use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::path::Path;
 
-use reqwest::{Identity, Url};
+use reqwest::Identity;
 
+use super::HttpSettings;
 use super::client::innermost_cause;
-use super::proxy;
 
-pub(crate) static FILE: OnceLock<PathBuf> = OnceLock::new();
-
-/// The certificate to show at `url`, if one is set. The error is one line for the user. It does not
+/// The certificate to show to the booking system, if one is set. The error is one line for the user. It does not
 /// repeat the setting, which may hold the key instead of its path.
-pub(super) fn identity(url: &Url) -> Result<Option<Identity>, String> {
-    let Some(path) = FILE.get() else { return Ok(None) };
-    let identity = if url.scheme() != "https" {
+pub(super) fn identity(settings: &HttpSettings) -> Result<Option<Identity>, String> {
+    let Some(path) = &settings.client_certificate else { return Ok(None) };
+    let identity = if settings.url.scheme() != "https" {
         Err("needs a BOOKING_URL with https://".into())
-    } else if proxy::BOOKING.get().is_some_and(|proxy| proxy.scheme() == "https") {
+    } else if settings.proxy.as_ref().is_some_and(|proxy| proxy.scheme() == "https") {
         // reqwest has one TLS configuration for both.
         Err("would also be shown to a BOOKING_PROXY with https://; use its http:// address".into())
     } else {

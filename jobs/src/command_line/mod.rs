@@ -12,8 +12,8 @@ use clap::{CommandFactory as _, Parser, ValueEnum};
 use program::arguments::{parse_as, show_used_settings};
 use program::terminal::print_error;
 
-use crate::config::{BookingArgs, DatabaseArgs, ExtraArgs, KeyArgs, ScheduleArgs};
-use crate::operator::cli::{self, AnyCommand};
+use crate::config::{BookingArgs, DatabaseArgs, KeyArgs, ScheduleArgs};
+use crate::operator::cli::{self, Command};
 use crate::scheduled::scheduler::{CLEANUP, RELEASE, WEBHOOKS};
 
 /// Runs the scheduled jobs without the API: releases stale leases, deletes expired keys and
@@ -22,7 +22,7 @@ use crate::scheduled::scheduler::{CLEANUP, RELEASE, WEBHOOKS};
 #[command(version)]
 struct Arguments {
     #[command(subcommand)]
-    command: Option<AnyCommand>,
+    command: Option<Command>,
     /// Run each scheduled job once, say what it did, and exit with status 0 if all succeeded
     #[arg(long)]
     once: bool,
@@ -36,8 +36,6 @@ struct Arguments {
     database: DatabaseArgs,
     #[command(flatten)]
     booking: BookingArgs,
-    #[command(flatten)]
-    extra: ExtraArgs,
     #[command(flatten)]
     keys: KeyArgs,
     #[command(flatten)]
@@ -107,13 +105,12 @@ async fn parse_and_run(command: clap::Command) -> ExitCode {
 
 async fn run(arguments: &Arguments) -> Result<ExitCode, Box<dyn Error>> {
     let Arguments { command, once, database, booking, keys, .. } = arguments;
-    arguments.extra.set_globals(booking);
     match command {
         None => run_jobs::run(arguments).await,
         Some(_) if *once => {
             Err("--once runs the scheduled jobs, so it cannot be used with a command".into())
         }
-        Some(AnyCommand(command)) => {
+        Some(command) => {
             command.run(cli::Settings { database, booking, keys }).await.map(|()| ExitCode::SUCCESS)
         }
     }

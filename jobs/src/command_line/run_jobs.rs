@@ -33,7 +33,7 @@ pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode, RunError> {
         let db = config::open_existing(&arguments.database, stop_signal).await?;
         run_once(arguments, Keys::new(db), stop_signal).await
     } else {
-        let db = config::open(&arguments.database, stop_signal).await?;
+        let db = config::open(&arguments.database, stop_signal).await?.db;
         run_by_schedule(arguments, Keys::new(db), stop_signal).await
     }
 }
@@ -84,8 +84,9 @@ async fn run_once(
     let cleanup = |worker, stop| ScheduledJob::cleanup(cleanup, db.clone(), worker, stop);
     let mut stop = CancellationToken::new();
     let mut call_log = None;
+    let proxy = arguments.booking.webhook_proxy.clone();
     let webhooks =
-        scheduled::webhook_job(db.clone(), Metrics::default(), worker_id(), stop.clone());
+        scheduled::webhook_job(db.clone(), proxy, Metrics::default(), worker_id(), stop.clone());
     let mut is_refused = false;
     let jobs = match (arguments.job, effective.check_protocol()) {
         (Some(JobName::Cleanup), _) => vec![cleanup(worker_id(), stop.clone())],
@@ -168,9 +169,7 @@ async fn start_worker_runtime(
         );
     }
     let system = wiring::prepare_booking_system(&keys, booking, url, stop_signal).await?;
-    let mut work =
-        WorkerRuntime::start(keys, system, booking, key_settings, &arguments.extra, stop_signal)
-            .await?;
+    let mut work = WorkerRuntime::start(keys, system, booking, key_settings, stop_signal).await?;
     work.settings_reader = Some(settings_reader);
     Ok(work)
 }

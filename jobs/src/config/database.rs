@@ -51,8 +51,8 @@ impl DatabaseArgs {
 pub async fn open(
     database: &DatabaseArgs,
     stop: &mut StopSignal,
-) -> Result<Database, Box<dyn Error>> {
-    Ok(open_for_server(database, stop).await?.db)
+) -> Result<OpenedDatabase, Box<dyn Error>> {
+    open_for(OpenPurpose::Server, database, stop).await
 }
 
 #[doc(hidden)]
@@ -60,15 +60,6 @@ pub struct OpenedDatabase {
     pub db: Database,
     /// The database had no tables of this service, so it knows no earlier keys.
     pub is_new: bool,
-}
-
-/// Like [`open`], and also says whether the database is new.
-#[doc(hidden)]
-pub async fn open_for_server(
-    database: &DatabaseArgs,
-    stop: &mut StopSignal,
-) -> Result<OpenedDatabase, Box<dyn Error>> {
-    open_for(OpenPurpose::Server, database, stop).await
 }
 
 /// Like [`open`], for a command: it gives up behind a lock.

@@ -3,28 +3,23 @@
 
 mod booking;
 mod database;
-mod extra;
 mod keys;
 mod noted;
 mod parts;
 mod real_system;
 
 pub use booking::{BookingArgs, OctoEnvironment, OnAbsent, Protocol};
+#[doc(hidden)]
+pub use database::OpenedDatabase;
 pub(crate) use database::open_or_create;
 pub use database::{DatabaseArgs, open, open_existing};
-#[doc(hidden)]
-pub use database::{OpenedDatabase, open_for_server};
-#[doc(hidden)]
-pub use extra::ExtraArgs;
 pub use keys::{KeyArgs, ScheduleArgs};
 #[doc(hidden)]
 pub use noted::record_settings;
 pub(crate) use noted::{EffectiveSettings, ServerSettingsReader};
 #[doc(hidden)]
 pub use parts::adapter;
-pub(crate) use parts::{
-    BuiltInAdapter, built_in_adapter, check_adapter, identity_check, startup_pace,
-};
+pub(crate) use parts::{check_adapter, http, identity_check, rest, startup_pace};
 pub use parts::{gate, octo, settle_settings};
 pub(crate) use real_system::is_real_database;
 pub use real_system::{has_real_system, require_named_database};

@@ -6,15 +6,13 @@ use std::sync::Arc;
 use reqwest::Url;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 
-use super::booking::AdapterKind;
-use super::extra::SANDBOX_URL;
-use super::{BookingArgs, KeyArgs, OctoEnvironment, OnAbsent};
+use super::{BookingArgs, KeyArgs, OctoEnvironment, OnAbsent, Protocol};
 use crate::booking::adapter::Adapter;
 use crate::booking::http::HttpBookingSystem;
 use crate::booking::identity::{IdentityCheck, StartupPace};
 use crate::booking::octo::{Items, OctoBookingSystem};
 use crate::booking::rest::RestBookingSystem;
-use crate::booking::{CheckError, HttpSettings};
+use crate::booking::{CheckError, HttpSettings, SetUpError};
 use crate::engine::settle::SettleSettings;
 use crate::engine::settle::policy::{Capabilities, Timing};
 use crate::gate::{ConcurrencyLimiter, LimiterSettings, Rate};
@@ -30,41 +28,25 @@ pub fn adapter(
     url: Url,
     default_items: Option<&str>,
 ) -> Result<Arc<dyn Adapter>, Box<dyn Error>> {
-    Ok(match built_in_adapter(booking, url, default_items)? {
-        BuiltInAdapter::Http(adapter) => adapter,
-        BuiltInAdapter::Octo(adapter) => adapter,
-        BuiltInAdapter::Rest(adapter) => adapter,
+    Ok(match booking.protocol() {
+        Protocol::Http => Arc::new(http(booking, url)?),
+        Protocol::Octo => Arc::new(octo(booking, url, default_items)?),
+        Protocol::Rest => Arc::new(rest(booking, url)?),
     })
 }
 
-/// Keeps the concrete type, because the released [`super::booking_system`] returns another trait.
-pub(crate) enum BuiltInAdapter {
-    Http(Arc<HttpBookingSystem>),
-    Octo(Arc<OctoBookingSystem>),
-    Rest(Arc<RestBookingSystem>),
+pub(crate) fn http(booking: &BookingArgs, url: Url) -> Result<HttpBookingSystem, SetUpError> {
+    HttpBookingSystem::new(&http_settings(booking, url))
 }
 
-pub(crate) fn built_in_adapter(
-    booking: &BookingArgs,
-    url: Url,
-    default_items: Option<&str>,
-) -> Result<BuiltInAdapter, Box<dyn Error>> {
+pub(crate) fn rest(booking: &BookingArgs, url: Url) -> Result<RestBookingSystem, Box<dyn Error>> {
+    let mapping = booking.rest.mapping().ok_or("BOOKING_MAPPING is not set")?;
     // The token may also be a flag.
     let secret = |name: &str| match name {
         "BOOKING_TOKEN" => booking.booking_token.clone(),
         _ => std::env::var(name).ok(),
     };
-    Ok(match booking.adapter_kind() {
-        AdapterKind::Http => {
-            BuiltInAdapter::Http(HttpBookingSystem::new(&http_settings(booking, url))?.into())
-        }
-        AdapterKind::Octo => BuiltInAdapter::Octo(octo(booking, url, default_items)?.into()),
-        AdapterKind::Rest(mapping) => {
-            let settings = http_settings(booking, url);
-            let adapter = RestBookingSystem::new(&settings, Arc::clone(mapping), secret)?;
-            BuiltInAdapter::Rest(adapter.into())
-        }
-    })
+    RestBookingSystem::new(&http_settings(booking, url), Arc::clone(mapping), secret)
 }
 
 /// Prepares the OCTO adapter.
@@ -122,7 +104,7 @@ pub(crate) async fn check_adapter(booking: &dyn Adapter) -> Result<(), String> {
 
 pub(crate) fn identity_check(booking: &BookingArgs) -> IdentityCheck {
     IdentityCheck::new(booking.booking_url.as_ref(), booking.rest.mapping().map(AsRef::as_ref))
-        .with_sandbox(SANDBOX_URL.get())
+        .with_sandbox(booking.booking_sandbox_url.as_ref())
 }
 
 /// A process makes one pace for all checks of its start.
@@ -139,14 +121,20 @@ fn http_settings(booking: &BookingArgs, url: Url) -> HttpSettings {
         timeout: booking.booking_timeout,
         connect_timeout: booking.booking_connect_timeout,
         keep_connections: capabilities(booking).idempotent || capabilities(booking).lookup,
+        // The built-in sandbox is never behind a proxy.
+        proxy: booking.booking_proxy.clone().filter(|_| booking.booking_url.is_some()),
+        client_certificate: booking.booking_client_certificate.clone(),
     }
 }
 
 fn capabilities(booking: &BookingArgs) -> Capabilities {
-    let (idempotent, lookup) = match booking.adapter_kind() {
-        AdapterKind::Http => (booking.booking_idempotent, booking.booking_lookup),
-        AdapterKind::Octo => (true, true),
-        AdapterKind::Rest(mapping) => (mapping.deduplicates.is_some(), mapping.has_find()),
+    let (idempotent, lookup) = match booking.protocol() {
+        Protocol::Http => (booking.booking_idempotent, booking.booking_lookup),
+        Protocol::Octo => (true, true),
+        Protocol::Rest => booking
+            .rest
+            .mapping()
+            .map_or((false, false), |mapping| (mapping.deduplicates.is_some(), mapping.has_find())),
     };
     Capabilities { idempotent, lookup }
 }
@@ -171,13 +159,14 @@ pub fn settle_settings(booking: &BookingArgs, keys: &KeyArgs) -> SettleSettings 
             absent_after_ms: millis(
                 mapping.map_or(booking.absent_after, |mapping| mapping.absent_after),
             ),
-            booking_key_retention_ms: match booking.adapter_kind() {
-                AdapterKind::Http => millis(booking.booking_key_retention),
-                AdapterKind::Rest(mapping) => {
-                    millis(mapping.deduplicates.unwrap_or(booking.booking_key_retention))
-                }
+            booking_key_retention_ms: match booking.protocol() {
+                Protocol::Http | Protocol::Rest => millis(
+                    mapping
+                        .and_then(|mapping| mapping.deduplicates)
+                        .unwrap_or(booking.booking_key_retention),
+                ),
                 // A reference is never used twice.
-                AdapterKind::Octo => i64::MAX,
+                Protocol::Octo => i64::MAX,
             },
         },
         connect_timeout: booking.booking_connect_timeout,
@@ -186,5 +175,6 @@ pub fn settle_settings(booking: &BookingArgs, keys: &KeyArgs) -> SettleSettings 
         answer_within: booking.answer_within,
         public_base: keys.public_base(),
         rebook: booking.on_absent == OnAbsent::Rebook,
+        retry_accepted_for: booking.retry_accepted_for,
     }
 }

@@ -7,16 +7,15 @@ use migration::default_database;
 use reqwest::Url;
 
 use super::BookingArgs;
-use super::extra::SANDBOX_URL;
 
-fn is_real(url: &str) -> bool {
-    default_database::is_real_system(url, SANDBOX_URL.get().map(Url::as_str))
+fn is_real(booking: &BookingArgs, url: &str) -> bool {
+    default_database::is_real_system(url, booking.booking_sandbox_url.as_ref().map(Url::as_str))
 }
 
 /// Whether `BOOKING_URL` is set, and does not lead to `BOOKING_SANDBOX_URL`.
 #[must_use]
 pub fn has_real_system(booking: &BookingArgs) -> bool {
-    booking.booking_url.as_ref().is_some_and(|url| is_real(url.as_str()))
+    booking.booking_url.as_ref().is_some_and(|url| is_real(booking, url.as_str()))
 }
 
 /// Call it before the database is opened.
@@ -28,7 +27,10 @@ pub fn require_named_database(booking: &BookingArgs) -> Result<(), String> {
 }
 
 /// Whether the latest server had a real booking system, or a reservation has a real booking.
-pub(crate) async fn is_real_database(db: &Database) -> Result<bool, StoreError> {
-    Ok(booking_system::noted(db).await?.is_some_and(|noted| is_real(&noted.origin))
+pub(crate) async fn is_real_database(
+    db: &Database,
+    booking: &BookingArgs,
+) -> Result<bool, StoreError> {
+    Ok(booking_system::noted(db).await?.is_some_and(|noted| is_real(booking, &noted.origin))
         || booking_system::find_real_booking(db).await?.is_some())
 }

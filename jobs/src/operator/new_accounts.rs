@@ -28,7 +28,7 @@ pub async fn check(
     refuse_other_case(db, &known, accounts).await?;
     let strands_local =
         known.is_empty() && !accounts.contains(&LOCAL_ACCOUNT) && local_has_data(db).await?;
-    if strands_local && (has_real_system(booking) || is_real_database(db).await?) {
+    if strands_local && (has_real_system(booking) || is_real_database(db, booking).await?) {
         return Err("the first token must be for the account `local`, because the keys and \
              reservations of this database belong to it, and a retry under another account books \
              again. Run `reservation-ctl token create --account local`, or add local:TOKEN to \

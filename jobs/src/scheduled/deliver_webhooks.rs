@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use entity::database::{Database, StoreError};
 use entity::tables::webhook::{self, DeliveryOutcome, Event, Webhook};
+use reqwest::Url;
 use tokio::sync::Semaphore;
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
@@ -51,6 +52,8 @@ const RETRIES: i64 = 18;
 #[derive(Debug, Clone)]
 pub struct DeliverWebhooks {
     pub(super) db: Database,
+    /// `WEBHOOK_PROXY`.
+    proxy: Option<Url>,
     metrics: Metrics,
     /// After this time a run takes no more events, and lets hanging calls finish in the background.
     pub(super) time_limit: Duration,
@@ -80,8 +83,8 @@ type RunningDeliveries = JoinSet<(Event, ReceiverResponse)>;
 
 impl DeliverWebhooks {
     #[must_use]
-    pub fn new(db: Database, metrics: Metrics, time_limit: Duration) -> Self {
-        Self { db, metrics, time_limit, called: Arc::default() }
+    pub fn new(db: Database, proxy: Option<Url>, metrics: Metrics, time_limit: Duration) -> Self {
+        Self { db, proxy, metrics, time_limit, called: Arc::default() }
     }
 
     /// Runs until nothing is due and no short pause lasts, the time is up, or `stop` is cancelled.
@@ -200,7 +203,7 @@ impl DeliverWebhooks {
         let id = webhook.id;
         let receiver = match before {
             Some(WebhookClient { receiver: Ok(receiver), .. }) => Ok(receiver.with(webhook)),
-            Some(_) | None => Receiver::new(webhook),
+            Some(_) | None => Receiver::new(webhook, self.proxy.as_ref()),
         };
         let now = WebhookClient { receiver, free, busy_at, gateway_errors };
         called.insert(id, now.clone());

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use entity::database::Database;
 use entity::lifecycle::Keys;
+use reqwest::Url;
 use tokio_cron_scheduler::JobSchedulerError;
 use tokio_util::sync::CancellationToken;
 
@@ -59,11 +60,16 @@ pub fn cleanup_job(
 #[must_use]
 pub fn webhook_job(
     db: Database,
+    proxy: Option<Url>,
     metrics: Metrics,
     worker: String,
     stop: CancellationToken,
 ) -> ScheduledJob {
-    ScheduledJob::webhooks(DeliverWebhooks::new(db, metrics, WEBHOOK_TIME_LIMIT), worker, stop)
+    ScheduledJob::webhooks(
+        DeliverWebhooks::new(db, proxy, metrics, WEBHOOK_TIME_LIMIT),
+        worker,
+        stop,
+    )
 }
 
 /// Starts the jobs on their schedules. The webhook job uses the schedule of the release job.

@@ -169,8 +169,7 @@ impl ReleaseStaleLeases {
         // got at startup.
         let timeout_ms = &mut settings.timing.booking_timeout_ms;
         *timeout_ms = self.settler.settings().timing.booking_timeout_ms.max(*timeout_ms);
-        let retry_for = effective.retry_accepted_for.unwrap_or(self.settler.retry_accepted_for());
-        self.settler = self.settler.with_settings(settings, retry_for);
+        self.settler = self.settler.with_settings(settings);
         Ok(())
     }
 

@@ -9,7 +9,7 @@ use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Client, ClientBuilder, Url};
 
 use super::CALL_TIMEOUT;
-use crate::booking::{client, proxy};
+use crate::booking::client;
 use crate::process::values::is_loopback;
 
 /// Checks the address of a new webhook.
@@ -27,14 +27,22 @@ pub fn check(text: &str) -> Result<String, String> {
     Ok(url.into())
 }
 
-pub(super) fn client_for(url: &str, allows_private: bool) -> Result<Client, String> {
-    builder_for(url, allows_private)?.build().map_err(|error| root_cause(&error))
+pub(super) fn client_for(
+    url: &str,
+    allows_private: bool,
+    proxy: Option<&Url>,
+) -> Result<Client, String> {
+    builder_for(url, allows_private, proxy)?.build().map_err(|error| root_cause(&error))
 }
 
-fn builder_for(url: &str, allows_private: bool) -> Result<ClientBuilder, String> {
+fn builder_for(
+    url: &str,
+    allows_private: bool,
+    proxy: Option<&Url>,
+) -> Result<ClientBuilder, String> {
     let url = Url::parse(url).map_err(|error| error.to_string())?;
     // Through a proxy, a loopback address would lead to the proxy's machine.
-    let proxy = proxy::WEBHOOKS.get().filter(|_| !is_loopback(&url));
+    let proxy = proxy.filter(|_| !is_loopback(&url));
     let mut builder =
         client::builder(&url, CALL_TIMEOUT, proxy).map_err(|error| root_cause(&error))?;
     // A proxy resolves the receiver's name itself. We resolve only its own name, which is usually
@@ -124,7 +132,8 @@ mod tests {
         addresses[0] = silent;
 
         let url = format!("http://localhost:{}", open.port());
-        let builder = builder_for(&url, false).unwrap().resolve_to_addrs("localhost", &addresses);
+        let builder =
+            builder_for(&url, false, None).unwrap().resolve_to_addrs("localhost", &addresses);
         tokio::select! {
             accepted = receiver.accept() => drop(accepted.unwrap()),
             failed = builder.build().unwrap().post(url).send() => panic!("{failed:?}"),

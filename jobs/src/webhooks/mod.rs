@@ -9,7 +9,7 @@ use std::time::Duration;
 use entity::tables::webhook::{Event, Webhook};
 use entity::timestamp::Timestamp;
 use reqwest::{
-    Client,
+    Client, Url,
     header::{CONTENT_TYPE, RETRY_AFTER},
 };
 use serde::Serialize;
@@ -71,8 +71,8 @@ pub struct Receiver {
 impl Receiver {
     /// # Errors
     /// One line for a person, such as that this machine has no CA certificates.
-    pub fn new(webhook: Webhook) -> Result<Self, String> {
-        let client = address::client_for(&webhook.url, webhook.allows_private == 1)?;
+    pub fn new(webhook: Webhook, proxy: Option<&Url>) -> Result<Self, String> {
+        let client = address::client_for(&webhook.url, webhook.allows_private == 1, proxy)?;
         Ok(Self { client, webhook })
     }
 

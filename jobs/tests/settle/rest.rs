@@ -121,6 +121,8 @@ impl MappedSystem {
             timeout,
             connect_timeout: timeout,
             keep_connections: false,
+            proxy: None,
+            client_certificate: None,
         };
         let mapping = Arc::new(Mapping::parse(file).unwrap());
         Self {

@@ -19,7 +19,8 @@ async fn a_call_that_hangs_outlasts_its_run_and_its_answer_still_counts() {
         .await
         .unwrap();
     world.confirmed_reservation().await;
-    let job = DeliverWebhooks::new(db.clone(), Metrics::default(), Duration::from_millis(100));
+    let job =
+        DeliverWebhooks::new(db.clone(), None, Metrics::default(), Duration::from_millis(100));
     assert_eq!(
         job.run_once(&CancellationToken::new()).await.unwrap(),
         DeliveryReport::default(),

@@ -130,6 +130,7 @@ impl World {
             answer_within: Duration::from_secs(30),
             public_base: "http://localhost".into(),
             rebook: false,
+            retry_accepted_for: self.retry_accepted_for,
         };
         change(&mut settings);
         let call_log = CallLog::start(self.keys.db().clone(), "test".into());
@@ -143,7 +144,7 @@ impl World {
         };
         let (keys, limiter) = (self.keys.clone(), self.limiter.clone().unwrap_or_else(open));
         let tasks = TaskTracker::new();
-        Settler::new(keys, booking, limiter, settings, self.retry_accepted_for, call_log, tasks)
+        Settler::new(keys, booking, limiter, settings, call_log, tasks)
     }
 
     /// Claims a key with the order number 17, whose caller has a 202. `is_ensure`: it is the
@@ -257,6 +258,8 @@ pub fn http_settings(url: &str) -> HttpSettings {
         timeout: Duration::from_millis(BOOKING_TIMEOUT_MS.unsigned_abs()),
         connect_timeout: Duration::from_millis(BOOKING_TIMEOUT_MS.unsigned_abs() / 2),
         keep_connections: false,
+        proxy: None,
+        client_certificate: None,
     }
 }
 

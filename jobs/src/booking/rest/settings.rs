@@ -1,7 +1,4 @@
 //! The settings `BOOKING_PROTOCOL=rest` and `BOOKING_MAPPING`.
-//!
-//! Programs that match `Protocol` must keep compiling, so it has no variant for `rest`. It says
-//! `Http`, and [`RestArgs`] says the rest.
 
 use std::sync::Arc;
 

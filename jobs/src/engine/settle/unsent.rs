@@ -34,7 +34,7 @@ impl Attempt<'_> {
             return;
         }
         let accepted_requests = self.settler.accepted_state();
-        let retry_for = self.settler.retry_accepted_for();
+        let retry_for = self.settings().retry_accepted_for;
         let is_marked = self.marks.is_unsent && self.record.maybe_sent_until_ms.is_none();
         self.accepted.is_looked_up =
             accepted_requests.looked_up.take(&self.record.reference) && is_marked;
@@ -103,7 +103,7 @@ impl Attempt<'_> {
             let Some(open_for) = limiter.breaker_open_for(lane) else { continue };
             let blocked_ms = millis(open_for).min(self.started.elapsed_ms());
             self.settler.metrics().record_blocked_accepted_request(blocked_ms);
-            if blocked_ms >= millis(self.settler.retry_accepted_for()) {
+            if blocked_ms >= millis(self.settings().retry_accepted_for) {
                 return Fault::NoTurn { retry_after_s: limiter.retry_after_s() };
             }
         }
@@ -136,7 +136,7 @@ impl Attempt<'_> {
 
     /// Records a failed call. The first one starts `RETRY_ACCEPTED_FOR`.
     pub(super) fn record_failed_call(&mut self, why: &Fault) {
-        let end = BootInstant::now().plus_ms(millis(self.settler.retry_accepted_for()));
+        let end = BootInstant::now().plus_ms(millis(self.settings().retry_accepted_for));
         let end = *self.accepted.give_up_at.get_or_insert(end);
         self.accepted.given_up_for = end.left().is_zero().then(|| why.clone());
         self.accepted.last_fault = Some(why.clone());
@@ -189,7 +189,7 @@ impl Attempt<'_> {
         let left = self.accepted.give_up_at?.left();
         let pause = misconfiguration_backoff(
             fault,
-            self.settler.retry_accepted_for().saturating_sub(left),
+            self.settings().retry_accepted_for.saturating_sub(left),
         )?;
         Some(pause.mul_f64(rand::random_range(1.0..1.25)).min(left))
     }

@@ -1,4 +1,4 @@
-//! `jobs bookings`
+//! `reservation-ctl bookings`
 
 use std::error::Error;
 use std::fmt::Write as _;
@@ -7,7 +7,9 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use program::terminal::{print_warning, printable};
 
+use super::adopt_list::{self, AdoptList};
 use super::read_booking_export;
+use super::refresh::{self, Refresh};
 use crate::operator::booking_list::{Export, ExportFormat, RowError};
 use crate::operator::bookings::{Difference, ListedBooking, ListedStatus};
 use crate::operator::comparison::{AdoptableState, BATCH_SIZE, StoredBatch};
@@ -18,26 +20,41 @@ const UNCLEAR: &str = "unclear";
 #[derive(Debug, Subcommand)]
 pub enum BookingsCommand {
     /// List bookings that have no reservation here, such as after a restore
-    Compare {
-        /// The booking system's list of its bookings, as CSV or JSON; standard input if absent or
-        /// `-`
-        file: Option<PathBuf>,
-        #[command(flatten)]
-        format: ExportFormat,
-        /// The list has every booking from its oldest to its newest, so also report reservations
-        /// that it lacks
-        #[arg(long)]
-        complete: bool,
-    },
+    Compare(Compare),
+    /// Ask about every reservation that has not ended, and cancel those that the booking system has
+    /// cancelled; then list the active bookings of released keys and cancelled reservations
+    Refresh(Refresh),
+    /// Recreate the reservations in a caller's list that are missing from a restored database
+    Adopt(AdoptList),
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Compare {
+    /// The booking system's list of its bookings, as CSV or JSON; standard input if absent or `-`
+    file: Option<PathBuf>,
+    #[command(flatten)]
+    format: ExportFormat,
+    /// The list has every booking from its oldest to its newest, so also report reservations that
+    /// it lacks
+    #[arg(long)]
+    complete: bool,
 }
 
 /// Runs the command and returns its text for standard output.
-///
-/// # Errors
-/// One line for the user.
-pub async fn run(
+pub(super) async fn run(
     operator: &Operator,
-    BookingsCommand::Compare { file, format, complete }: &BookingsCommand,
+    command: &BookingsCommand,
+) -> Result<String, Box<dyn Error>> {
+    match command {
+        BookingsCommand::Compare(command) => compare(operator, command).await,
+        BookingsCommand::Refresh(command) => refresh::run(operator, command).await,
+        BookingsCommand::Adopt(command) => adopt_list::run(operator, command).await,
+    }
+}
+
+async fn compare(
+    operator: &Operator,
+    Compare { file, format, complete }: &Compare,
 ) -> Result<String, Box<dyn Error>> {
     let Export {
         list,

@@ -8,18 +8,14 @@ use migration::command::MigrationCommand;
 use program::StopSignal;
 use program::terminal::{print_error, show};
 
-use super::adopt_list::{self, AdoptList};
 use super::attention::{self, AttentionCommand};
-use super::booking::{self, BookingCommand, Checks};
+use super::booking::{self, BookingCommand};
 use super::booking_moved;
 use super::bookings::{self, BookingsCommand};
 use super::database::{self, DatabaseCommand};
-use super::database_move::{self, DatabaseMove};
 use super::keys::{self, KeysCommand};
 use super::octo::{self, OctoCommand};
-use super::park::{self, Park};
 use super::person::{self, PersonCommand};
-use super::refresh::{self, Refresh};
 use super::report::{self, Report};
 use super::reservations::{self, ReservationsCommand};
 use super::tokens::{self, TokenCommand};
@@ -40,10 +36,10 @@ pub enum Command {
     /// Compare the booking system's bookings with the reservations, follow its cancellations, and
     /// adopt bookings after a restore
     #[command(subcommand)]
-    Bookings(Bookings),
+    Bookings(BookingsCommand),
     /// Try the settings on the booking system, or record its new URL
-    #[command(subcommand, name = "booking")]
-    Checks(Checks),
+    #[command(subcommand)]
+    Booking(BookingCommand),
     /// Create, list and revoke bearer tokens
     #[command(subcommand)]
     Token(TokenCommand),
@@ -70,27 +66,6 @@ pub enum Command {
     /// List what needs a person, and dismiss an entry
     #[command(subcommand)]
     Attention(AttentionCommand),
-    /// `keys park`
-    #[command(skip)]
-    Park(Park),
-    /// `booking check` without `--clash`
-    #[command(skip)]
-    Booking(BookingCommand),
-    /// `database move`
-    #[command(skip)]
-    DatabaseMove(DatabaseMove),
-}
-
-#[derive(Debug, Subcommand)]
-#[non_exhaustive]
-pub enum Bookings {
-    #[command(flatten)]
-    Compare(BookingsCommand),
-    /// Ask about every reservation that has not ended, and cancel those that the booking system has
-    /// cancelled; then list the active bookings of released keys and cancelled reservations
-    Refresh(Refresh),
-    /// Recreate the reservations in a caller's list that are missing from a restored database
-    Adopt(AdoptList),
 }
 
 /// Whether the help of a command, such as `["keys", "list"]`, shows a setting. Every command
@@ -142,7 +117,7 @@ impl Command {
     pub async fn run(&self, settings: Settings<'_>) -> Result<(), Box<dyn Error>> {
         let run = Box::pin(self.run_and_show(settings));
         match self {
-            Self::Checks(Checks::Check(_)) | Self::Booking(_) | Self::Octo(_) => run.await,
+            Self::Booking(BookingCommand::Check(_)) | Self::Octo(_) => run.await,
             _ => {
                 config::require_named_database(settings.booking)?;
                 migration::locks::with_lock_holder_context(&settings.database.database_url, run)
@@ -155,31 +130,22 @@ impl Command {
         let stop = &mut StopSignal::receive()?;
         let database = settings.database;
         let (text, note) = match self {
+            // Keys are parked after a restore or before a move, when the other settings may be wrong.
+            Self::Keys(command @ KeysCommand::Park(_)) => {
+                let keys = Keys::new(config::open_existing(database, stop).await?);
+                let settings = config::settle_settings(settings.booking, settings.keys);
+                let operator = Operator { keys, booking: None, settings };
+                (stop.unless("the database", keys::run(&operator, command)).await?, None)
+            }
             Self::Keys(command) => {
                 self.run_with_operator(settings, stop, async |operator, _| {
                     keys::run(operator, command).await
                 })
                 .await?
             }
-            Self::Park(command) => {
-                let keys = Keys::new(config::open_existing(database, stop).await?);
-                (stop.unless("the database", park::run(&keys, command)).await?, None)
-            }
-            Self::Bookings(Bookings::Compare(command)) => {
+            Self::Bookings(command) => {
                 self.run_with_operator(settings, stop, async |operator, _| {
                     bookings::run(operator, command).await
-                })
-                .await?
-            }
-            Self::Bookings(Bookings::Refresh(command)) => {
-                self.run_with_operator(settings, stop, async |operator, _| {
-                    refresh::run(operator, command).await
-                })
-                .await?
-            }
-            Self::Bookings(Bookings::Adopt(command)) => {
-                self.run_with_operator(settings, stop, async |operator, _| {
-                    adopt_list::run(operator, command).await
                 })
                 .await?
             }
@@ -197,7 +163,7 @@ impl Command {
             }
             Self::Person(command) => {
                 self.run_with_operator(settings, stop, async |operator, _| {
-                    person::erase_and_truncate_wal(operator, command).await
+                    person::run(operator, command).await
                 })
                 .await?
             }
@@ -221,36 +187,23 @@ impl Command {
                     WebhookCommand::Create { .. } => open_or_create(database, stop).await?,
                     _ => config::open_existing(database, stop).await?,
                 };
-                stop.unless(self.awaited(), webhooks::run(&db, command)).await?
+                let proxy = settings.booking.webhook_proxy.as_ref();
+                stop.unless(self.awaited(), webhooks::run(&db, proxy, command)).await?
             }
-            // The database is not opened: a restore replaces the file, which may be damaged.
-            Self::Database(command) => (
-                stop.unless(
-                    "the copy of the database",
-                    database::run(&database.database_url, command),
-                )
-                .await?,
-                None,
-            ),
-            Self::DatabaseMove(command) => {
-                (database_move::run(database, command, stop).await?, None)
-            }
+            Self::Database(command) => (database::run(database, command, stop).await?, None),
             Self::Migration(command) => (
                 command
                     .run(&database.database_url, database.database_acquire_timeout, stop)
                     .await?,
                 None,
             ),
-            Self::Checks(Checks::Moved(command)) => {
+            Self::Booking(BookingCommand::Moved(command)) => {
                 let keys = Keys::new(config::open_existing(database, stop).await?);
                 let moved = booking_moved::run(&keys, settings.booking, command);
                 (stop.unless("the database", moved).await?, None)
             }
-            Self::Checks(Checks::Check(command)) => {
+            Self::Booking(BookingCommand::Check(command)) => {
                 (booking::check(settings.booking, settings.keys, command, stop).await?, None)
-            }
-            Self::Booking(command) => {
-                (booking::run(settings.booking, settings.keys, command, stop).await?, None)
             }
             Self::Octo(OctoCommand::Check) => {
                 (stop.unless("the supplier", octo::check(settings.booking)).await?, None)
@@ -268,7 +221,7 @@ impl Command {
         match self {
             Self::Webhook(WebhookCommand::Test { .. }) => "the webhook's receiver or the database",
             Self::Keys(KeysCommand::Settle(_))
-            | Self::Bookings(Bookings::Compare(_) | Bookings::Adopt(_)) => {
+            | Self::Bookings(BookingsCommand::Compare(_) | BookingsCommand::Adopt(_)) => {
                 "the list, the booking system or the database"
             }
             _ if self.may_call_booking_system() => "the booking system or the database",
@@ -291,11 +244,11 @@ impl Command {
     const fn acts_on_booking_system(&self) -> bool {
         match self {
             Self::Keys(KeysCommand::Lookup(_) | KeysCommand::LookAgain { .. })
-            | Self::Bookings(Bookings::Compare(_)) => false,
+            | Self::Bookings(BookingsCommand::Compare(_)) => false,
             Self::Keys(KeysCommand::Release { force, .. } | KeysCommand::Resolve { force, .. }) => {
                 !*force
             }
-            Self::Bookings(Bookings::Refresh(refresh)) => !refresh.dry_run,
+            Self::Bookings(BookingsCommand::Refresh(refresh)) => !refresh.dry_run,
             _ => self.may_call_booking_system(),
         }
     }

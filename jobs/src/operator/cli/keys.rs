@@ -9,15 +9,15 @@ use entity::key::{KeyState, Operation, Record, State};
 use entity::lifecycle::KeyFilter;
 use entity::spelling::operator_id;
 use entity::tables::audit_word::AuditWord;
-use entity::tables::reservation::{self, Details};
+use entity::tables::reservation;
 use entity::timestamp::Timestamp;
 use program::terminal::{print_error, print_warning, printable};
 
-use super::adopt::{self, AdoptArgs};
+use super::adopt::{self, Adopt};
 use super::many::{self, OneOrAll, Settle};
+use super::park::{self, Park};
 use super::{Action, booking_id, key_lookup, named_key};
-use crate::config::{account, duration};
-use crate::operator::adoption::{parse_guest, parse_item_code, parse_note};
+use crate::config::duration;
 use crate::operator::question::{format_meaning, format_question};
 use crate::operator::refusal::StoredRefusal;
 use crate::operator::{CauseCode, Finding, History, KeyName, KeyTrace, Operator, OperatorError};
@@ -57,28 +57,7 @@ pub enum KeysCommand {
     /// Settle all outcome_unknown keys by the booking system's list of its bookings
     Settle(Settle),
     /// Recreate a reservation that is missing from a restored database
-    Adopt {
-        /// The id that the reservation had, or else the reference that the booking system shows
-        #[arg(value_parser = adopt::reference)]
-        reference: String,
-        /// Its id in the booking system
-        #[arg(long, value_name = "ID", value_parser = booking_id)]
-        booking_id: String,
-        /// The reference under which the booking system knows it, if it is another one (OCTO: its
-        /// `uuid`)
-        #[arg(long, value_name = "REFERENCE")]
-        booking_reference: Option<String>,
-        /// Account that gets the reservation
-        #[arg(long, value_parser = account)]
-        account: String,
-        /// The caller's order number; repeat the command to add one that you left out
-        #[arg(long, value_name = "TEXT", value_parser = reservation::client_reference)]
-        client_reference: Option<String>,
-        #[command(flatten)]
-        booked: Option<Booked>,
-        #[command(flatten)]
-        action: Action,
-    },
+    Adopt(Adopt),
     /// Settle an outcome_unknown key whose request had no effect: not booked, unchanged, or still
     /// active after a DELETE
     Release {
@@ -104,6 +83,7 @@ pub enum KeysCommand {
         #[command(flatten)]
         action: Action,
     },
+    Park(Park),
 }
 
 #[derive(Debug, Clone, clap::Args)]
@@ -117,46 +97,6 @@ pub struct FindingArgs {
     /// still active (DELETE)
     #[arg(long)]
     not_booked: bool,
-}
-
-/// What is booked, if the booking system does not say it.
-#[derive(Debug, Clone, clap::Args)]
-#[group(requires_all = ["item_code", "quantity", "reserved_by"])]
-pub struct Booked {
-    /// What is booked, if the booking system does not show it
-    #[arg(long, value_parser = parse_item_code, required = false)]
-    item_code: String,
-    /// How many
-    #[arg(long, value_parser = clap::value_parser!(i32).range(1..), required = false)]
-    quantity: i32,
-    /// For whom
-    #[arg(long, value_parser = parse_guest, required = false)]
-    reserved_by: String,
-    /// When it begins, such as 2030-05-01T10:00:00Z
-    #[arg(long, value_parser = entity::spelling::operator_time)]
-    starts_at: Option<Timestamp>,
-    /// When it ends
-    #[arg(long, value_parser = entity::spelling::operator_time)]
-    ends_at: Option<Timestamp>,
-    /// A remark
-    #[arg(long, value_parser = parse_note)]
-    note: Option<String>,
-}
-
-impl From<&Booked> for Details {
-    fn from(
-        Booked { item_code, quantity, reserved_by, starts_at, ends_at, note }: &Booked,
-    ) -> Self {
-        Self {
-            client_reference: None,
-            item_code: item_code.clone(),
-            quantity: *quantity,
-            reserved_by: reserved_by.clone(),
-            starts_at: *starts_at,
-            ends_at: *ends_at,
-            note: note.clone(),
-        }
-    }
 }
 
 #[derive(Debug, Clone, clap::Args)]
@@ -301,25 +241,8 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
             ))
         }
         KeysCommand::Settle(settle) => many::settle(operator, settle).await,
-        KeysCommand::Adopt {
-            reference,
-            booking_id,
-            booking_reference,
-            account,
-            client_reference,
-            booked,
-            action,
-        } => {
-            let args = AdoptArgs {
-                reference,
-                booking_id,
-                booking_reference: booking_reference.as_deref(),
-                account,
-                order_number: client_reference.clone(),
-                values: booked.as_ref().map(Details::from).into(),
-            };
-            adopt::run(operator, args, action).await
-        }
+        KeysCommand::Adopt(command) => adopt::run(operator, command).await,
+        KeysCommand::Park(command) => Ok(park::run(&operator.keys, command).await?),
         KeysCommand::Release { name, force, action } => {
             resolve(operator, name, &Finding::NotBooked, action, *force).await
         }

@@ -3,7 +3,6 @@
 
 mod adopt;
 mod adopt_list;
-mod any_command;
 mod attention;
 pub mod booking;
 mod booking_moved;
@@ -33,7 +32,6 @@ use chrono::{Local, NaiveDate};
 use entity::tables::operator_action::OperatorAction;
 use entity::timestamp::Timestamp;
 
-pub(crate) use any_command::AnyCommand;
 pub use command::{Command, Settings, uses_setting};
 
 use super::Operator;
@@ -48,9 +46,6 @@ pub struct Action {
     /// Only say what would happen
     #[arg(long)]
     dry_run: bool,
-    /// Only for `person erase`, whose public variant can get no further field.
-    #[arg(skip)]
-    ended: Option<person::ErasureByAge>,
 }
 
 impl Action {

@@ -1,10 +1,10 @@
-//! `jobs person`
+//! `reservation-ctl person`
 
 use std::error::Error;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use clap::{ArgGroup, ArgMatches, FromArgMatches, Subcommand};
+use clap::{ArgGroup, Subcommand};
 use entity::lifecycle::{ErasureByAgeCounts, Person};
 use entity::spelling;
 use entity::tables::audit_word::AuditWord;
@@ -17,49 +17,40 @@ use crate::operator::person::SimilarText;
 use crate::operator::{Operator, OperatorError};
 use crate::process::values::duration;
 
-#[derive(Debug)]
+#[derive(Debug, Subcommand)]
 pub enum PersonCommand {
     /// Erase a person's data from reservations, stored requests and stored responses
-    Erase { reserved_by: Option<String>, reservation: Option<String>, action: Action },
+    Erase(Erase),
 }
 
-#[derive(Debug, Clone, Copy)]
-pub(super) struct ErasureByAge {
-    when: EndCutoff,
+#[derive(Debug, clap::Args)]
+#[command(group = ArgGroup::new("whose").required(true))]
+pub struct Erase {
+    /// Exactly this `reserved_by`, in all accounts
+    #[arg(long, value_name = "NAME", group = "whose")]
+    reserved_by: Option<String>,
+    /// Only this reservation
+    #[arg(long, value_name = "ID", group = "whose")]
+    reservation: Option<String>,
+    /// All reservations that have ended by this time, or by the beginning of this day on this
+    /// machine
+    #[arg(long, value_name = "DATE", group = "whose", value_parser = time_or_date)]
+    ended_before: Option<Timestamp>,
+    /// All reservations that ended at least this long ago, such as 400d
+    #[arg(long, value_name = "DURATION", group = "whose", value_parser = parse_age)]
+    older_than: Option<Duration>,
+    /// Count a reservation without times as ended when it was made, even if its ticket is still
+    /// valid
+    #[arg(long, conflicts_with_all = ["reserved_by", "reservation"])]
     undated_by_creation: bool,
+    #[command(flatten)]
+    action: Action,
 }
 
 #[derive(Debug, Clone, Copy)]
 enum EndCutoff {
     By(Timestamp),
     Ago(Duration),
-}
-
-#[derive(Subcommand)]
-enum Arguments {
-    /// Erase a person's data from reservations, stored requests and stored responses
-    #[command(group = ArgGroup::new("whose").required(true))]
-    Erase {
-        /// Exactly this `reserved_by`, in all accounts
-        #[arg(long, value_name = "NAME", group = "whose")]
-        reserved_by: Option<String>,
-        /// Only this reservation
-        #[arg(long, value_name = "ID", group = "whose")]
-        reservation: Option<String>,
-        /// All reservations that have ended by this time, or by the beginning of this day on this
-        /// machine
-        #[arg(long, value_name = "DATE", group = "whose", value_parser = time_or_date)]
-        ended_before: Option<Timestamp>,
-        /// All reservations that ended at least this long ago, such as 400d
-        #[arg(long, value_name = "DURATION", group = "whose", value_parser = parse_age)]
-        older_than: Option<Duration>,
-        /// Count a reservation without times as ended when it was made, even if its ticket is still
-        /// valid
-        #[arg(long, conflicts_with_all = ["reserved_by", "reservation"])]
-        undated_by_creation: bool,
-        #[command(flatten)]
-        reason_and_dry_run: Action,
-    },
 }
 
 /// Somebody who writes `6m` for six months would erase nearly everybody.
@@ -70,52 +61,18 @@ fn parse_age(text: &str) -> Result<Duration, String> {
     duration(text)
 }
 
-impl FromArgMatches for PersonCommand {
-    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let Arguments::Erase {
-            reserved_by,
-            reservation,
-            ended_before,
-            older_than,
-            undated_by_creation,
-            reason_and_dry_run,
-        } = Arguments::from_arg_matches(matches)?;
-        let when = ended_before.map(EndCutoff::By).or(older_than.map(EndCutoff::Ago));
-        let ended = when.map(|when| ErasureByAge { when, undated_by_creation });
-        Ok(Self::Erase { reserved_by, reservation, action: Action { ended, ..reason_and_dry_run } })
-    }
-
-    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        Self::from_arg_matches(matches).map(|new| *self = new)
-    }
-}
-
-impl Subcommand for PersonCommand {
-    fn augment_subcommands(command: clap::Command) -> clap::Command {
-        Arguments::augment_subcommands(command)
-    }
-
-    fn augment_subcommands_for_update(command: clap::Command) -> clap::Command {
-        Arguments::augment_subcommands_for_update(command)
-    }
-
-    fn has_subcommand(name: &str) -> bool {
-        Arguments::has_subcommand(name)
-    }
-}
-
-/// Like [`run`], and also for all reservations that have ended. It then empties the log of SQLite.
-pub(super) async fn erase_and_truncate_wal(
+/// Erases, and then empties the log of SQLite.
+pub(super) async fn run(
     operator: &Operator,
-    command: &PersonCommand,
+    PersonCommand::Erase(command): &PersonCommand,
 ) -> Result<String, Box<dyn Error>> {
-    let PersonCommand::Erase { action, .. } = command;
-    let done = match action.ended {
-        Some(ended) => erase_past_reservations(operator, ended, action).await,
-        None => run(operator, command).await.map_err(Into::into),
-    };
+    let done =
+        match command.ended_before.map(EndCutoff::By).or(command.older_than.map(EndCutoff::Ago)) {
+            Some(when) => erase_past_reservations(operator, when, command).await,
+            None => erase_person(operator, command).await.map_err(Into::into),
+        };
     // Also if nothing was erased: a second run makes up for a first one that could not do this.
-    if !action.dry_run {
+    if !command.action.dry_run {
         truncate_wal(operator).await;
     }
     done
@@ -136,8 +93,8 @@ async fn truncate_wal(operator: &Operator) {
 
 async fn erase_past_reservations(
     operator: &Operator,
-    ErasureByAge { when, undated_by_creation }: ErasureByAge,
-    action: &Action,
+    when: EndCutoff,
+    Erase { undated_by_creation, action, .. }: &Erase,
 ) -> Result<String, Box<dyn Error>> {
     let now_ms = operator.keys.backlog().await?.now_ms;
     let by = match when {
@@ -149,7 +106,8 @@ async fn erase_past_reservations(
     }
     let said = (!action.dry_run).then(|| action.audit_action(AuditWord::Erased));
     let response = representation::erased(&operator.settings.public_base);
-    let erased = operator.keys.erase_ended(by, undated_by_creation, &response, said.as_ref()).await;
+    let erased =
+        operator.keys.erase_ended(by, *undated_by_creation, &response, said.as_ref()).await;
     let ErasureByAgeCounts { reservations, keys, without_times, unsettled } =
         erased.map_err(|error| format!("{error}; run the command again to erase the rest"))?;
     let done = if action.dry_run { "would be erased" } else { "erased" };
@@ -159,12 +117,10 @@ async fn erase_past_reservations(
     ))
 }
 
-/// Runs the command and returns its text for standard output.
-///
-/// # Errors
-/// [`OperatorError`]: nothing has changed.
-pub async fn run(operator: &Operator, command: &PersonCommand) -> Result<String, OperatorError> {
-    let PersonCommand::Erase { reserved_by, reservation, action } = command;
+async fn erase_person(
+    operator: &Operator,
+    Erase { reserved_by, reservation, action, .. }: &Erase,
+) -> Result<String, OperatorError> {
     let person = match (reserved_by, reservation) {
         (Some(name), _) => Person::Name(name.clone()),
         (None, id) => {

@@ -17,8 +17,8 @@ use unicode_width::UnicodeWidthStr as _;
 
 use super::{Action, Settings, operator_name, time_or_date};
 use crate::config::{self, account};
-use crate::engine::settle::Settler;
 use crate::engine::settle::journal::CallLog;
+use crate::engine::settle::{SettleSettings, Settler};
 use crate::operator::cancel::cancel;
 use crate::operator::reservation_detail::{
     AccountReservation, ReservationDetail, SearchMatches, UnsentOrder, search_text,
@@ -187,14 +187,13 @@ fn build_settler(
     let url = booking.booking_url.clone().ok_or(OperatorError::NoBookingSystem)?;
     let system = config::adapter(booking, url, None)?;
     let keys = operator.keys.clone();
-    let settings = operator.settings.clone();
+    // No caller has a 202 from this process.
+    let settings =
+        SettleSettings { retry_accepted_for: Duration::ZERO, ..operator.settings.clone() };
     let call_log = CallLog::start(keys.db().clone(), worker_id());
     let limiter = config::gate(booking);
-    let tasks = TaskTracker::new();
-    // No caller has a 202 from this process.
-    let retry_accepted_for = Duration::ZERO;
     let settler =
-        Settler::new(keys, system, limiter, settings, retry_accepted_for, call_log.clone(), tasks);
+        Settler::new(keys, system, limiter, settings, call_log.clone(), TaskTracker::new());
     Ok((settler, call_log))
 }
 

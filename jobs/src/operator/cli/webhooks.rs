@@ -85,6 +85,7 @@ pub enum WebhookCommand {
 /// command took effect.
 pub async fn run(
     db: &Database,
+    proxy: Option<&reqwest::Url>,
     command: &WebhookCommand,
 ) -> Result<(String, Option<String>), Box<dyn std::error::Error>> {
     let changed = |changed: bool| {
@@ -140,7 +141,7 @@ pub async fn run(
                 "there is no webhook with this number; see `reservation-ctl webhook list`",
             )?;
             let event = webhook::test_event(db, &webhook).await?;
-            let answer = Receiver::new(webhook)?.send(&event).await;
+            let answer = Receiver::new(webhook, proxy)?.send(&event).await;
             if answer.verdict != DeliveryVerdict::Delivered {
                 return Err(format!("not delivered: {}", answer.text).into());
             }
