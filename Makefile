@@ -12,7 +12,7 @@ CARGO_DENY_VERSION := 0.19.0
 SHORT_CHAOS := CHAOS_SECONDS=10 CHAOS_SEED=1 CHAOS_FAULTS= CHAOS_MAX_FAULTS= cargo test -q --workspace --test chaos -- --test-threads=2
 
 # The runs of the model and the simulations only compute. They get the processor time that the other tests leave while they wait.
-COMPUTING := runs:: gate::simulation::
+COMPUTING := runs:: limiter::simulation::
 
 SHORT_REQUESTS := cargo bench --profile dev -p api --bench requests -- --check --mapped
 SHORT_SUSTAINED := cargo bench --profile dev -p api --bench requests -- --check --sustained

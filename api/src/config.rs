@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use jobs::cli::octo::OctoCommand;
+use jobs::cli::tokens::TokenCommand;
+use jobs::cli::webhooks::WebhookCommand;
 use jobs::config::{
     BookingArgs, DatabaseArgs, KeyArgs, Protocol, ScheduleArgs, account, duration, duration_or_zero,
 };
-use jobs::gate::RateOrOff;
-use jobs::operator::cli::octo::OctoCommand;
-use jobs::operator::cli::tokens::TokenCommand;
-use jobs::operator::cli::webhooks::WebhookCommand;
+use jobs::limiter::RateOrOff;
 
 use crate::idempotency::key::KeySyntax;
 

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use api::config::{Arguments, Command};
 use api::{openapi, serve};
 use clap::CommandFactory as _;
-use jobs::operator::cli;
+use jobs::cli;
 use mimalloc::MiMalloc;
 use program::arguments::{parse_as, show_used_settings};
 use program::terminal::{print_error, show};

@@ -4,19 +4,19 @@
 //! - [`engine`] calls the booking system for one claimed key and stores the outcome. It lives here,
 //!   not in `api`, because the work must outlive the request: a caller may hang up and a process
 //!   may die. A request only waits for the result.
-//! - [`booking`] has the adapters of booking systems, and [`gate`] lets through only as many calls
+//! - [`booking`] has the adapters of booking systems, and [`limiter`] lets through only as many calls
 //!   as the system can serve.
 //! - [`scheduled`] runs three jobs: one takes over keys whose worker is gone, one deletes expired
 //!   keys, and one delivers [`webhooks`].
 //! - [`operator`] is what `reservation-ctl` and the console can do.
-//! - [`command_line`] has the programs `jobs` and `reservation-ctl`.
+//! - [`cli`] has the programs `jobs` and `reservation-ctl`, and their commands.
 //! - [`process`] is what any of our processes needs, whatever it serves.
 
 pub mod booking;
-pub mod command_line;
+pub mod cli;
 pub mod config;
 pub mod engine;
-pub mod gate;
+pub mod limiter;
 pub mod operator;
 pub mod process;
 pub mod scheduled;

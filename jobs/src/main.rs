@@ -4,5 +4,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    jobs::command_line::jobs()
+    jobs::cli::jobs()
 }

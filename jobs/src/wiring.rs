@@ -17,8 +17,8 @@ use crate::booking::http_advice;
 use crate::booking::identity::{IdentityCheck, IdentityError, Occasion, StartupPace};
 use crate::config::{self, BookingArgs, KeyArgs, ScheduleArgs, ServerSettingsReader};
 use crate::engine::settle::Settler;
-use crate::engine::settle::journal::CallLog;
-use crate::gate::Priority;
+use crate::engine::settle::call_log::CallLog;
+use crate::limiter::Priority;
 use crate::process::drain::{drain, for_work};
 use crate::process::telemetry::worker_id;
 use crate::scheduled;
@@ -111,7 +111,7 @@ impl WorkerRuntime {
         let worker = worker_id();
         let tasks = TaskTracker::new();
         let call_log = CallLog::start(keys.db().clone(), worker.clone());
-        let limiter = config::gate(booking);
+        let limiter = config::limiter(booking);
         let settings = config::settle_settings(booking, key_settings);
         Ok(Self {
             settler: Settler::new(keys, system, limiter, settings, call_log.clone(), tasks.clone()),

@@ -8,7 +8,7 @@ use entity::lifecycle::{ClaimMode, ClaimResult, LeaseOrigin, LeasedKey, NewKey, 
 use entity::tables::reservation::Reservation;
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{AcceptanceDecision, AttemptResult, AttemptSetup, Outcome};
-use jobs::gate::QueuePlace;
+use jobs::limiter::QueuePlace;
 use jobs::process::boot_clock::{BootInstant, millis};
 use jobs::process::telemetry::{REQUEST_ID, traceparent};
 use tokio::sync::oneshot;

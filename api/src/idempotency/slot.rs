@@ -6,7 +6,7 @@
 
 use entity::key::{Operation, Record, State};
 use jobs::booking::adapter::Fault;
-use jobs::gate::{CallKind, Lane, Priority, QueuePlace};
+use jobs::limiter::{CallKind, Lane, Priority, QueuePlace};
 use tokio::time::{Instant, timeout_at};
 
 use super::keyed::{KeyedRequest, RequestIntent};

@@ -11,7 +11,7 @@ use jobs::booking::adapter::{Adapter as _, BookingState, Fault, InspectedBooking
 use jobs::booking::freshness::{LookupStamp, TicketComparison};
 use jobs::booking::{Context, lookups};
 use jobs::engine::representation::{self, JSON, Representation};
-use jobs::gate::Priority;
+use jobs::limiter::Priority;
 use jobs::process::boot_clock::millis;
 use poem::{IntoResponse, Request, Response};
 use poem_openapi::payload::Json;

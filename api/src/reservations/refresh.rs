@@ -6,7 +6,7 @@ use entity::tables::reservation::{Reservation, Status};
 use jobs::booking::Unknown;
 use jobs::booking::adapter::Fault;
 use jobs::engine::representation::{self, JSON, Representation, ReservationBody};
-use jobs::gate::Priority;
+use jobs::limiter::Priority;
 use jobs::operator::refresh::{RefreshOptions, RefreshOutcome, RefreshReport, Refresher};
 use poem::{IntoResponse, Request, Response};
 use poem_openapi::payload::Json;

@@ -86,7 +86,8 @@ fn no_request_reaches_the_xml_parser() {
 #[test]
 fn lookups_pass_the_file_that_stamps_them() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let folders = ["api/src", "jobs/src/engine", "jobs/src/scheduled", "jobs/src/operator"];
+    let folders =
+        ["api/src", "jobs/src/engine", "jobs/src/scheduled", "jobs/src/operator", "jobs/src/cli"];
     for (path, code) in code_in(root, &folders, 18_000) {
         let name = path.to_string_lossy();
         // `booking check` tests the adapter itself, and stores no reservation.
@@ -122,14 +123,14 @@ fn direct_lookup(code: &str) -> Option<&'static str> {
 const LAYERS: [&str; 10] = [
     "process",
     "booking",
-    "gate",
+    "limiter",
     "engine",
     "webhooks",
+    "operator",
     "config",
     "scheduled",
     "wiring",
-    "operator",
-    "command_line",
+    "cli",
 ];
 
 #[test]

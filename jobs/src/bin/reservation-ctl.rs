@@ -26,7 +26,7 @@ fn main() -> ExitCode {
             command.arg0("reservation-ctl migration");
             command
         }
-        _ => return jobs::command_line::reservation_ctl(),
+        _ => return jobs::cli::reservation_ctl(),
     };
     let error = command.args(arguments).exec();
     print_error(format_args!("cannot run `{}`: {error}", program.display()));

@@ -4,6 +4,7 @@
 mod booking;
 mod database;
 mod keys;
+pub mod new_accounts;
 mod noted;
 mod parts;
 mod real_system;
@@ -20,8 +21,7 @@ pub(crate) use noted::{EffectiveSettings, ServerSettingsReader};
 #[doc(hidden)]
 pub use parts::adapter;
 pub(crate) use parts::{check_adapter, http, identity_check, rest, startup_pace};
-pub use parts::{gate, octo, settle_settings};
-pub(crate) use real_system::is_real_database;
+pub use parts::{limiter, octo, settle_settings};
 pub use real_system::{has_real_system, require_named_database};
 
 pub use crate::process::values::{duration, duration_or_zero, months_warning, retention_warning};

@@ -15,7 +15,7 @@ use crate::booking::rest::RestBookingSystem;
 use crate::booking::{CheckError, HttpSettings, SetUpError};
 use crate::engine::settle::SettleSettings;
 use crate::engine::settle::policy::{Capabilities, Timing};
-use crate::gate::{ConcurrencyLimiter, LimiterSettings, Rate};
+use crate::limiter::{ConcurrencyLimiter, LimiterSettings, Rate};
 use crate::process::boot_clock::millis;
 
 /// Prepares the adapter of the booking system at `url`. `default_items` stand in for `OCTO_ITEMS`.
@@ -141,7 +141,7 @@ fn capabilities(booking: &BookingArgs) -> Capabilities {
 
 /// A process makes one concurrency limiter for all its calls.
 #[must_use]
-pub fn gate(booking: &BookingArgs) -> ConcurrencyLimiter {
+pub fn limiter(booking: &BookingArgs) -> ConcurrencyLimiter {
     ConcurrencyLimiter::new(&LimiterSettings {
         concurrency: booking.booking_concurrency,
         rate: booking.booking_rate.0,

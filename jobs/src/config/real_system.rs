@@ -27,7 +27,7 @@ pub fn require_named_database(booking: &BookingArgs) -> Result<(), String> {
 }
 
 /// Whether the latest server had a real booking system, or a reservation has a real booking.
-pub(crate) async fn is_real_database(
+pub(super) async fn is_real_database(
     db: &Database,
     booking: &BookingArgs,
 ) -> Result<bool, StoreError> {

@@ -20,7 +20,7 @@ use super::settle::policy::Trigger;
 use super::settle::{AttemptSetup, Settler};
 use crate::booking::adapter::Fault;
 use crate::booking::{Reason, Refusal};
-use crate::gate::{Lane, Priority};
+use crate::limiter::{Lane, Priority};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// Who asks to withdraw a request that waits for approval.

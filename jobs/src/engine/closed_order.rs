@@ -27,7 +27,7 @@ use futures_util::future::join_all;
 use super::cancel::CancellationOutcome;
 use super::settle::{MAX_PROBE_WAIT, Settler};
 use crate::booking::adapter::Fault;
-use crate::gate::Lane;
+use crate::limiter::Lane;
 
 /// The most bookings of one order that a check cancels concurrently.
 const BATCH_SIZE: usize = 32;

@@ -11,7 +11,7 @@ use super::settle::{RecoveryPermits, Settler, booking_response_and_effect, count
 use crate::booking::Context;
 use crate::booking::adapter::{Adapter as _, Fault, Lookup, WriteReply};
 use crate::booking::lookups;
-use crate::gate::{CallKind, CallResult as _, Lane, Priority};
+use crate::limiter::{CallKind, CallResult as _, Lane, Priority};
 use crate::process::boot_clock::millis;
 
 impl Settler {

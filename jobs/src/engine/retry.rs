@@ -4,7 +4,11 @@
 /// Lengthens a pause by up to 25%. It never shortens one, because a recheck before the end of the
 /// in-flight window would be useless.
 pub(crate) fn add_jitter_ms(pause_ms: i64) -> i64 {
-    pause_ms.saturating_add(rand::random_range(0..=pause_ms.max(0) / 4))
+    pause_ms.saturating_add(rand::random_range(0..=max_jitter_ms(pause_ms)))
+}
+
+pub(crate) fn max_jitter_ms(pause_ms: i64) -> i64 {
+    pause_ms.max(0) / 4
 }
 
 #[cfg(test)]

@@ -16,8 +16,8 @@ use super::{Cause, CauseCode, Finding, OperatorError};
 
 /// An operator or a list says that this reservation has this booking.
 pub(super) struct Assignment<'a> {
-    pub(super) reservation_id: &'a str,
-    pub(super) booking_id: &'a str,
+    pub(crate) reservation_id: &'a str,
+    pub(crate) booking_id: &'a str,
 }
 
 impl<'a> Assignment<'a> {

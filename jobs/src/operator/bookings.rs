@@ -110,7 +110,7 @@ pub(super) fn with_lowercase_uuid(booking_id: &str) -> Cow<'_, str> {
 }
 
 /// A reference is a UUIDv7, which contains the time at which it was made.
-pub(super) fn created_at_ms(reference: &str) -> Option<i64> {
+pub(crate) fn created_at_ms(reference: &str) -> Option<i64> {
     let (seconds, nanos) = uuid::Uuid::parse_str(reference).ok()?.get_timestamp()?.to_unix();
     i64::try_from(seconds).ok()?.checked_mul(1000)?.checked_add(i64::from(nanos / 1_000_000))
 }

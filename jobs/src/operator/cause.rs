@@ -22,7 +22,7 @@ impl Cause {
         Self { code, subcode: None, value: None, text: text.into() }
     }
 
-    pub(super) fn parked() -> Self {
+    pub(crate) fn parked() -> Self {
         Self::new(
             CauseCode::Parked,
             "the key was parked after a restore or a move, so only a person settles it; after a \

@@ -11,11 +11,11 @@ use super::bookings::{Difference, ListedBooking, ListedStatus, is_left_to_releas
 use crate::booking::is_same_id;
 
 /// Rows of a list per batch. On SQLite a batch is padded to a power of two, so this is one.
-pub(super) const BATCH_SIZE: usize = 512;
+pub(crate) const BATCH_SIZE: usize = 512;
 
 /// The state of a key that an adoption would complete.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum AdoptableState {
+pub(crate) enum AdoptableState {
     Parked,
     Released,
 }
@@ -90,7 +90,7 @@ impl StoredBatch {
     }
 
     /// Returns the state and the account of this reservation's key, if it is parked or released.
-    pub(super) fn adoptable_key(&self, id: &str) -> Option<(AdoptableState, &str)> {
+    pub(crate) fn adoptable_key(&self, id: &str) -> Option<(AdoptableState, &str)> {
         self.adoptable.get(id).map(|(state, account)| (*state, account.as_str()))
     }
 }

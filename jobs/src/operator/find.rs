@@ -55,7 +55,7 @@ impl KeyTrace {
         }
     }
 
-    pub(super) fn into_key(self) -> Result<Record, OperatorError> {
+    pub(crate) fn into_key(self) -> Result<Record, OperatorError> {
         match self {
             Self::Key(key) => Ok(*key),
             Self::Reservation(_) | Self::Journal(_) => Err(OperatorError::Expired),
@@ -153,7 +153,7 @@ impl Operator {
     }
 
     /// Returns every account that could have sent a key.
-    pub(super) async fn accounts(&self) -> Result<BTreeSet<String>, StoreError> {
+    pub(crate) async fn accounts(&self) -> Result<BTreeSet<String>, StoreError> {
         let tokens = api_token::all(self.keys.db()).await?;
         Ok(tokens.into_iter().map(|token| token.account).chain(["local".into()]).collect())
     }

@@ -40,7 +40,7 @@ const PAGE_SIZE: u64 = 500;
 
 /// What a list says about the keys.
 #[derive(Debug)]
-pub struct Evidence {
+pub struct ListEvidence {
     bookings: BTreeMap<String, BTreeSet<String>>,
     cancelled: BTreeSet<String>,
     unconfirmed: BTreeMap<String, String>,
@@ -53,7 +53,7 @@ pub struct Evidence {
     owners: BookingOwners,
 }
 
-impl Evidence {
+impl ListEvidence {
     /// Returns what became of the request of a key.
     ///
     /// "Not booked" needs a complete list from a time at which our request could not arrive any
@@ -141,7 +141,7 @@ impl Operator {
         &self,
         export: &Export,
         complete_at: Option<Timestamp>,
-    ) -> Result<Evidence, OperatorError> {
+    ) -> Result<ListEvidence, OperatorError> {
         let Export { list, skipped, unread, .. } = export;
         self.ensure_ids_are_unaltered(&list.ours).await?;
         let gap = skipped.first().filter(|_| complete_at.is_some());
@@ -203,7 +203,7 @@ impl Operator {
             reservation_id: &listed.reference,
             booking_id: &listed.booking_id,
         }));
-        Ok(Evidence {
+        Ok(ListEvidence {
             owners: BookingOwners::of(&assignments),
             bookings,
             cancelled,
@@ -218,7 +218,7 @@ impl Operator {
     /// as it is. `by` is the reason and the operator's name. Without it, nothing changes.
     pub async fn settle_by(
         &self,
-        evidence: &Evidence,
+        evidence: &ListEvidence,
         keys: Vec<Record>,
         by: Option<(&str, &str)>,
     ) -> Vec<(Record, Result<Finding, Cause>)> {

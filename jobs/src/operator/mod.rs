@@ -6,7 +6,7 @@ mod advice;
 mod altered_ids;
 #[doc(hidden)]
 pub mod attention;
-mod booking_check;
+pub(crate) mod booking_check;
 pub mod booking_list;
 mod booking_owners;
 pub mod bookings;
@@ -14,14 +14,12 @@ pub mod bookings;
 pub mod cancel;
 mod cause;
 mod cause_code;
-pub mod cli;
 pub(crate) mod comparison;
 mod find;
 mod interrupted;
 pub mod many;
-mod name_clash;
-pub mod new_accounts;
-mod orphans;
+pub(crate) mod name_clash;
+pub(crate) mod orphans;
 pub mod person;
 #[doc(hidden)]
 pub mod question;
@@ -54,7 +52,7 @@ pub use find::{History, KeyName, KeyTrace};
 use crate::booking::adapter::Adapter;
 use crate::engine::representation::UnreadableRequest;
 use crate::engine::settle::{SettleSettings, Settler};
-use crate::gate::Priority;
+use crate::limiter::Priority;
 
 /// What the operator found out about an unknown key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -141,12 +139,16 @@ impl Operator {
         Self::new(settler.keys().clone(), Some(adapter), settler.settings().clone())
     }
 
-    fn new(keys: Keys, adapter: Option<impl Adapter + 'static>, settings: SettleSettings) -> Self {
+    pub(crate) fn new(
+        keys: Keys,
+        adapter: Option<impl Adapter + 'static>,
+        settings: SettleSettings,
+    ) -> Self {
         let booking = adapter.map(|adapter| Arc::new(adapter) as Arc<dyn Adapter>);
         Self { keys, booking, settings }
     }
 
-    fn adapter(&self) -> Result<Arc<dyn Adapter>, OperatorError> {
+    pub(crate) fn adapter(&self) -> Result<Arc<dyn Adapter>, OperatorError> {
         self.booking.clone().ok_or(OperatorError::NoBookingSystem)
     }
 }

@@ -10,10 +10,10 @@ use super::find::{KEYED_OPERATIONS, digests_of_key};
 use super::{Cause, CauseCode, KeyName, KeyTrace, Operator, OperatorError};
 
 /// The result of [`Operator::find`], and what else the operator may have meant.
-pub(super) struct NameMatches {
-    pub(super) chosen: Result<KeyTrace, OperatorError>,
+pub(crate) struct NameMatches {
+    pub(crate) chosen: Result<KeyTrace, OperatorError>,
     /// The ids of the other reservations, booked or unsettled, whose order number is the name.
-    pub(super) other_orders: BTreeSet<String>,
+    pub(crate) other_orders: BTreeSet<String>,
     /// The references of the `outcome_unknown` keys with this name, if it is the order number of
     /// at least one.
     unknown: BTreeSet<String>,
@@ -25,7 +25,7 @@ impl NameMatches {
     }
 
     /// Refuses a write that could settle either of two keys.
-    pub(super) fn check_for_write(&self) -> Result<(), OperatorError> {
+    pub(crate) fn check_for_write(&self) -> Result<(), OperatorError> {
         if self.unknown.len() < 2 {
             return Ok(());
         }
@@ -51,7 +51,7 @@ impl Operator {
         matches.chosen?.into_key()
     }
 
-    pub(super) async fn match_name(&self, name: &KeyName) -> Result<NameMatches, OperatorError> {
+    pub(crate) async fn match_name(&self, name: &KeyName) -> Result<NameMatches, OperatorError> {
         let (text, chosen) = self.find_with_spelling(name).await;
         // A reference always wins, because it is the way out of a clash.
         let is_reference = chosen

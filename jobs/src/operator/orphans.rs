@@ -22,7 +22,7 @@ const CANCELLED_WITHIN_MS: i64 = 30 * 86_400_000;
 
 /// Why a reservation should have no booking.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum GoneAs {
+pub(crate) enum GoneAs {
     Released,
     /// Its caller cancelled it before any booking was confirmed.
     Withdrawn,
@@ -30,24 +30,24 @@ pub(super) enum GoneAs {
 }
 
 #[derive(Debug)]
-pub(super) struct Orphan {
-    pub(super) account: String,
-    pub(super) order_number: Option<String>,
+pub(crate) struct Orphan {
+    pub(crate) account: String,
+    pub(crate) order_number: Option<String>,
     /// The latest reference, in the form that the booking system shows.
-    pub(super) shown_reference: String,
-    pub(super) booking: OrphanedBooking,
+    pub(crate) shown_reference: String,
+    pub(crate) booking: OrphanedBooking,
 }
 
 /// The ids are those of the lookup, which may differ from the stored one.
 #[derive(Debug)]
-pub(super) enum OrphanedBooking {
+pub(crate) enum OrphanedBooking {
     Active(String),
     Pending(String),
     Several,
 }
 
 #[derive(Debug)]
-pub(super) enum OrphanLookup {
+pub(crate) enum OrphanLookup {
     /// No lookup was made, because the key has changed, its request was never sent, or the
     /// cancellation is too recent.
     Skipped,
@@ -71,7 +71,7 @@ struct Candidate {
 
 impl Operator {
     /// Returns the reservation ids for [`Operator::look_for_orphan`].
-    pub(super) async fn orphan_candidates(
+    pub(crate) async fn orphan_candidates(
         &self,
         gone_as: GoneAs,
     ) -> Result<Vec<String>, StoreError> {
@@ -82,7 +82,7 @@ impl Operator {
         }
     }
 
-    pub(super) async fn look_for_orphan(
+    pub(crate) async fn look_for_orphan(
         &self,
         gone_as: GoneAs,
         id: &str,

@@ -37,7 +37,7 @@ pub fn changed_fields(key: &Record, reservation: &Reservation) -> Option<Vec<Cha
 }
 
 /// Returns the lines of `keys show` that ask the question, and give the flag for each answer.
-pub(super) fn format_question(key: &Record, reservation: Option<&Reservation>) -> String {
+pub(crate) fn format_question(key: &Record, reservation: Option<&Reservation>) -> String {
     let (question, yes, no) = match key.operation {
         Operation::Create => ("does the booking system have this booking?", "booked", "not booked"),
         Operation::Change => ("which values does the booking have?", "changed", "unchanged"),
@@ -60,7 +60,7 @@ pub(super) fn format_question(key: &Record, reservation: Option<&Reservation>) -
 }
 
 /// Says what a finding means for a change or a cancellation. The flags are named after creations.
-pub(super) fn format_meaning(
+pub(crate) fn format_meaning(
     key: &Record,
     finding: &Finding,
     reservation: Option<&Reservation>,

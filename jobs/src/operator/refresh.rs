@@ -77,7 +77,7 @@ pub struct Refresher {
 
 impl Refresher {
     /// In a process that also serves callers, `booking` waits at the concurrency limiter with
-    /// [`Priority::Background`](crate::gate::Priority::Background).
+    /// [`Priority::Background`](crate::limiter::Priority::Background).
     /// The refresher accepts cached responses that are as old as the in-flight window.
     pub fn new(keys: Keys, booking: Arc<dyn Adapter>, timing: &Timing) -> Self {
         Self { keys, booking, window_ms: timing.in_flight_window_ms() }

@@ -170,7 +170,7 @@ impl SearchMatches {
 
     /// Returns the ids that have the order number as it was `typed`, or else the trimmed `number`,
     /// or else that number after a `#`, newest first.
-    pub(super) fn ids_of_order(&self, typed: &str, number: &str) -> Vec<&str> {
+    pub(crate) fn ids_of_order(&self, typed: &str, number: &str) -> Vec<&str> {
         let with = |number: &str| -> Vec<_> {
             let of_order = self.items.iter().filter(|one| one.has_order(number));
             of_order.map(|one| &*one.reservation.id).collect()
@@ -204,7 +204,7 @@ impl Operator {
 
     /// Like [`Operator::search`], but does not scan the reservations if an index finds this order.
     /// `number` is the `typed` text without the spaces around it.
-    pub(super) async fn search_order(
+    pub(crate) async fn search_order(
         &self,
         typed: &str,
         number: &str,

@@ -23,7 +23,7 @@ use crate::booking::identity::{IdentityCheck, IdentityError, Occasion};
 use crate::config::{self, ServerSettingsReader};
 use crate::engine::settle::policy::Trigger;
 use crate::engine::settle::{AttemptResult, AttemptSetup, Outcome, RecoveryPermits, Settler};
-use crate::gate::Priority;
+use crate::limiter::Priority;
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// How often a run takes keys that have become due while others are in progress.

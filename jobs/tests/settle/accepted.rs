@@ -8,7 +8,7 @@ use entity::tables::broken_promise;
 use entity::tables::reservation::Details;
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{AttemptSetup, Outcome, Settler};
-use jobs::gate::{CallKind, ConcurrencyLimiter, Lane, LimiterSettings, Priority};
+use jobs::limiter::{CallKind, ConcurrencyLimiter, Lane, LimiterSettings, Priority};
 use jobs::process::boot_clock::{BootInstant, skip_for_test};
 use jobs::process::metrics::Exposition;
 use jobs::scheduled::release_stale_leases::{ReleaseReport, ReleaseStaleLeases};
@@ -84,7 +84,7 @@ async fn an_accepted_request_ends_after_its_time() {
 async fn an_accepted_request_ends_in_an_open_breaker_that_lasts_too_long() {
     let mut world = World::new().await;
     world.retry_accepted_for = Duration::from_secs(1);
-    let rate = Some("1/h".parse::<jobs::gate::RateOrOff>().unwrap().0.unwrap());
+    let rate = Some("1/h".parse::<jobs::limiter::RateOrOff>().unwrap().0.unwrap());
     let (concurrency, timeout) = ("1".parse().unwrap(), Duration::from_secs(10));
     world.limiter = Some(ConcurrencyLimiter::new(&LimiterSettings { concurrency, rate, timeout }));
     let worker = start_accepted(&world, world.settler(NEITHER), world.claim().await).await;

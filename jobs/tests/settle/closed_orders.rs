@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jobs::booking::adapter::{Fault, WriteReply};
 use jobs::engine::settle::policy::Trigger;
-use jobs::gate::{CallKind, ConcurrencyLimiter, Lane, LimiterSettings, Priority};
+use jobs::limiter::{CallKind, ConcurrencyLimiter, Lane, LimiterSettings, Priority};
 use jobs::scheduled::release_stale_leases::ReleaseStaleLeases;
 use tokio_util::sync::CancellationToken;
 

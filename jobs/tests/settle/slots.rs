@@ -7,7 +7,7 @@ use entity::lifecycle::NextRecheck;
 use entity::tables::operator_action::OperatorAction;
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{Outcome, Settler};
-use jobs::gate::{CallKind, ConcurrencyLimiter, Lane, LimiterSettings, Priority, QueuePlace};
+use jobs::limiter::{CallKind, ConcurrencyLimiter, Lane, LimiterSettings, Priority, QueuePlace};
 use jobs::operator::{Finding, Operator};
 use jobs::process::boot_clock::skip_for_test;
 use jobs::process::metrics::Exposition;

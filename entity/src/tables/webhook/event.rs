@@ -1,5 +1,6 @@
 //! The table `webhook_event`: what a webhook is told. A trigger writes the events, in the commit
-//! that settles a key. Only a refresh has no key, and writes its events itself.
+//! that settles a key. A reservation that changes without a key of its own gets its event from
+//! `insert_for_reservation`.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::{InsertStatement, Query};

@@ -25,7 +25,7 @@ use super::wanted;
 use crate::booking::adapter::{Fault, Lookup, WriteReply};
 use crate::booking::freshness::LookupStamp;
 use crate::booking::{Booking, ValuesComparison, is_same_id};
-use crate::gate::CallKind;
+use crate::limiter::CallKind;
 use crate::process::boot_clock::BootInstant;
 
 /// How the wait for an approval ends. The creation or the change stores the response.

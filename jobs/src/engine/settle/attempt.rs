@@ -19,7 +19,7 @@ use super::settler::{SettleSettings, Settler};
 use crate::booking::adapter::Fault;
 use crate::booking::http_advice;
 use crate::engine::representation::{self, UnreadableRequest};
-use crate::gate::{CallKind, Lane, Priority, QueuePlace, Slot};
+use crate::limiter::{CallKind, Lane, Priority, QueuePlace, Slot};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// The state that creations, changes and approvals share. Each of them borrows it.

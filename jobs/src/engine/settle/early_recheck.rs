@@ -8,6 +8,7 @@ use entity::key::Record;
 use entity::lifecycle::NextRecheck;
 
 use super::policy::{KeySituation, Timing};
+use crate::engine::retry::max_jitter_ms;
 
 const MIN_PAUSE_MS: i64 = 10_000;
 /// In a long window, the pause grows to this fraction of the call's age. Otherwise a key would get
@@ -52,7 +53,7 @@ fn pause_ms(call_age_ms: i64, timing: &Timing) -> Option<i64> {
     let pause_ms = MIN_PAUSE_MS.max(call_age_ms / AGE_PER_PAUSE);
     let window_left_ms = timing.in_flight_window_ms() - call_age_ms;
     // Allow for the jitter. A later recheck would delay the one at the end of the window.
-    (window_left_ms > pause_ms + pause_ms / 4).then_some(pause_ms)
+    (window_left_ms > pause_ms + max_jitter_ms(pause_ms)).then_some(pause_ms)
 }
 
 /// Returns when the caller of an unknown key should retry, if the key has had only early rechecks.

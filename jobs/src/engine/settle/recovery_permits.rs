@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
-use crate::gate::{CallKind, ConcurrencyLimiter, Lane};
+use crate::limiter::{CallKind, ConcurrencyLimiter, Lane};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// The release job waits for an item's circuit breaker only if its next probe is due within this

@@ -12,8 +12,8 @@ use super::heartbeat::LiveLease;
 use super::outcome::{AttemptResult, CancellationOutcome, Outcome};
 use super::policy::{self, Trigger};
 use super::settler::Settler;
-use super::{change, create, report};
-use crate::gate::QueuePlace;
+use super::{attempt_log, change, create};
+use crate::limiter::QueuePlace;
 use crate::process::boot_clock::BootInstant;
 use crate::process::telemetry::{TRACE, link_trace};
 
@@ -72,7 +72,7 @@ impl Settler {
         };
         let outcome = work.instrument(span.clone()).await;
         span.record("outcome", outcome.name());
-        report::record_attempt(&attempt, &outcome);
+        attempt_log::record_attempt(&attempt, &outcome);
         let is_waiting = attempt.still_awaits_approval(&outcome) && !attempt.lookup_failed;
         if attempt.record.operation == Operation::Cancel {
             // Box this future, so that it does not enlarge the future of every booking.

@@ -18,7 +18,7 @@ use crate::booking::Refusal;
 use crate::booking::adapter::Fault;
 use crate::engine::representation;
 use crate::engine::retry::add_jitter_ms;
-use crate::gate::CallKind;
+use crate::limiter::CallKind;
 use crate::process::boot_clock::millis;
 
 /// A statement has failed, and was not retried any further. The error is in the log.

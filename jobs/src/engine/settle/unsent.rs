@@ -20,7 +20,7 @@ use super::recovery_permits::{MAX_PROBE_WAIT, RecoveryPermits};
 use super::{counts, store};
 use crate::booking::adapter::Fault;
 use crate::engine::representation;
-use crate::gate::{CallKind, Priority, QueuePlace, Slot};
+use crate::limiter::{CallKind, Priority, QueuePlace, Slot};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// The delay for a key behind an open circuit breaker. It can be short, because the job skips that

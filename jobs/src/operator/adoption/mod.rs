@@ -28,7 +28,7 @@ use crate::process::boot_clock::millis;
 pub use correction::Correction;
 pub use error::AdoptionError;
 pub use values::KnownValues;
-pub(super) use values::{parse_guest, parse_item_code, parse_note};
+pub(crate) use values::{parse_guest, parse_item_code, parse_note};
 
 const MAY_BE_COPY: &str = "several bookings have this reference; if this one is a colleague's \
      copy, a cancellation deletes that meeting and leaves the original; adopt only the original, \
@@ -87,8 +87,8 @@ impl Adoption {
 pub struct Adopted {
     pub reservation: Reservation,
     /// What has changed in a reservation that was adopted earlier. `None`: the reservation is new.
-    pub(super) correction: Option<Correction>,
-    pub(super) warnings: Vec<String>,
+    pub correction: Option<Correction>,
+    pub warnings: Vec<String>,
 }
 
 /// The released or parked key of a booking, with its request.

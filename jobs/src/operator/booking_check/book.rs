@@ -6,7 +6,7 @@ use super::trial::TrialBooking;
 use crate::booking::adapter::{Fault, WriteReply};
 use crate::booking::rest::CHECK_CREDENTIALS;
 use crate::booking::{Booking, Context, Created, NewBooking, Refusal, http_advice};
-use crate::gate::CallResult as _;
+use crate::limiter::CallResult as _;
 
 impl BookingCheck<'_> {
     /// Leaves a booking that is active, or that waits for approval.

@@ -7,7 +7,7 @@ use super::trial::{TrialBooking, new_key};
 use crate::booking::Refusal;
 use crate::booking::adapter::{Fault, Lookup, WriteReply};
 use crate::booking::http_advice::PATH_HOLDS_REFERENCE;
-use crate::gate::CallResult as _;
+use crate::limiter::CallResult as _;
 
 impl BookingCheck<'_> {
     pub(super) async fn cancel_twice(&self, trial: &mut TrialBooking) -> Result<(), String> {

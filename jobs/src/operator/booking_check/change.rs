@@ -8,7 +8,7 @@ use super::{BookingCheck, CheckFindings};
 use crate::booking::Refusal;
 use crate::booking::adapter::{Fault, WriteReply};
 use crate::booking::http_advice::PATH_HOLDS_REFERENCE;
-use crate::gate::CallResult as _;
+use crate::limiter::CallResult as _;
 
 const HOUR_US: i64 = 3_600_000_000;
 

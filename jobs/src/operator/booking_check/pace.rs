@@ -9,7 +9,7 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use crate::booking::traffic;
-use crate::gate::Rate;
+use crate::limiter::Rate;
 
 /// Leaves room for the writes between two lookups, which do not wait.
 const MARGIN: f64 = 1.1;

@@ -32,7 +32,7 @@ use crate::process::text_file;
 use columns::{ColumnLayout, ParsedRow};
 pub use error::{ExportError, ListError, RowError, RowPosition};
 pub use forms::ReferenceForms;
-pub(super) use reservations::{ListContext, ListedReservation, read_reservations};
+pub(crate) use reservations::{ListContext, ListedReservation, read_reservations};
 use table::{CellForm, Table};
 
 /// How a workbook, an old workbook and a compressed file begin.

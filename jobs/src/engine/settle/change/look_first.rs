@@ -24,7 +24,7 @@ use crate::engine::settle::change_policy::{
 };
 use crate::engine::settle::outcome::Outcome;
 use crate::engine::settle::store;
-use crate::gate::{CallKind, CallResult as _, Lane, Priority, QueuePlace};
+use crate::limiter::{CallKind, CallResult as _, Lane, Priority, QueuePlace};
 
 impl Attempt<'_> {
     pub(super) fn looks_first(&self) -> bool {

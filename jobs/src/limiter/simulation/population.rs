@@ -12,7 +12,7 @@ use super::world::ServiceTime::{self, About, Between, Skewed};
 use super::world::{
     Caller, DEFAULT_CALLER, Failure, RequestKind, UNLIMITED_WORKERS, World, evenly_spaced_callers,
 };
-use crate::gate::Concurrency::{self, Auto, Fixed};
+use crate::limiter::Concurrency::{self, Auto, Fixed};
 use LoadPattern::{AfterQuiet, Burst, Steady, TwoSales};
 
 #[derive(Debug, Clone, Copy)]

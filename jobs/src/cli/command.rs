@@ -23,7 +23,7 @@ use super::webhooks::{self, WebhookCommand};
 use crate::booking::adapter::Adapter;
 use crate::booking::identity::Occasion;
 use crate::config::{self, BookingArgs, DatabaseArgs, KeyArgs, ServerSettingsReader};
-use crate::gate::Priority;
+use crate::limiter::Priority;
 use crate::operator::Operator;
 use crate::wiring;
 
@@ -276,7 +276,7 @@ impl Command {
         let settings = config::settle_settings(used.booking, used.keys);
         let pace = booking.as_ref().map(|booking| booking.pace.clone()).unwrap_or_default();
         let booking = booking.map(|booking| {
-            let limiter = config::gate(used.booking);
+            let limiter = config::limiter(used.booking);
             limiter.limited_adapter(booking.adapter, Priority::Settling, settings.answer_within)
         });
         if let Some(system) = &booking

@@ -6,8 +6,8 @@ use entity::tables::api_token::{self, Role, Source};
 use entity::tables::api_token_use;
 use entity::timestamp::Timestamp;
 
+use crate::config::new_accounts;
 use crate::config::{BookingArgs, account};
-use crate::operator::new_accounts;
 
 const FIRST_TOKEN: &str = "This is the first token. After its next start, the server is no longer \
      open: every request needs a token.";

@@ -14,11 +14,11 @@ use tokio::time::Instant;
 
 use crate::booking::Refusal;
 use crate::booking::adapter::{Fault, WriteReply};
-use crate::gate::lane::Circuit;
-use crate::gate::queue::PlaceId;
-use crate::gate::schedule::{FinishedCall, SlotScheduler};
-use crate::gate::signal::CallOutcome;
-use crate::gate::{CallKind, Concurrency, Lane, LimiterSettings, Priority};
+use crate::limiter::lane::Circuit;
+use crate::limiter::queue::PlaceId;
+use crate::limiter::schedule::{FinishedCall, SlotScheduler};
+use crate::limiter::signal::CallOutcome;
+use crate::limiter::{CallKind, Concurrency, Lane, LimiterSettings, Priority};
 
 /// The time of a call that needs no worker, such as a lookup or an error of a proxy.
 const INSTANT_CALL_S: f64 = 0.02;

@@ -6,7 +6,7 @@ use entity::tables::attempt_journal::Entry;
 use entity::tables::call_log_words::EntryKind;
 
 use super::attempt::Attempt;
-use super::journal::CallEntry;
+use super::call_log::CallEntry;
 use super::outcome::Outcome;
 use super::policy::Trigger;
 use crate::booking::adapter::{Fault, FaultClass};

@@ -17,7 +17,7 @@ use unicode_width::UnicodeWidthStr as _;
 
 use super::{Action, Settings, operator_name, time_or_date};
 use crate::config::{self, account};
-use crate::engine::settle::journal::CallLog;
+use crate::engine::settle::call_log::CallLog;
 use crate::engine::settle::{SettleSettings, Settler};
 use crate::operator::cancel::cancel;
 use crate::operator::reservation_detail::{
@@ -191,7 +191,7 @@ fn build_settler(
     let settings =
         SettleSettings { retry_accepted_for: Duration::ZERO, ..operator.settings.clone() };
     let call_log = CallLog::start(keys.db().clone(), worker_id());
-    let limiter = config::gate(booking);
+    let limiter = config::limiter(booking);
     let settler =
         Settler::new(keys, system, limiter, settings, call_log.clone(), TaskTracker::new());
     Ok((settler, call_log))

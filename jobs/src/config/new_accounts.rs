@@ -8,7 +8,8 @@ use entity::lifecycle::{KeyFilter, Keys};
 use entity::tables::api_token::{self, LOCAL_ACCOUNT};
 use entity::tables::{closed_order, reservation};
 
-use crate::config::{BookingArgs, has_real_system, is_real_database};
+use super::BookingArgs;
+use super::real_system::{has_real_system, is_real_database};
 
 const LOCAL_HAS_DATA: &str = "Existing reservations and keys belong to the account `local`, and a \
      retry under another account books again. To keep using them, create a token with --account \

@@ -1,9 +1,6 @@
 //! The programs `jobs` and `reservation-ctl`. They accept the same arguments, and differ in their
 //! help.
 
-mod once;
-mod run_jobs;
-
 use std::error::Error;
 use std::net::SocketAddr;
 use std::process::ExitCode;
@@ -12,38 +9,38 @@ use clap::{CommandFactory as _, Parser, ValueEnum};
 use program::arguments::{parse_as, show_used_settings};
 use program::terminal::print_error;
 
+use super::{Command, Settings, run_jobs, uses_setting};
 use crate::config::{BookingArgs, DatabaseArgs, KeyArgs, ScheduleArgs};
-use crate::operator::cli::{self, Command};
 use crate::scheduled::scheduler::{CLEANUP, RELEASE, WEBHOOKS};
 
 /// Runs the scheduled jobs without the API: releases stale leases, deletes expired keys and
 /// delivers webhooks
 #[derive(Parser)]
 #[command(version)]
-struct Arguments {
+pub(super) struct Arguments {
     #[command(subcommand)]
     command: Option<Command>,
     /// Run each scheduled job once, say what it did, and exit with status 0 if all succeeded
     #[arg(long)]
-    once: bool,
+    pub(super) once: bool,
     /// With --once: run only this job
     #[arg(long, value_name = "JOB", requires = "once")]
-    job: Option<JobName>,
+    pub(super) job: Option<JobName>,
     /// Serve /health/live, /health/ready and /metrics on this address
     #[arg(long, value_name = "ADDRESS", conflicts_with = "once")]
-    listen: Option<SocketAddr>,
+    pub(super) listen: Option<SocketAddr>,
     #[command(flatten)]
-    database: DatabaseArgs,
+    pub(super) database: DatabaseArgs,
     #[command(flatten)]
-    booking: BookingArgs,
+    pub(super) booking: BookingArgs,
     #[command(flatten)]
-    keys: KeyArgs,
+    pub(super) keys: KeyArgs,
     #[command(flatten)]
-    schedule: ScheduleArgs,
+    pub(super) schedule: ScheduleArgs,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum JobName {
+pub(super) enum JobName {
     #[value(alias = RELEASE)]
     Release,
     #[value(alias = CLEANUP)]
@@ -84,7 +81,7 @@ pub fn reservation_ctl() -> ExitCode {
 }
 
 async fn parse_and_run(command: clap::Command) -> ExitCode {
-    let arguments: Arguments = match parse_as(show_used_settings(command, cli::uses_setting)) {
+    let arguments: Arguments = match parse_as(show_used_settings(command, uses_setting)) {
         Ok(arguments) => arguments,
         Err(code) => return code,
     };
@@ -111,7 +108,7 @@ async fn run(arguments: &Arguments) -> Result<ExitCode, Box<dyn Error>> {
             Err("--once runs the scheduled jobs, so it cannot be used with a command".into())
         }
         Some(command) => {
-            command.run(cli::Settings { database, booking, keys }).await.map(|()| ExitCode::SUCCESS)
+            command.run(Settings { database, booking, keys }).await.map(|()| ExitCode::SUCCESS)
         }
     }
 }

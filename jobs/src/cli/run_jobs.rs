@@ -12,7 +12,8 @@ use program::terminal::{print_error, say};
 use program::{StopSignal, Stopped};
 use tokio_util::sync::CancellationToken;
 
-use super::{Arguments, JobName, once};
+use super::once;
+use super::programs::{Arguments, JobName};
 use crate::config::{self, EffectiveSettings, ServerSettingsReader};
 use crate::process::metrics::{Exposition, Metrics};
 use crate::process::monitor::{self, Monitor};

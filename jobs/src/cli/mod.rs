@@ -1,5 +1,5 @@
-//! The operator's commands. They work while the service runs. [`Command`] lists them, and each
-//! group has a file.
+//! The programs `jobs` and `reservation-ctl`. [`Command`] lists the operator's commands, which work
+//! while the service runs. Each group has a file.
 
 mod adopt;
 mod adopt_list;
@@ -16,13 +16,16 @@ mod list_file;
 mod many;
 mod named_key;
 pub mod octo;
+mod once;
 mod orphan_advice;
 mod outage;
 mod park;
 pub mod person;
+mod programs;
 mod refresh;
 pub mod report;
 mod reservations;
+mod run_jobs;
 pub mod tokens;
 pub mod webhooks;
 
@@ -33,10 +36,11 @@ use entity::tables::operator_action::OperatorAction;
 use entity::timestamp::Timestamp;
 
 pub use command::{Command, Settings, uses_setting};
+pub use programs::{jobs, reservation_ctl};
 
-use super::Operator;
-use super::booking_list::{self, Export, ExportFormat};
 use crate::booking::is_booking_id;
+use crate::operator::Operator;
+use crate::operator::booking_list::{self, Export, ExportFormat};
 
 #[derive(Debug, clap::Args)]
 pub struct Action {
