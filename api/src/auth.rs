@@ -26,7 +26,7 @@ pub(crate) const CREATE_TOKEN_ADVICE: &str = "`reservation-ctl token create --ac
 /// The manual's examples send this word, so an open server treats it like no token.
 const PLACEHOLDER: &str = "TOKEN";
 
-pub const LOCAL_ACCOUNT: &str = api_token::LOCAL_ACCOUNT;
+pub(crate) const LOCAL_ACCOUNT: &str = api_token::LOCAL_ACCOUNT;
 /// A token stays valid for this long after the beginning of its last check, however long the check
 /// took. So every process refuses a revoked token within 5 s.
 const TOKEN_CACHE_TTL: Duration = Duration::from_secs(4);
@@ -35,7 +35,7 @@ const RECORD_USE_EVERY: Duration = Duration::from_secs(60);
 
 /// The authenticated caller. Every operation takes it first, so nothing else is read before.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Caller {
+pub(crate) struct Caller {
     pub principal: Principal,
     /// The SHA-256 of its token. `None` if an open server took it without one.
     token: Option<[u8; 32]>,
@@ -44,7 +44,7 @@ pub struct Caller {
 /// The operator behind a request. Only tokens with the role `operator` pass; an open server takes
 /// every caller on its machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OperatorCaller {
+pub(crate) struct OperatorCaller {
     /// For the audit log: the fingerprint of the token, or `local`.
     pub name: String,
 }
@@ -52,7 +52,10 @@ pub struct OperatorCaller {
 impl OperatorCaller {
     /// # Errors
     /// `unauthenticated` or `forbidden`.
-    pub async fn of(authenticator: &Authenticator, request: &Request) -> Result<Self, Problem> {
+    pub(crate) async fn of(
+        authenticator: &Authenticator,
+        request: &Request,
+    ) -> Result<Self, Problem> {
         let caller = authenticator.authenticate(request).await?;
         if caller.principal.role != Role::Operator {
             return Err(Problem::new(
@@ -69,14 +72,13 @@ impl OperatorCaller {
 }
 
 impl Caller {
-    #[must_use]
-    pub fn account(&self) -> &str {
+    pub(crate) fn account(&self) -> &str {
         &self.principal.account
     }
 }
 
 #[derive(Debug)]
-pub struct Authenticator {
+pub(crate) struct Authenticator {
     /// The server was started for its own machine, without a token.
     open: bool,
     /// The SHA-256 of each token in the `API_TOKENS` of this process.
@@ -115,8 +117,7 @@ impl TokenCache {
 impl Authenticator {
     /// `open`: the server takes callers without a token. `listed`: the accounts and tokens of its
     /// `API_TOKENS`.
-    #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         open: bool,
         listed: &[(String, String)],
         db: Database,

@@ -12,7 +12,7 @@ pub(crate) const CACHE_CONTROL_OF_READ: &str = "private, no-cache, no-transform"
 pub(crate) const CACHE_CONTROL_OF_WRITE: &str = "no-store, no-transform";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Condition {
+pub(crate) enum Condition {
     /// `*`
     Any,
     /// Entity tags as they were sent, `"..."` or `W/"..."`. The list is never empty.
@@ -20,12 +20,12 @@ pub enum Condition {
 }
 
 /// The header `If-Match` as the caller sent it.
-pub type IfMatch = Result<Option<Condition>, MalformedCondition>;
+pub(crate) type IfMatch = Result<Option<Condition>, MalformedCondition>;
 
 /// The header is neither `*` nor a list of entity tags.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("must be `*` or a list of entity tags; send the ETag with its double quotes")]
-pub struct MalformedCondition;
+pub(crate) struct MalformedCondition;
 
 impl Condition {
     /// Reads all lines of the header as one list. Returns `None` if there is no such header.
@@ -33,7 +33,10 @@ impl Condition {
     /// # Errors
     /// [`MalformedCondition`]. Refuse the request if the header is `If-Match`, and ignore an
     /// `If-None-Match`.
-    pub fn of(headers: &HeaderMap, name: &HeaderName) -> Result<Option<Self>, MalformedCondition> {
+    pub(crate) fn of(
+        headers: &HeaderMap,
+        name: &HeaderName,
+    ) -> Result<Option<Self>, MalformedCondition> {
         let lines: Vec<&[u8]> =
             headers.get_all(name).iter().map(|line| line.as_bytes().trim_ascii()).collect();
         match lines[..] {
@@ -50,8 +53,7 @@ impl Condition {
     }
 
     /// Strong comparison, for `If-Match`. `current` is a strong tag with its quotes.
-    #[must_use]
-    pub fn matches_strong(&self, current: &str) -> bool {
+    pub(crate) fn matches_strong(&self, current: &str) -> bool {
         match self {
             Self::Any => true,
             Self::Tags(tags) => tags.iter().any(|tag| tag == current.as_bytes()),
@@ -59,8 +61,7 @@ impl Condition {
     }
 
     /// Whether the condition has `current` as a weak tag, which would match if it were strong.
-    #[must_use]
-    pub fn names_weakly(&self, current: &str) -> bool {
+    pub(crate) fn names_weakly(&self, current: &str) -> bool {
         match self {
             Self::Any => false,
             Self::Tags(tags) => {
@@ -82,8 +83,7 @@ impl Condition {
     }
 
     /// Weak comparison, for `If-None-Match`. `current` is a strong tag with its quotes.
-    #[must_use]
-    pub fn matches_weak(&self, current: &str) -> bool {
+    pub(crate) fn matches_weak(&self, current: &str) -> bool {
         self.matches_strong(current) || self.names_weakly(current)
     }
 }

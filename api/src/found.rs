@@ -10,7 +10,7 @@ use crate::problem::{Code, Problem};
 use crate::state::Service;
 
 /// A reservation of the caller's account.
-pub enum FoundReservation {
+pub(crate) enum FoundReservation {
     /// Confirmed or cancelled.
     Permanent(Arc<Reservation>),
     /// Pending, rejected or released. It exists only in the record of the key that creates it.
@@ -20,7 +20,7 @@ pub enum FoundReservation {
 impl FoundReservation {
     /// # Errors
     /// `not-found`, or as [`Service::storage`].
-    pub async fn find(service: &Service, account: &str, id: &str) -> Result<Self, Problem> {
+    pub(crate) async fn find(service: &Service, account: &str, id: &str) -> Result<Self, Problem> {
         if !is_id(id) {
             return Err(Problem::new(
                 Code::NotFound,
@@ -53,8 +53,7 @@ impl FoundReservation {
 }
 
 /// Whether the text is a UUID in the only form in which this service writes it.
-#[must_use]
-pub fn is_id(text: &str) -> bool {
+pub(crate) fn is_id(text: &str) -> bool {
     uuid::Uuid::parse_str(text).is_ok_and(|uuid| uuid.to_string() == text)
 }
 
@@ -63,8 +62,7 @@ fn not_found() -> Problem {
 }
 
 /// The problem for a caller whose reservation exists only in a key that this release cannot read.
-#[must_use]
-pub fn unreadable(error: &UnreadableRequest) -> Problem {
+pub(crate) fn unreadable(error: &UnreadableRequest) -> Problem {
     tracing::error!(%error, "cannot read the request that is stored with a key");
     Problem::internal()
 }

@@ -17,10 +17,10 @@ use crate::openapi::schemas::{
     FingerprintPolicyBody, IdempotencyKeyBody, IdempotencyPolicyBody, OperationBody,
 };
 use crate::problem::{Code, Problem};
-use crate::query::QueryParameters;
+use crate::query::check_parameters;
 use crate::state::Service;
 
-pub struct KeysApi;
+pub(crate) struct KeysApi;
 
 #[derive(Tags)]
 enum Tag {
@@ -74,7 +74,7 @@ async fn get(
     key: &str,
     operation: OperationBody,
 ) -> Result<IdempotencyKeyBody, Problem> {
-    QueryParameters::read(request, &["operation"])?;
+    check_parameters(request, &["operation"])?;
     let service = Service::of(request)?;
     let (key, record) = find(&service, caller, operation.into(), key).await?;
     let (completed_at_ms, expires_at_ms) = match record.state {
@@ -124,7 +124,7 @@ async fn find(
 }
 
 fn policy(request: &Request) -> Result<IdempotencyPolicyBody, Problem> {
-    QueryParameters::read(request, &[])?;
+    check_parameters(request, &[])?;
     let service = Service::of(request)?;
     let settings = service.settler.settings();
     let texts = |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect();

@@ -5,12 +5,12 @@
 //! operation asks for, and [`idempotency`] claims the key and waits for the outcome.
 //! The work itself runs in the `jobs` crate.
 
-pub mod auth;
+mod auth;
 mod banner;
 pub mod body;
 pub mod config;
 pub mod console;
-pub mod entity_tag;
+mod entity_tag;
 mod first_request;
 pub mod found;
 pub mod idempotency;
@@ -20,7 +20,7 @@ pub mod openapi;
 pub mod operator;
 pub mod problem;
 pub mod query;
-pub mod rate_limit;
+mod rate_limit;
 pub mod reservations;
 pub mod sandbox;
 pub mod serve;

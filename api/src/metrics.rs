@@ -63,7 +63,7 @@ impl Metrics {
         self.seconds.get_or_create(&MethodLabel { method }).observe(took.as_secs_f64());
     }
 
-    pub fn register(&self, registry: &mut Registry) {
+    pub(crate) fn register(&self, registry: &mut Registry) {
         registry.register(
             "http_answers",
             "Responses by method, status, problem code and whether they were replays",

@@ -8,15 +8,14 @@ use std::time::{Duration, Instant};
 /// Remembers when the keys of the last period were made. A limiter that only refills a budget lets
 /// almost twice as many pass in one period.
 #[derive(Debug)]
-pub struct RateLimiter {
+pub(crate) struct RateLimiter {
     count: usize,
     period: Duration,
     accounts: Mutex<HashMap<String, VecDeque<Instant>>>,
 }
 
 impl RateLimiter {
-    #[must_use]
-    pub fn new(count: NonZeroU32, period: Duration) -> Self {
+    pub(crate) fn new(count: NonZeroU32, period: Duration) -> Self {
         Self {
             count: usize::try_from(count.get()).unwrap_or(usize::MAX),
             period,
@@ -28,7 +27,7 @@ impl RateLimiter {
     ///
     /// # Errors
     /// How long to wait. Nothing was counted.
-    pub fn count(&self, account: &str, now: Instant) -> Result<(), Duration> {
+    pub(crate) fn count(&self, account: &str, now: Instant) -> Result<(), Duration> {
         let mut accounts = self.accounts.lock().unwrap_or_else(PoisonError::into_inner);
         let made = accounts.entry(account.to_owned()).or_default();
         while made.front().is_some_and(|first| now.duration_since(*first) >= self.period) {

@@ -31,7 +31,7 @@ use crate::rate_limit::RateLimiter;
 use crate::storage::{self, storage_problem, storage_unavailable};
 
 #[derive(Debug)]
-pub struct Service {
+pub(crate) struct Service {
     pub keys: Keys,
     pub settler: Settler,
     pub authenticator: Authenticator,
@@ -68,8 +68,7 @@ pub struct Service {
 
 impl Service {
     /// `open`: the server runs without tokens.
-    #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         settler: Settler,
         open: bool,
         http: &HttpArgs,
@@ -113,15 +112,14 @@ impl Service {
 
     /// # Errors
     /// `internal`, if the request did not pass the routes of `server/app.rs`.
-    pub fn of(request: &Request) -> Result<Arc<Self>, Problem> {
+    pub(crate) fn of(request: &Request) -> Result<Arc<Self>, Problem> {
         request
             .data::<Arc<Self>>()
             .cloned()
             .ok_or_else(|| Problem::new(Code::Internal, "The service is not set up."))
     }
 
-    #[must_use]
-    pub fn db(&self) -> &Database {
+    pub(crate) fn db(&self) -> &Database {
         self.keys.db()
     }
 
@@ -129,7 +127,7 @@ impl Service {
     ///
     /// # Errors
     /// Like [`storage::run`].
-    pub async fn storage<T: Send + 'static>(
+    pub(crate) async fn storage<T: Send + 'static>(
         &self,
         operation: impl Future<Output = Result<T, StoreError>> + Send + 'static,
     ) -> Result<T, Problem> {
@@ -141,7 +139,7 @@ impl Service {
     ///
     /// # Errors
     /// Like [`Service::storage`].
-    pub async fn find(&self, key: &KeyDigest) -> Result<Option<Record>, Problem> {
+    pub(crate) async fn find(&self, key: &KeyDigest) -> Result<Option<Record>, Problem> {
         self.find_in_either_case(KeyDigests { own: *key, other_case: None }).await
     }
 
@@ -157,7 +155,7 @@ impl Service {
 
     /// Remembers a final response, so that its replays need no database. `read_at` and
     /// `expires_in_ms` as in [`ResponseCache::insert`].
-    pub fn remember(
+    pub(crate) fn remember(
         &self,
         key: KeyDigest,
         fingerprint: Fingerprint,
@@ -209,7 +207,7 @@ impl Service {
     ///
     /// # Errors
     /// Like [`Service::storage`].
-    pub async fn check_suspect_storage(&self) -> Result<(), Problem> {
+    pub(crate) async fn check_suspect_storage(&self) -> Result<(), Problem> {
         let health = self.settler.health().clone();
         if !health.is_suspect() {
             return Ok(());
@@ -219,7 +217,7 @@ impl Service {
 
     /// Logs why the database does not answer, at most every ten seconds. Callers learn only that it
     /// does not.
-    pub fn log_storage_fault(&self) {
+    pub(crate) fn log_storage_fault(&self) {
         let db = self.db().clone();
         if self.storage_faults.pass("no answer", BootInstant::now()).is_some() {
             tokio::spawn(async move {
@@ -234,7 +232,7 @@ impl Service {
     ///
     /// # Errors
     /// `too-many-requests`
-    pub fn admit(&self, account: &str, key: KeyDigest) -> Result<(), Problem> {
+    pub(crate) fn admit(&self, account: &str, key: KeyDigest) -> Result<(), Problem> {
         let Some(limiter) = &self.rate_limiter else { return Ok(()) };
         let admission = self.rate_counted_keys.try_get_with(*key.as_bytes(), || {
             limiter.count(account, Instant::now()).map_err(|wait| {
@@ -247,8 +245,7 @@ impl Service {
         admission.map_err(|problem| Problem::clone(&problem))
     }
 
-    #[must_use]
-    pub const fn is_rate_limited(&self) -> bool {
+    pub(crate) const fn is_rate_limited(&self) -> bool {
         self.rate_limiter.is_some()
     }
 }

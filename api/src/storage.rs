@@ -13,7 +13,7 @@ use crate::problem::{Code, Problem};
 ///
 /// # Errors
 /// `storage-unavailable`, or `internal` if a row cannot be read.
-pub async fn run<T: Send + 'static>(
+pub(crate) async fn run<T: Send + 'static>(
     limit: Duration,
     operation: impl Future<Output = Result<T, StoreError>> + Send + 'static,
 ) -> Result<T, Problem> {
@@ -45,7 +45,7 @@ pub(crate) fn retry_until(end: Instant) -> impl Fn(&StoreError) -> bool {
 
 /// The problem for a caller whose database operation failed. Logs the error, so nobody else needs
 /// to.
-pub fn storage_problem(error: &StoreError) -> Problem {
+pub(crate) fn storage_problem(error: &StoreError) -> Problem {
     match error {
         StoreError::Unavailable(_) => {
             tracing::warn!(%error, "a database operation failed");
@@ -58,7 +58,7 @@ pub fn storage_problem(error: &StoreError) -> Problem {
     }
 }
 
-pub fn storage_unavailable() -> Problem {
+pub(crate) fn storage_unavailable() -> Problem {
     Problem::new(
         Code::StorageUnavailable,
         "The service cannot reach its storage. Send the same request again.",

@@ -28,13 +28,11 @@ fn present<'de, D: Deserializer<'de>>(json: D) -> Result<Option<Option<Timestamp
 }
 
 impl Differences {
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
     /// Forgets these fields.
-    #[must_use]
     pub fn without(self, fields: &[&str]) -> Self {
         Self {
             quantity: self.quantity.filter(|_| !fields.contains(&"quantity")),

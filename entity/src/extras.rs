@@ -36,7 +36,6 @@ impl Extras {
     /// The default, as a constant.
     pub const NONE: Self = Self { contact: None, metadata: BTreeMap::new() };
 
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::NONE
     }
@@ -49,12 +48,10 @@ impl Extras {
         pairs.map(String::as_str).chain(self.email()).chain(self.phone())
     }
 
-    #[must_use]
     pub fn email(&self) -> Option<&str> {
         self.contact.as_ref()?.email.as_deref()
     }
 
-    #[must_use]
     pub fn phone(&self) -> Option<&str> {
         self.contact.as_ref()?.phone.as_deref()
     }

@@ -13,9 +13,7 @@ pub mod differences;
 pub mod extras;
 pub mod key;
 pub mod lifecycle;
-#[doc(hidden)]
 pub mod search;
-#[doc(hidden)]
 pub mod spelling;
 pub mod tables;
 pub mod timestamp;

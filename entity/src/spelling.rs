@@ -9,7 +9,6 @@ use crate::timestamp::{NotATimestamp, Timestamp};
 
 /// Returns a UUID in lower case, as we store ids, and any other text unchanged. Swift and SQL
 /// Server write UUIDs in capitals. This is for callers' paths; operators get [`operator_id`].
-#[must_use]
 pub fn reservation_id(text: &str) -> String {
     text.parse::<Hyphenated>().map_or_else(|_| text.to_owned(), |id| id.to_string())
 }
@@ -19,7 +18,6 @@ pub fn reservation_id(text: &str) -> String {
 ///
 /// Never look for a caller's key or an order number with the result. They may be UUIDs too, and
 /// then only [`other_case`] names the same request.
-#[must_use]
 pub fn operator_id(text: &str) -> Option<String> {
     Uuid::try_parse(text.trim()).ok().map(|id| id.to_string())
 }
@@ -27,7 +25,6 @@ pub fn operator_id(text: &str) -> Option<String> {
 /// Returns the second spelling of a key or an order number that is a UUID with hyphens: capitals for
 /// small letters, and small letters for capitals. Every other text has one spelling. So has a UUID
 /// that mixes both, because a digest of it cannot be found from any other spelling.
-#[must_use]
 pub fn other_case(text: &str) -> Option<String> {
     text.parse::<Hyphenated>().ok()?;
     let has = |is_letter: fn(&u8) -> bool| text.as_bytes().iter().any(is_letter);
@@ -51,7 +48,6 @@ pub(crate) fn other_case_sql(text: &str) -> String {
 }
 
 /// Whether two order numbers name the same order.
-#[must_use]
 pub fn is_same_order(one: &str, other: &str) -> bool {
     one == other || other_case(one).is_some_and(|respelled| respelled == other)
 }
@@ -59,7 +55,6 @@ pub fn is_same_order(one: &str, other: &str) -> bool {
 /// Whether two names differ only as a list or a booking system may alter them: in white space, in
 /// Unicode's variant forms, in typographic punctuation, or by repetition. OCTO gets a single word as
 /// the first and as the last name, and a supplier may join the two.
-#[must_use]
 pub fn looks_the_same(one: &str, other: &str) -> bool {
     let plain = |c| match c {
         '‘' | '’' => '\'',

@@ -37,12 +37,10 @@ impl Timestamp {
 
     /// Reads milliseconds since the Unix epoch. A time after the year 9999 becomes the end of that
     /// year.
-    #[must_use]
     pub fn from_millis(millis: i64) -> Self {
         Self::from_micros(millis.saturating_mul(1000)).unwrap_or(Self(253_402_300_799_999_999))
     }
 
-    #[must_use]
     pub fn micros(self) -> i64 {
         self.0
     }

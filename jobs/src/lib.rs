@@ -21,5 +21,4 @@ pub mod operator;
 pub mod process;
 pub mod scheduled;
 pub mod webhooks;
-#[doc(hidden)]
 pub mod wiring;

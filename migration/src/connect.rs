@@ -87,7 +87,6 @@ pub(crate) enum DatabaseLocation {
 }
 
 /// The SQLite file of this URL with its whole path, if it does not exist yet.
-#[must_use]
 pub fn missing_file(url: &str) -> Option<PathBuf> {
     match DatabaseLocation::of(url) {
         Ok(DatabaseLocation::Sqlite(file)) if !file.exists() => {
@@ -99,8 +98,6 @@ pub fn missing_file(url: &str) -> Option<PathBuf> {
 
 /// Names the database for a message: the absolute path of a SQLite file, or the host, port and name
 /// on PostgreSQL. It never repeats the URL, which may contain a password.
-#[doc(hidden)]
-#[must_use]
 pub fn database_location(url: &str) -> String {
     match DatabaseLocation::of(url) {
         Ok(DatabaseLocation::Sqlite(file)) => {
@@ -142,8 +139,6 @@ pub fn postgres_options(url: &str) -> Result<PgConnectOptions, ConnectError> {
 
 /// Returns a copy of the options whose first connection reads the certificate files again. sqlx
 /// caches them in the options and all their clones, until a TLS setting is set.
-#[doc(hidden)]
-#[must_use]
 pub fn without_cached_certificates(options: &PgConnectOptions) -> PgConnectOptions {
     options.clone().ssl_mode(options.get_ssl_mode())
 }
@@ -251,7 +246,6 @@ pub async fn open(
 }
 
 /// Returns the file of a SQLite database, and `None` for any other URL.
-#[must_use]
 pub fn sqlite_file(database_url: &str) -> Option<PathBuf> {
     match DatabaseLocation::of(database_url) {
         Ok(DatabaseLocation::Sqlite(file)) => Some(file),

@@ -11,7 +11,6 @@ pub const URL: &str = "sqlite://data/reservations.db?mode=rwc";
 
 /// Whether `url` leads to a real booking system. Every origin does, except that of
 /// `BOOKING_SANDBOX_URL`.
-#[must_use]
 pub fn is_real_system(url: &str, sandbox_url: Option<&str>) -> bool {
     let origin = |url: &str| Url::parse(url).ok().map(|url| url.origin());
     sandbox_url.and_then(origin).is_none_or(|sandbox| origin(url) != Some(sandbox))

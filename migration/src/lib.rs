@@ -24,34 +24,25 @@ pub mod command;
 pub mod connect;
 pub mod default_database;
 mod event_trigger;
-#[doc(hidden)]
 pub mod late_indexes;
-#[doc(hidden)]
 pub mod locks;
 mod migrations;
-#[doc(hidden)]
 pub mod move_to_postgres;
-#[doc(hidden)]
 pub mod other_writers;
 mod own_tables;
-#[doc(hidden)]
 pub mod postgres_advice;
 mod postgres_environment;
 mod postgres_url;
 mod rest_api_roles;
-#[doc(hidden)]
 pub mod retired;
 mod row_security;
 mod server;
 pub mod session;
 mod sqlite_files;
-#[doc(hidden)]
 pub mod sqlite_path;
 pub mod start;
-#[doc(hidden)]
 pub mod tls_advice;
 
-#[doc(hidden)]
 pub use connect::database_location;
 
 /// An arbitrary number. Every process of this service must use the same one. `late_indexes` uses
@@ -75,7 +66,7 @@ const BLOCK_VACUUM_SQL: &str = "DO $$ DECLARE name text; BEGIN
 END $$";
 
 /// All migrations, oldest first.
-pub struct Migrator;
+pub(crate) struct Migrator;
 
 #[async_trait::async_trait]
 impl MigratorTrait for Migrator {
@@ -123,7 +114,6 @@ pub async fn up(db: &DatabaseConnection, sessions: Sessions) -> Result<(), Migra
 ///
 /// # Errors
 /// One line for the user; the schema is unchanged.
-#[doc(hidden)]
 pub async fn up_within(
     db: &DatabaseConnection,
     sessions: Sessions,
@@ -347,7 +337,7 @@ fn permission_error(db: &impl ConnectionTrait, error: &DbErr) -> Option<String> 
 ///
 /// # Errors
 /// The error of the database.
-pub async fn status(
+pub(crate) async fn status(
     db: &DatabaseConnection,
     sessions: Sessions,
 ) -> Result<Vec<(String, bool)>, DbErr> {
@@ -375,14 +365,7 @@ async fn newer_migration(
     Ok(others.pop().filter(|_| !own.is_empty()))
 }
 
-/// Whether no release has ever used this database. It is false if the database cannot be asked:
-/// [`up`] says why.
-pub async fn is_empty(db: &DatabaseConnection, sessions: Sessions) -> bool {
-    PendingMigrations::of(db, sessions).await == PendingMigrations::All
-}
-
 /// The migrations that [`up`] would apply.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PendingMigrations {
     /// Also if the database cannot be asked: [`up`] says why.
@@ -403,7 +386,6 @@ impl PendingMigrations {
     }
 
     /// What a program waits for during [`up`].
-    #[must_use]
     pub fn wait_description(self) -> &'static str {
         if self == Self::Nothing { "the database" } else { "the migration of its schema" }
     }

@@ -61,7 +61,6 @@ impl LockWait {
 
     /// The wait for a connection. Only SQLite needs a lock for it, and the wait for a server is a
     /// setting.
-    #[must_use]
     pub fn for_connecting(self, database_url: &str) -> Self {
         if sqlite_file(database_url).is_some() { self } else { Self::Unlimited }
     }

@@ -8,7 +8,6 @@ use crate::postgres_url::{ROOT_CERTIFICATE, non_empty_env_var, parameter};
 use crate::tls_advice;
 
 /// Returns a warning if the URL or the environment names a CA that nothing uses.
-#[must_use]
 pub fn unchecked_certificate_warning(url: &str) -> Option<&'static str> {
     let has_ca =
         parameter(url, &ROOT_CERTIFICATE).is_some() || non_empty_env_var("PGSSLROOTCERT").is_some();

@@ -47,7 +47,6 @@ impl fmt::Display for Notice {
 }
 
 /// Returns the text in one line, if this file is a notice.
-#[must_use]
 pub fn notice_text(file: &Path) -> Option<String> {
     let text = read_if_notice(file)?;
     Some(Vec::from_iter(text.lines().map(|line| line.trim_end_matches('.'))).join(". "))

@@ -24,7 +24,6 @@ pub enum SettingScope {
 /// - With `synchronous_commit` at `off`, a crash loses acknowledged commits. With `local`, a
 ///   promotion does, and without a synchronous standby `on` costs no more. Other values are set to
 ///   themselves, so that a reload of the server's settings cannot lower them.
-#[must_use]
 pub fn safety_sql(scope: SettingScope) -> String {
     let (isolation, is_local) = match scope {
         SettingScope::Session => ("default_transaction_isolation", false),
@@ -51,7 +50,6 @@ pub enum Sessions {
 
 impl Sessions {
     /// The parameter `statement-cache-capacity=0` in the URL means that sessions are shared.
-    #[must_use]
     pub fn of(url: &str) -> Self {
         let query = url.split_once('?').map_or("", |(_, query)| query);
         let shared = url.starts_with("postgres")
@@ -65,7 +63,7 @@ impl Sessions {
     ///
     /// # Errors
     /// The error of the database; no transaction is open.
-    pub async fn begin(self, db: &DatabaseConnection) -> Result<DatabaseTransaction, DbErr> {
+    pub(crate) async fn begin(self, db: &DatabaseConnection) -> Result<DatabaseTransaction, DbErr> {
         let options = TransactionOptions {
             sqlite_transaction_mode: Some(SqliteTransactionMode::Immediate),
             ..Default::default()

@@ -15,7 +15,6 @@ use sea_orm_migration::sea_orm::sqlx::sqlite::SqliteConnectOptions;
 use crate::backup::{parent_dir, resolve_symlinks};
 
 /// Device and inode of the file that has this name now.
-#[must_use]
 pub fn identity(file: &Path) -> Option<Identity> {
     std::fs::metadata(file).ok().map(|file| (file.dev(), file.ino()))
 }

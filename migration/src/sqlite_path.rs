@@ -25,7 +25,6 @@ pub(crate) fn refuse_new_unexpanded(file: &Path) -> Result<(), ConnectError> {
 }
 
 /// Returns a warning if the database lies at a relative path that was meant for a shell.
-#[must_use]
 pub fn unexpanded_path_warning(database_url: &str) -> Option<String> {
     let file = sqlite_file(database_url).filter(|file| file.is_relative())?;
     let name = unexpanded_part(&file)?.file_name()?.display();
@@ -51,7 +50,6 @@ fn unexpanded_part(file: &Path) -> Option<&Path> {
 
 /// Returns a warning if the database's file is mounted without its folder, as by
 /// `docker run -v FILE:FILE`. Only Linux lists its mounts in this way, and containers run there.
-#[must_use]
 pub fn mounted_file_warning(database_url: &str) -> Option<String> {
     let file = sqlite_file(database_url)?.canonicalize().ok()?;
     // A comparison of devices would miss a mount within one file system, and on overlayfs a plain

@@ -1,7 +1,6 @@
 //! Explains why rustls refuses a certificate that OpenSSL, and so `psql` and `curl`, accept.
 
 /// Returns what to do about the error with this text.
-#[must_use]
 pub fn for_error(error: &str) -> Option<&'static str> {
     if error.contains("UnsupportedCertVersion") {
         Some(
@@ -19,8 +18,6 @@ pub fn for_error(error: &str) -> Option<&'static str> {
 }
 
 /// Whether the error with this text says that a trusted CA is missing.
-#[doc(hidden)]
-#[must_use]
 pub fn is_missing_ca(error: &str) -> bool {
     error.contains("UnknownIssuer") || error.contains("No CA certificates")
 }

@@ -9,8 +9,7 @@ use crate::body::pointer;
 
 /// Returns sorted JSON Pointers to the fields that differ, or `""` if one of the bodies is not an
 /// object.
-#[must_use]
-pub fn mismatch(stored: &Value, sent: &Value) -> Vec<String> {
+pub(crate) fn mismatch(stored: &Value, sent: &Value) -> Vec<String> {
     let (Some(stored), Some(sent)) = (stored.as_object(), sent.as_object()) else {
         return if stored == sent { Vec::new() } else { vec![String::new()] };
     };

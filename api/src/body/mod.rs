@@ -20,11 +20,12 @@ use serde_json::Value;
 pub(crate) use self::derived::DerivedJson;
 pub(crate) use self::pointer::to_field;
 pub(crate) use self::receive::{declared_length, is_json};
-pub use self::{mismatch::mismatch, receive::BodyLimits, strict::parse_strict};
+pub use self::strict::parse_strict;
+pub(crate) use self::{mismatch::mismatch, receive::BodyLimits};
 use crate::problem::{FieldError, Problem};
 
 /// A request body with hand-written validation. The derived schema only documents it.
-pub trait StrictBody: Sized + Send {
+pub(crate) trait StrictBody: Sized + Send {
     type Schema: Type;
 
     /// # Errors
@@ -34,7 +35,7 @@ pub trait StrictBody: Sized + Send {
 
 /// A strict JSON payload. Its limits are the [`BodyLimits`] in the request's data, or the default.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StrictJson<T>(pub T);
+pub(crate) struct StrictJson<T>(pub T);
 
 impl<T: StrictBody> Payload for StrictJson<T> {
     const CONTENT_TYPE: &'static str = "application/json";
@@ -73,13 +74,13 @@ impl<T: StrictBody> ParsePayload for StrictJson<T> {
 impl_apirequest_for_payload!(StrictJson<T>, T: StrictBody);
 
 /// The longest list of bookings that an operator can send: about 100,000 rows.
-pub const LIST_LIMIT_BYTES: usize = 8 * 1024 * 1024;
+pub(crate) const LIST_LIMIT_BYTES: usize = 8 * 1024 * 1024;
 
 /// Receives an operator's file as it is. It may be longer than a request of a caller.
 ///
 /// # Errors
 /// `body-too-large` or `request-timeout`.
-pub async fn receive_file(request: &mut Request) -> Result<(), Problem> {
+pub(crate) async fn receive_file(request: &mut Request) -> Result<(), Problem> {
     let limits = request.data::<BodyLimits>().copied().unwrap_or_default();
     let limits = BodyLimits { limit_bytes: limits.limit_bytes.max(LIST_LIMIT_BYTES), ..limits };
     let body = request.take_body();
@@ -93,7 +94,7 @@ pub async fn receive_file(request: &mut Request) -> Result<(), Problem> {
 ///
 /// # Errors
 /// As for [`StrictJson`], but without a check of the fields.
-pub async fn receive_strictly(request: &mut Request) -> Result<(), Problem> {
+pub(crate) async fn receive_strictly(request: &mut Request) -> Result<(), Problem> {
     receive::check_headers(request.headers())?;
     let limits = request.data::<BodyLimits>().copied().unwrap_or_default();
     let body = request.take_body();

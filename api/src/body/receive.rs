@@ -12,7 +12,7 @@ use poem::{
 use crate::problem::{Code, FieldError, Problem};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct BodyLimits {
+pub(crate) struct BodyLimits {
     pub limit_bytes: usize,
     /// Time until the last byte has arrived.
     pub timeout: Duration,

@@ -45,14 +45,14 @@ const FILES: &[(&str, &str, &str)] = &[
 ];
 
 /// Paths of the pages and their files.
-pub fn paths() -> impl Iterator<Item = String> {
+pub(crate) fn paths() -> impl Iterator<Item = String> {
     ["", "/"]
         .into_iter()
         .chain(FILES.iter().map(|(path, ..)| *path))
         .map(|path| format!("/console{path}"))
 }
 
-pub fn endpoint() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
+pub(crate) fn endpoint() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
     let page = get(make_sync(|request: Request| {
         let root = if request.original_uri().path().ends_with('/') { ".." } else { "." };
         response(HTML, include_str!("console.html").replace("{root}", root))

@@ -25,7 +25,7 @@ use super::response::ResponseContent;
 /// A cache of final responses, limited to `ANSWER_CACHE` bytes. It evicts the least used entries
 /// first.
 #[derive(Debug)]
-pub struct ResponseCache(Option<Cache<KeyDigest, CachedResponse>>);
+pub(crate) struct ResponseCache(Option<Cache<KeyDigest, CachedResponse>>);
 
 #[derive(Debug, Clone)]
 struct CachedResponse {
@@ -56,8 +56,7 @@ const OVERHEAD_BYTES: usize = 400;
 
 impl ResponseCache {
     /// `None` switches the cache off.
-    #[must_use]
-    pub fn new(max_bytes: Option<u64>) -> Self {
+    pub(crate) fn new(max_bytes: Option<u64>) -> Self {
         let weight = |_: &KeyDigest, entry: &CachedResponse| {
             u32::try_from(entry.content.bytes() + OVERHEAD_BYTES).unwrap_or(u32::MAX)
         };
@@ -68,15 +67,14 @@ impl ResponseCache {
 
     /// Returns the cached response only if the fingerprint matches. A different request with the
     /// same key goes to the database.
-    #[must_use]
-    pub fn get(&self, key: &KeyDigest, fingerprint: Fingerprint) -> Option<ResponseContent> {
+    pub(crate) fn get(&self, key: &KeyDigest, fingerprint: Fingerprint) -> Option<ResponseContent> {
         let entry = self.0.as_ref()?.get(key)?;
         (entry.fingerprint == fingerprint && entry.is_live(wall_clock())).then_some(entry.content)
     }
 
     /// Caches a response until its key expires, `expires_in_ms` after `read_at`. Take `read_at`
     /// before the database statement, so that the entry cannot outlive the key.
-    pub fn insert(
+    pub(crate) fn insert(
         &self,
         key: KeyDigest,
         fingerprint: Fingerprint,

@@ -6,13 +6,12 @@ use serde::Serialize;
 
 /// The version of the fingerprint algorithm that new keys use. Every released version must stay
 /// computable, because a retry is compared in the version of its stored key.
-pub const CURRENT: u16 = Fingerprint::CURRENT;
+pub(crate) const CURRENT: u16 = Fingerprint::CURRENT;
 
 /// The canonical form of a validated body (RFC 8785).
 ///
 /// serde_json writes exactly this form if a struct declares its fields in sorted order and contains
 /// only texts and integers. A test compares it with a general canonicalizer.
-#[must_use]
 #[expect(clippy::expect_used, reason = "texts and integers always have a JSON form")]
 pub fn canonical(body: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec(body).expect("a plain struct serializes")
@@ -20,7 +19,6 @@ pub fn canonical(body: &impl Serialize) -> Vec<u8> {
 
 /// The fingerprint of a request in each known version, newest first. `path_id` is the `{id}` of the
 /// route.
-#[must_use]
 pub fn fingerprints(
     operation: Operation,
     path_id: Option<&str>,

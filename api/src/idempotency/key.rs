@@ -8,7 +8,7 @@ use uuid::fmt::Braced;
 use crate::problem::{Code, Problem};
 
 /// The name of the header.
-pub const IDEMPOTENCY_KEY: &str = "idempotency-key";
+pub(crate) const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
 /// Longest key, in decoded characters.
 const MAX_LENGTH: usize = 255;
@@ -30,15 +30,8 @@ pub enum KeySyntax {
 pub struct IdempotencyKey(String);
 
 impl IdempotencyKey {
-    #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
-    }
-
-    /// The quoted form (RFC 9651, section 4.1.6).
-    #[must_use]
-    pub fn quoted(&self) -> String {
-        format!("\"{}\"", self.0.replace('\\', "\\\\").replace('"', "\\\""))
     }
 }
 
@@ -90,11 +83,7 @@ pub fn read(headers: &HeaderMap, syntax: KeySyntax) -> Result<IdempotencyKey, Pr
 ///
 /// # Errors
 /// `()` if the text is not a valid key. Then nothing is stored under it.
-#[expect(
-    clippy::result_unit_err,
-    reason = "there is only one reason, and the caller responds with 404"
-)]
-pub fn from_path(text: &str) -> Result<IdempotencyKey, ()> {
+pub(crate) fn from_path(text: &str) -> Result<IdempotencyKey, ()> {
     let length_ok = (1..=MAX_LENGTH).contains(&text.len());
     let characters_ok = text.bytes().all(|b| matches!(b, b' '..=b'~'));
     let spaces_inside = !text.starts_with(' ') && !text.ends_with(' ');
@@ -260,19 +249,20 @@ mod tests {
     }
 
     proptest! {
-        #[test]
-        fn a_quoted_key_reads_back(text in "[!-~]([ -~]{0,253}[!-~])?") {
-            let key_in = from_path(&text).unwrap();
-            prop_assert_eq!(key(&[key_in.quoted().as_bytes()], KeySyntax::Strict), Ok(text));
-        }
+           #[test]
+           fn a_quoted_key_reads_back(text in "[!-~]([ -~]{0,253}[!-~])?") {
+               let key_in = from_path(&text).unwrap();
+               let quoted = format!("\"{}\"", key_in.as_str().replace('\\', "\\\\").replace('"', "\\\""));
+    prop_assert_eq!(key(&[quoted.as_bytes()], KeySyntax::Strict), Ok(text));
+           }
 
-        #[test]
-        fn bare_and_quoted_are_one_key(text in "[A-Za-z0-9_-][A-Za-z0-9._~:/+=@-]{0,254}") {
-            let quoted = format!("\"{text}\"");
-            prop_assert_eq!(
-                key(&[text.as_bytes()], KeySyntax::Lenient),
-                key(&[quoted.as_bytes()], KeySyntax::Lenient)
-            );
-        }
-    }
+           #[test]
+           fn bare_and_quoted_are_one_key(text in "[A-Za-z0-9_-][A-Za-z0-9._~:/+=@-]{0,254}") {
+               let quoted = format!("\"{text}\"");
+               prop_assert_eq!(
+                   key(&[text.as_bytes()], KeySyntax::Lenient),
+                   key(&[quoted.as_bytes()], KeySyntax::Lenient)
+               );
+           }
+       }
 }

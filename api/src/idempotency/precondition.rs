@@ -14,7 +14,7 @@ use super::keyed::{KeyedRequest, RequestIntent};
 use super::problems::reservation_busy;
 use super::response::{KeyedResponse, ResponseContent};
 use crate::entity_tag::Condition;
-pub use crate::entity_tag::IfMatch;
+pub(crate) use crate::entity_tag::IfMatch;
 use crate::found::FoundReservation;
 use crate::problem::{Code, FieldError, Problem};
 use crate::reservations::fields::{Change, check_period};

@@ -5,7 +5,7 @@ use poem::http::HeaderMap;
 /// The preferences that this service knows. Unknown and malformed ones are ignored (RFC 7240,
 /// section 2).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Preference {
+pub(crate) struct Preference {
     /// `wait=N`: the caller waits up to N seconds. `WAIT_LIMIT` is not applied yet.
     pub wait_s: Option<u64>,
     /// `respond-async`: respond with 202 immediately.
@@ -14,8 +14,7 @@ pub struct Preference {
 
 impl Preference {
     /// Reads all lines of the header. If a preference is repeated, the first one counts.
-    #[must_use]
-    pub fn of(headers: &HeaderMap) -> Self {
+    pub(crate) fn of(headers: &HeaderMap) -> Self {
         let mut found = Self::default();
         let mut wait_seen = false;
         let mut async_seen = false;

@@ -13,13 +13,13 @@ use crate::entity_tag::CACHE_CONTROL_OF_WRITE;
 use crate::problem::{Code, kind, link};
 
 /// The header that marks a replay of a stored response.
-pub const IDEMPOTENT_REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
+pub(crate) const IDEMPOTENT_REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
 /// RFC 7240, section 3.
-pub const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
+pub(crate) const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
 
 /// The response to a request that uses an idempotency key.
 #[derive(Debug, Clone)]
-pub struct KeyedResponse {
+pub(crate) struct KeyedResponse {
     pub content: ResponseContent,
     /// Whether this replays a response that an earlier request or the release job stored.
     pub replayed: bool,
@@ -31,7 +31,7 @@ pub struct KeyedResponse {
 
 /// Status, headers and body, ready to be sent. Clones share the body.
 #[derive(Debug, Clone)]
-pub struct ResponseContent {
+pub(crate) struct ResponseContent {
     status: StatusCode,
     headers: Arc<[(HeaderName, HeaderValue)]>,
     body: Bytes,
@@ -39,8 +39,7 @@ pub struct ResponseContent {
 
 impl ResponseContent {
     /// `public_base` is `PUBLIC_URL` without its trailing slash.
-    #[must_use]
-    pub fn new(response: &StoredResponse, public_base: &str) -> Self {
+    pub(crate) fn new(response: &StoredResponse, public_base: &str) -> Self {
         let StoredResponse { status, content_type, location, etag, body } = response;
         // Add the `Link` header that every problem has. Only two problems are ever stored, and the
         // status tells them apart.
@@ -75,8 +74,7 @@ impl ResponseContent {
     }
 
     /// Approximate size in memory.
-    #[must_use]
-    pub fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         self.body.len()
             + self
                 .headers
@@ -93,8 +91,7 @@ impl From<ResponseContent> for KeyedResponse {
 }
 
 impl KeyedResponse {
-    #[must_use]
-    pub fn replay(content: ResponseContent) -> Self {
+    pub(crate) fn replay(content: ResponseContent) -> Self {
         Self { replayed: true, ..content.into() }
     }
 }

@@ -17,7 +17,7 @@ const POLL_INTERVAL_RANGE: (Duration, Duration) =
     (Duration::from_millis(50), Duration::from_secs(1));
 
 #[derive(Debug, Default)]
-pub struct KeyWaiters(Mutex<HashMap<KeyDigest, WaitersOfKey>>);
+pub(crate) struct KeyWaiters(Mutex<HashMap<KeyDigest, WaitersOfKey>>);
 
 /// The waiters of one key. The entry is removed with its last waiter, not when the key is settled.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ struct WaitersOfKey {
 impl KeyWaiters {
     /// Listens for this key from now on. Read its record afterwards: if it is settled after that
     /// read, the waiter wakes.
-    pub fn listen(&self, key: KeyDigest) -> Waiter<'_> {
+    pub(crate) fn listen(&self, key: KeyDigest) -> Waiter<'_> {
         let mut entries = self.entries();
         let entry = entries
             .entry(key)
@@ -43,7 +43,7 @@ impl KeyWaiters {
     }
 
     /// Wakes the waiters of this key.
-    pub fn settled(&self, key: &KeyDigest) {
+    pub(crate) fn settled(&self, key: &KeyDigest) {
         if let Some(entry) = self.entries().get(key) {
             entry.settled.send_replace(());
         }
@@ -55,7 +55,7 @@ impl KeyWaiters {
 }
 
 #[derive(Debug)]
-pub struct Waiter<'a> {
+pub(crate) struct Waiter<'a> {
     all: &'a KeyWaiters,
     key: KeyDigest,
     settled: watch::Receiver<()>,
@@ -65,7 +65,7 @@ pub struct Waiter<'a> {
 impl Waiter<'_> {
     /// Returns when the record should be read again, at `until` at the latest. Returns immediately
     /// if the key was settled since the last return.
-    pub async fn wait(&mut self, until: Instant) {
+    pub(crate) async fn wait(&mut self, until: Instant) {
         let next_read = self.next_read(Instant::now(), until);
         // The sender lives as long as this waiter, so the wait ends when the key is settled or the
         // time is up.

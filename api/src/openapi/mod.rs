@@ -7,8 +7,8 @@ pub mod operator;
 pub mod parameters;
 pub mod responses;
 pub mod schemas;
-pub mod swagger_ui;
-pub mod yaml;
+pub(crate) mod swagger_ui;
+pub(crate) mod yaml;
 
 use serde_json::Value;
 

@@ -7,8 +7,7 @@ use super::document::fix_generator_quirks;
 use super::operations;
 use super::responses;
 
-#[must_use]
-pub fn complete(mut document: Value) -> Value {
+pub(crate) fn complete(mut document: Value) -> Value {
     let schemas = &mut document["components"]["schemas"];
     for schema in schemas.as_object_mut().into_iter().flat_map(|schemas| schemas.values_mut()) {
         allow_null(schema);

@@ -15,7 +15,7 @@ use crate::state::Service;
 
 /// The required header `Idempotency-Key`.
 #[derive(Debug, Clone)]
-pub struct KeyParameter(pub IdempotencyKey);
+pub(crate) struct KeyParameter(pub IdempotencyKey);
 
 impl<'a> ApiExtractor<'a> for KeyParameter {
     const TYPES: &'static [ApiExtractorType] = &[ApiExtractorType::Parameter];
@@ -49,11 +49,11 @@ impl<'a> ApiExtractor<'a> for KeyParameter {
 
 /// An optional header. poem's own extractor would read only its first line.
 #[derive(Debug, Clone)]
-pub struct Header<T>(pub T);
+pub(crate) struct Header<T>(pub T);
 
 /// What all lines of a header say together. A malformed header is a value too, because a replay
 /// must not be refused for it.
-pub trait HeaderValue: Send {
+pub(crate) trait HeaderValue: Send {
     fn read(headers: &HeaderMap, name: &HeaderName) -> Self;
 }
 
@@ -64,7 +64,7 @@ impl HeaderValue for Preference {
 }
 
 /// `If-Match` or `If-None-Match`.
-pub type EntityTags = std::result::Result<Option<Condition>, MalformedCondition>;
+pub(crate) type EntityTags = std::result::Result<Option<Condition>, MalformedCondition>;
 
 impl HeaderValue for EntityTags {
     fn read(headers: &HeaderMap, name: &HeaderName) -> Self {
@@ -99,9 +99,9 @@ impl<'a, T: HeaderValue> ApiExtractor<'a> for Header<T> {
 /// An optional query parameter. The errors of poem's own extractor would not say what the value
 /// must be.
 #[derive(Debug, Clone)]
-pub struct Query<T>(pub Option<T>);
+pub(crate) struct Query<T>(pub Option<T>);
 
-pub trait QueryValue: Sized + Send {
+pub(crate) trait QueryValue: Sized + Send {
     /// How the document shows the value.
     type Schema: Type;
 

@@ -242,7 +242,7 @@ const NOT_MODIFIED_RESPONSE: ResponseRow =
 
 /// The response to a read: the body with its entity tag, or 304 if the caller already has these
 /// bytes.
-pub struct Tagged<T> {
+pub(crate) struct Tagged<T> {
     pub body: T,
     pub if_none_match: EntityTags,
 }

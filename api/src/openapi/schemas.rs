@@ -13,7 +13,7 @@ use serde_json::Value;
 /// State of an idempotency key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Enum)]
 #[oai(rename = "KeyState", rename_all = "snake_case")]
-pub enum KeyStateBody {
+pub(crate) enum KeyStateBody {
     /// A request with this key is in progress.
     InProgress,
     /// The response is stored.
@@ -49,7 +49,7 @@ impl From<KeyState> for KeyStateBody {
 /// An operation that needs an idempotency key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Enum)]
 #[oai(rename = "KeyedOperation", rename_all = "camelCase")]
-pub enum OperationBody {
+pub(crate) enum OperationBody {
     /// `POST /reservations`.
     CreateReservation,
     /// `PATCH /reservations/{id}`.
@@ -68,7 +68,7 @@ impl From<OperationBody> for Operation {
 /// An idempotency key of the caller's account.
 #[derive(Debug, Clone, Object)]
 #[oai(rename = "IdempotencyKey")]
-pub struct IdempotencyKeyBody {
+pub(crate) struct IdempotencyKeyBody {
     /// The key, decoded.
     pub key: String,
     /// The operation that the key was used for.
@@ -101,7 +101,7 @@ fn with_z(time: &impl Serialize) -> Option<Value> {
 /// How this server treats idempotency keys.
 #[derive(Debug, Clone, Object)]
 #[oai(rename = "IdempotencyPolicy")]
-pub struct IdempotencyPolicyBody {
+pub(crate) struct IdempotencyPolicyBody {
     /// Name of the request header that carries the key.
     pub header: String,
     /// `lenient`: a quoted string (RFC 9651) or the bare key. `strict`: a quoted string only.
@@ -125,7 +125,7 @@ pub struct IdempotencyPolicyBody {
 /// How the server decides whether two requests are the same.
 #[derive(Debug, Clone, Object)]
 #[oai(rename = "FingerprintPolicy")]
-pub struct FingerprintPolicyBody {
+pub(crate) struct FingerprintPolicyBody {
     /// Version of these rules for new keys.
     pub version: i32,
     /// Hash algorithm.

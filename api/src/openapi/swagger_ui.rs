@@ -29,7 +29,7 @@ static BUNDLED: LazyLock<String> = LazyLock::new(|| document::service().swagger_
 #[derive(Clone, Copy)]
 pub(crate) struct UsesSandbox(pub bool);
 
-pub fn endpoint() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
+pub(crate) fn endpoint() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
     Route::new()
         .at("/", get(make_sync(|request| page(&request))))
         .at("/page.css", static_file_endpoint(CSS, "no-cache", || include_str!("swagger_ui.css")))

@@ -8,8 +8,7 @@ use serde_json::Value;
 const SECTION_ORDER: [&str; 7] =
     ["openapi", "info", "servers", "tags", "paths", "x-webhooks", "components"];
 
-#[must_use]
-pub fn from_json(document: &Value) -> String {
+pub(crate) fn from_json(document: &Value) -> String {
     let mut text = String::new();
     write(document, 0, &mut text);
     format!("{}\n", text.trim_start())

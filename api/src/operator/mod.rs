@@ -33,7 +33,7 @@ use crate::body::DerivedJson;
 use crate::openapi;
 use crate::openapi::schemas::KeyStateBody;
 use crate::problem::{Code, Problem};
-use crate::query::QueryParameters;
+use crate::query::check_parameters;
 use crate::state::Service;
 use crate::storage::storage_problem;
 use reservations::ReservationsApi;
@@ -52,12 +52,12 @@ const LIST_LIMIT: u64 = 500;
 const LIST_FORMAT_PARAMETERS: [&str; 5] =
     ["encoding", "reference_column", "booking_id_column", "status_column", "confirmed_status"];
 
-pub struct OperatorApi;
+pub(crate) struct OperatorApi;
 
-pub type Operations = (OperatorApi, WebhooksApi);
+pub(crate) type Operations = (OperatorApi, WebhooksApi);
 pub(crate) type AllOperations = (Operations, ReservationsApi);
 
-pub const PREFIX: &str = "/operator";
+pub(crate) const PREFIX: &str = "/operator";
 
 fn api() -> OpenApiService<AllOperations, ()> {
     OpenApiService::new(
@@ -74,13 +74,12 @@ fn api() -> OpenApiService<AllOperations, ()> {
 }
 
 /// The document of this API.
-#[must_use]
-pub fn document() -> Value {
+pub(crate) fn document() -> Value {
     serde_json::from_str(&api().spec()).unwrap_or_default()
 }
 
 /// The API and its document.
-pub fn service() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
+pub(crate) fn service() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
     let text = openapi::document::endpoint("application/json", || {
         openapi::operator::complete(document()).to_string()
     });
@@ -470,7 +469,7 @@ fn parse_finding(booking_id: Option<String>, not_booked: bool) -> Result<Finding
 /// Fails unless `admit_operators` has let the request pass, and if its query has other parameters
 /// than the `known` ones: without a misspelt filter the operation would reach every key.
 fn operator(request: &Request, known: &[&str]) -> Result<(Arc<Service>, OperatorCaller), Problem> {
-    QueryParameters::read(request, known)?;
+    check_parameters(request, known)?;
     let caller = request.data::<OperatorCaller>().cloned().ok_or_else(Problem::internal)?;
     Ok((Service::of(request)?, caller))
 }

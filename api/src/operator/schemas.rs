@@ -17,7 +17,7 @@ use serde_json::Value;
 /// What the sentence beside it says, for programs.
 #[derive(Debug, Object)]
 #[oai(rename = "Cause")]
-pub struct CauseBody {
+pub(crate) struct CauseBody {
     /// Such as `key_changed`. Show the sentence for a code that you do not know.
     code: String,
     /// A special case of the `code` that needs other advice, such as `repeated_stop_job`.
@@ -37,7 +37,7 @@ impl From<&Cause> for CauseBody {
 /// Why "not booked" may be wrong for this key, although the booking system shows no booking, or what to mind after "booked".
 #[derive(Debug, Object)]
 #[oai(rename = "ReleaseWarning")]
-pub struct WarningBody {
+pub(crate) struct WarningBody {
     /// `parked_before_move`, or `parked` if no move is recorded. `reported_created` if a successful response may have reported a booking, and `cancellation_may_miss` if you resolve that key as booked. Show `text` for any other code.
     code: String,
     text: String,
@@ -52,7 +52,7 @@ impl From<Cause> for WarningBody {
 /// Keys of all accounts that are not settled.
 #[derive(Debug, Object)]
 #[oai(rename = "Summary")]
-pub struct SummaryBody {
+pub(crate) struct SummaryBody {
     /// A worker is at work.
     in_progress: i64,
     /// The worker is gone; the release job takes over.
@@ -77,7 +77,7 @@ pub struct SummaryBody {
 /// The last success of a scheduled job, in any process.
 #[derive(Debug, Object)]
 #[oai(rename = "Job")]
-pub struct JobBody {
+pub(crate) struct JobBody {
     job: String,
     last_success_s: i64,
 }
@@ -110,7 +110,7 @@ impl SummaryBody {
 
 #[derive(Debug, Object)]
 #[oai(rename = "Key")]
-pub struct KeyBody {
+pub(crate) struct KeyBody {
     reference: String,
     reservation_id: String,
     account: String,
@@ -202,7 +202,7 @@ impl From<&Record> for KeyBody {
 
 #[derive(Debug, Object)]
 #[oai(rename = "KeyDetail")]
-pub struct KeyDetailBody {
+pub(crate) struct KeyDetailBody {
     reference: String,
     /// Absent if the key has expired.
     key: Option<KeyBody>,
@@ -231,7 +231,7 @@ pub struct KeyDetailBody {
 /// A field that a change would alter.
 #[derive(Debug, Object)]
 #[oai(rename = "ChangedField")]
-pub struct ChangedFieldBody {
+pub(crate) struct ChangedFieldBody {
     name: String,
     before: Option<Any<Value>>,
     requested: Option<Any<Value>>,
@@ -246,7 +246,7 @@ impl From<ChangedField> for ChangedFieldBody {
 /// A call to the booking system, the end of an attempt, or what an operator did.
 #[derive(Debug, Object)]
 #[oai(rename = "Event")]
-pub struct EventBody {
+pub(crate) struct EventBody {
     at: String,
     attempt: i64,
     /// `book`, `confirm`, `look up`, `change`, `cancel`, `attempt` or `operator`.
@@ -360,7 +360,7 @@ fn parse_unknown_cause(words: &str) -> Option<CauseBody> {
 
 #[derive(Debug, Object)]
 #[oai(rename = "Booking")]
-pub struct BookingBody {
+pub(crate) struct BookingBody {
     /// `booked`, `held`, `not_booked`, `rejected` or `unknown`.
     pub result: String,
     pub booking_id: Option<String>,
@@ -373,7 +373,7 @@ pub struct BookingBody {
 /// A change by an operator.
 #[derive(Debug, Object)]
 #[oai(rename = "Action", deny_unknown_fields)]
-pub struct ActionBody {
+pub(crate) struct ActionBody {
     /// For the audit.
     pub reason: String,
     /// The attempt of the key as you saw it.
@@ -386,7 +386,7 @@ pub struct ActionBody {
 /// Say either `booking_id` or `not_booked`.
 #[derive(Debug, Object)]
 #[oai(rename = "Resolution", deny_unknown_fields)]
-pub struct ResolveBody {
+pub(crate) struct ResolveBody {
     /// The request took effect: the booking with this id was made, changed or cancelled, as the key's `operation` says.
     pub booking_id: Option<String>,
     /// The request had no effect: nothing was booked, or the booking is unchanged or still active.
@@ -406,7 +406,7 @@ pub struct ResolveBody {
 
 #[derive(Debug, Object)]
 #[oai(rename = "Done")]
-pub struct DoneBody {
+pub(crate) struct DoneBody {
     /// State of the key after the change.
     pub state: String,
     /// False after a dry run.
@@ -418,7 +418,7 @@ pub struct DoneBody {
 /// An operator's decision for a key. Say `booking_id`, `not_booked` or `look_again`.
 #[derive(Debug, Object)]
 #[oai(rename = "Decision", deny_unknown_fields)]
-pub struct DecisionBody {
+pub(crate) struct DecisionBody {
     pub reference: String,
     /// The attempt of the key as you saw it.
     pub attempt: i64,
@@ -435,7 +435,7 @@ pub struct DecisionBody {
 /// Decisions for at most 500 keys.
 #[derive(Debug, Object)]
 #[oai(rename = "Settlement", deny_unknown_fields)]
-pub struct SettleBody {
+pub(crate) struct SettleBody {
     pub keys: Vec<DecisionBody>,
     /// For the audit.
     pub reason: String,
@@ -447,7 +447,7 @@ pub struct SettleBody {
 /// The result for one of the keys.
 #[derive(Debug, Object)]
 #[oai(rename = "Settled")]
-pub struct SettledBody {
+pub(crate) struct SettledBody {
     reference: String,
     /// State of the key after the change; absent if it was left as it is.
     state: Option<String>,
@@ -488,7 +488,7 @@ impl SettledBody {
 /// The evidence of a list for a key. Without `booking_id` and `not_booked`, the list does not tell.
 #[derive(Debug, Object)]
 #[oai(rename = "Proposal")]
-pub struct ProposalBody {
+pub(crate) struct ProposalBody {
     key: KeyBody,
     booking_id: Option<String>,
     not_booked: bool,
@@ -525,7 +525,7 @@ impl ProposalBody {
 /// How a list of bookings is read. A list without a header has numbers as the names of its columns.
 #[derive(Debug, Object)]
 #[oai(rename = "ListReading")]
-pub struct ListReadingBody {
+pub(crate) struct ListReadingBody {
     reference_column: String,
     booking_id_column: String,
     /// The columns that say, or may say, whether a booking stands.
@@ -545,7 +545,7 @@ pub struct ListReadingBody {
 
 #[derive(Debug, Object)]
 #[oai(rename = "SkippedRow")]
-pub struct SkippedRowBody {
+pub(crate) struct SkippedRowBody {
     /// Its line in a table, from 1.
     line: Option<u64>,
     /// Its place among the bookings of a JSON list, from 1.

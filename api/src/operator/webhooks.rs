@@ -12,12 +12,12 @@ use super::{LIST_LIMIT, operator};
 use crate::body::DerivedJson;
 use crate::problem::{Code, Problem};
 
-pub struct WebhooksApi;
+pub(crate) struct WebhooksApi;
 
 /// An event for a webhook.
 #[derive(Debug, Object)]
 #[oai(rename = "Delivery")]
-pub struct DeliveryBody {
+pub(crate) struct DeliveryBody {
     id: i64,
     webhook: i64,
     account: String,
@@ -42,7 +42,7 @@ pub struct DeliveryBody {
 
 #[derive(Debug, Object)]
 #[oai(rename = "SendAgain", deny_unknown_fields)]
-pub struct SendAgainBody {
+pub(crate) struct SendAgainBody {
     webhook: i64,
     /// Maximum age of the events, in seconds.
     since_s: u32,
@@ -50,7 +50,7 @@ pub struct SendAgainBody {
 
 #[derive(Debug, Object)]
 #[oai(rename = "SentAgain")]
-pub struct SentAgainBody {
+pub(crate) struct SentAgainBody {
     /// Number of events.
     count: u64,
 }

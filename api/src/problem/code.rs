@@ -51,7 +51,7 @@ pub enum Code {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Enum, IntoStaticStr)]
 #[oai(rename = "RetryAdvice", rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-pub enum Retry {
+pub(crate) enum Retry {
     SameKey,
     Corrected,
     NewKey,
@@ -60,31 +60,26 @@ pub enum Retry {
 }
 
 impl Retry {
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         self.into()
     }
 }
 
 impl Code {
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         self.into()
     }
 
-    #[must_use]
-    pub fn status(self) -> StatusCode {
+    pub(crate) fn status(self) -> StatusCode {
         // Every number in the table is a valid status.
         StatusCode::from_u16(self.definition().0).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
     }
 
-    #[must_use]
-    pub fn retry(self) -> Retry {
+    pub(crate) fn retry(self) -> Retry {
         self.definition().1
     }
 
-    #[must_use]
-    pub fn title(self, language: Language) -> &'static str {
+    pub(crate) fn title(self, language: Language) -> &'static str {
         let (_, _, english, japanese) = self.definition();
         match language {
             Language::English => english,

@@ -9,8 +9,7 @@ use crate::query::invalid;
 
 /// A [`Problem`] inside the error comes back unchanged. The caller must add `Allow` to a
 /// `method-not-allowed`.
-#[must_use]
-pub fn from_poem_error(error: &poem::Error) -> Problem {
+pub(crate) fn from_poem_error(error: &poem::Error) -> Problem {
     if let Some(problem) = error.downcast_ref::<Problem>() {
         return problem.clone();
     }

@@ -7,7 +7,7 @@ use strum::{EnumString, IntoStaticStr};
 
 /// The names are language tags (RFC 5646).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, EnumString, IntoStaticStr)]
-pub enum Language {
+pub(crate) enum Language {
     #[strum(serialize = "en")]
     English,
     #[strum(serialize = "ja")]
@@ -16,8 +16,7 @@ pub enum Language {
 
 impl Language {
     /// Returns the language that the caller prefers, and English if the caller names neither.
-    #[must_use]
-    pub fn of(headers: &HeaderMap) -> Self {
+    pub(crate) fn of(headers: &HeaderMap) -> Self {
         let lines = headers.get_all(ACCEPT_LANGUAGE).iter().filter_map(|line| line.to_str().ok());
         let mut ranges: Vec<_> =
             lines.flat_map(|line| line.split(',')).filter_map(weighted_language).collect();
@@ -33,8 +32,7 @@ impl Language {
         if rank("ja") < rank("en") { Self::Japanese } else { Self::English }
     }
 
-    #[must_use]
-    pub fn tag(self) -> &'static str {
+    pub(crate) fn tag(self) -> &'static str {
         self.into()
     }
 }

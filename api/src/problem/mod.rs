@@ -17,16 +17,13 @@ use poem::{
 use poem_openapi::Object;
 use serde::Serialize;
 
-pub use self::{
-    code::{Code, Retry},
-    from_poem::from_poem_error,
-    schema::ProblemBody,
-};
+pub use self::code::Code;
+pub(crate) use self::{code::Retry, from_poem::from_poem_error, schema::ProblemBody};
 use crate::problem::language::Language;
 
-pub const MEDIA_TYPE: &str = representation::PROBLEM_JSON;
+pub(crate) const MEDIA_TYPE: &str = representation::PROBLEM_JSON;
 /// A hostile request could have thousands of errors, and nobody reads that many.
-pub const MAX_ERRORS: usize = 32;
+pub(crate) const MAX_ERRORS: usize = 32;
 /// The pointers and details of the errors after the first take no more than this. Each could repeat
 /// a long name.
 const MAX_ERROR_BYTES: usize = 16 * 1024;
@@ -43,18 +40,18 @@ pub struct FieldError {
 }
 
 impl FieldError {
-    pub fn new(pointer: impl Into<String>, detail: impl Into<String>) -> Self {
+    pub(crate) fn new(pointer: impl Into<String>, detail: impl Into<String>) -> Self {
         Self { pointer: pointer.into(), detail: detail.into() }
     }
 }
 
 /// The value of `Link` that leads to the page of a problem. `kind` is its `type`.
-pub fn link(kind: &str) -> String {
+pub(crate) fn link(kind: &str) -> String {
     format!("<{kind}>; rel=\"describedby\"")
 }
 
 /// The `type` of a problem. `public_base` is `PUBLIC_URL` without its trailing slash.
-pub fn kind(public_base: &str, code: Code) -> String {
+pub(crate) fn kind(public_base: &str, code: Code) -> String {
     format!("{public_base}/problems/{}", code.as_str())
 }
 
@@ -87,7 +84,7 @@ struct ProblemParts {
 impl Problem {
     /// `detail` explains this occurrence in English: what happened, whether anything was booked,
     /// and what to do.
-    pub fn new(code: Code, detail: impl Into<String>) -> Self {
+    pub(crate) fn new(code: Code, detail: impl Into<String>) -> Self {
         let document = representation::Problem {
             status: code.status().as_u16(),
             detail: detail.into(),
@@ -107,8 +104,7 @@ impl Problem {
     }
 
     /// `request-invalid` with its errors, of which there must be at least one.
-    #[must_use]
-    pub fn invalid(mut errors: Vec<FieldError>) -> Self {
+    pub(crate) fn invalid(mut errors: Vec<FieldError>) -> Self {
         let mut problem = Self::new(
             Code::RequestInvalid,
             "The request does not match the API description. This attempt did nothing.",
@@ -124,27 +120,23 @@ impl Problem {
     }
 
     /// `internal`. The cause belongs into the log, not into the response.
-    #[must_use]
-    pub fn internal() -> Self {
+    pub(crate) fn internal() -> Self {
         Self::new(Code::Internal, "The service failed while it handled this request.")
     }
 
     /// Sets the JSON Pointers at which a `key-reused` differs from the request that owns the key.
-    #[must_use]
-    pub fn mismatch(mut self, pointers: Vec<String>) -> Self {
+    pub(crate) fn mismatch(mut self, pointers: Vec<String>) -> Self {
         self.0.mismatch = Some(pointers);
         self
     }
 
     /// Sets the reservation that the order of a `reference-reused` has.
-    #[must_use]
     pub(crate) fn reservation(mut self, reservation: &Reservation) -> Self {
         self.0.reservation = Some(reservation.into());
         self
     }
 
     /// Sets the code by which the console translates the detail.
-    #[must_use]
     pub(crate) fn cause(mut self, cause: &jobs::operator::Cause) -> Self {
         let mut fields = serde_json::json!({"code": cause.code.as_str(), "value": cause.value});
         if let Some(subcode) = cause.subcode {
@@ -155,56 +147,48 @@ impl Problem {
     }
 
     /// Sets `Retry-After`. Without it, a problem whose advice is `same_key` says 1 second.
-    #[must_use]
-    pub fn retry_after_s(self, seconds: u64) -> Self {
+    pub(crate) fn retry_after_s(self, seconds: u64) -> Self {
         self.header(header::RETRY_AFTER, HeaderValue::from(seconds))
     }
 
     /// Sets the URI reference of the reservation that this problem is about.
-    #[must_use]
-    pub fn instance(mut self, uri: String) -> Self {
+    pub(crate) fn instance(mut self, uri: String) -> Self {
         self.0.document.instance = Some(uri);
         self
     }
 
     /// Sets why the booking system refused, and its words.
-    #[must_use]
-    pub fn reason(mut self, reason: Option<Reason>, text: Option<String>) -> Self {
+    pub(crate) fn reason(mut self, reason: Option<Reason>, text: Option<String>) -> Self {
         self.0.document.reason = reason;
         self.0.document.reason_text = text;
         self
     }
 
     /// Sets a header, and replaces the one that the response would have by default.
-    #[must_use]
-    pub fn header(mut self, name: HeaderName, value: HeaderValue) -> Self {
+    pub(crate) fn header(mut self, name: HeaderName, value: HeaderValue) -> Self {
         self.0.headers.insert(name, value);
         self
     }
 
-    #[must_use]
     pub fn code(&self) -> Code {
         self.0.code
     }
 
     /// Adds a sentence to the detail.
-    #[must_use]
     pub(crate) fn detail_ends_with(self, sentence: &str) -> Self {
         let detail = format!("{} {sentence}", self.0.document.detail);
         self.detail_is(detail)
     }
 
     /// Replaces the detail, for a caller that knows more.
-    #[must_use]
-    pub fn detail_is(mut self, detail: impl Into<String>) -> Self {
+    pub(crate) fn detail_is(mut self, detail: impl Into<String>) -> Self {
         self.0.document.detail = detail.into();
         self
     }
 
     /// `public_base` is the URL of the service as callers see it: empty, or without a slash at its
     /// end.
-    #[must_use]
-    pub fn to_response(&self, language: Language, public_base: &str) -> Response {
+    pub(crate) fn to_response(&self, language: Language, public_base: &str) -> Response {
         let mut parts = self.0.clone();
         let code = parts.code;
         parts.document.r#type = kind(public_base, code);

@@ -8,7 +8,7 @@ use crate::problem::{Code, FieldError, Retry};
 /// An error response (RFC 9457).
 #[derive(Debug, Clone, Object)]
 #[oai(rename = "Problem")]
-pub struct ProblemBody {
+pub(crate) struct ProblemBody {
     /// URL of a page that explains this problem: `/problems/{code}`.
     #[oai(rename = "type")]
     pub kind: String,
@@ -46,7 +46,7 @@ pub struct ProblemBody {
 /// - `other`: anything else.
 #[derive(Debug, Clone, Copy, Enum)]
 #[oai(rename_all = "snake_case")]
-pub enum RefusalReason {
+pub(crate) enum RefusalReason {
     SoldOut,
     NotAvailable,
     TooMany,

@@ -27,7 +27,7 @@ use crate::idempotency::approval_detail::mention_approval_in_busy;
 use crate::idempotency::precondition::is_settled;
 use crate::idempotency::problems::{booking_system_problem, reservation_busy};
 use crate::problem::{Code, Problem};
-use crate::query::QueryParameters;
+use crate::query::check_parameters;
 use crate::state::Service;
 
 /// The most bytes of `details`, as JSON.
@@ -41,7 +41,7 @@ const MAX_LOOKUPS_PER_REQUEST: u32 = 3;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Enum)]
 #[oai(rename_all = "snake_case")]
 #[serde(rename_all = "snake_case")]
-pub enum BookingStatus {
+pub(crate) enum BookingStatus {
     Confirmed,
     Pending,
     Cancelled,
@@ -52,7 +52,7 @@ pub enum BookingStatus {
 /// A booking as the booking system shows it now. Fields that it does not show are omitted.
 #[derive(Serialize, Object)]
 #[oai(rename = "CurrentBooking")]
-pub struct BookingBody {
+pub(crate) struct BookingBody {
     /// The id in the booking system.
     booking_id: String,
     /// The state in the booking system.
@@ -114,7 +114,7 @@ pub(super) async fn get(
     caller: &Caller,
     id: &str,
 ) -> Result<BookingBody, Problem> {
-    QueryParameters::read(request, &[])?;
+    check_parameters(request, &[])?;
     let service = Service::of(request)?;
     let reservation = match FoundReservation::find(&service, caller.account(), id).await? {
         FoundReservation::Permanent(reservation) => reservation,

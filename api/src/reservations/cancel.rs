@@ -11,7 +11,7 @@ use crate::idempotency::cancel_order::close_and_cancel;
 use crate::idempotency::keyed::KeyedRequest;
 use crate::idempotency::response::KeyedResponse;
 use crate::problem::Problem;
-use crate::query::QueryParameters;
+use crate::query::check_parameters;
 use crate::state::Service;
 
 pub(super) async fn cancel(
@@ -20,7 +20,7 @@ pub(super) async fn cancel(
     id: &str,
     if_match: IfMatch,
 ) -> Result<KeyedResponse, Problem> {
-    QueryParameters::read(request, &[])?;
+    check_parameters(request, &[])?;
     let service = Service::of(request)?;
     let cancellation = KeyedRequest::cancel(caller.principal.account, id.to_owned(), if_match);
     approval::cancel_or_withdraw(&service, &cancellation).await
@@ -31,7 +31,7 @@ pub(super) async fn cancel_order(
     caller: Caller,
     OrderNumber(number): OrderNumber,
 ) -> Result<KeyedResponse, Problem> {
-    QueryParameters::read(request, &[])?;
+    check_parameters(request, &[])?;
     let order = OrderId { account: caller.principal.account, number };
     close_and_cancel(&Service::of(request)?, order).await
 }

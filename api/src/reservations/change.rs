@@ -11,7 +11,7 @@ use crate::idempotency::keyed::KeyedRequest;
 use crate::idempotency::prefer::Preference;
 use crate::idempotency::response::KeyedResponse;
 use crate::problem::Problem;
-use crate::query::QueryParameters;
+use crate::query::check_parameters;
 use crate::state::Service;
 
 pub(super) async fn change(
@@ -23,7 +23,7 @@ pub(super) async fn change(
     preference: Preference,
     change: Change,
 ) -> Result<KeyedResponse, Problem> {
-    QueryParameters::read(request, &[])?;
+    check_parameters(request, &[])?;
     let service = Service::of(request)?;
     let change = KeyedRequest::change(caller.principal.account, key.as_str(), id, change, if_match);
     flow::handle_request(&service, &change, preference).await

@@ -10,7 +10,7 @@ use crate::idempotency::keyed::KeyedRequest;
 use crate::idempotency::prefer::Preference;
 use crate::idempotency::response::KeyedResponse;
 use crate::problem::Problem;
-use crate::query::QueryParameters;
+use crate::query::check_parameters;
 use crate::state::Service;
 
 pub(super) async fn create(
@@ -20,7 +20,7 @@ pub(super) async fn create(
     preference: Preference,
     creation: Creation,
 ) -> Result<KeyedResponse, Problem> {
-    QueryParameters::read(request, &[])?;
+    check_parameters(request, &[])?;
     let service = Service::of(request)?;
     let creation = KeyedRequest::create(caller.principal.account, key.as_str(), creation);
     flow::handle_request(&service, &creation, preference).await
@@ -32,7 +32,7 @@ pub(super) async fn ensure(
     preference: Preference,
     order: OrderRequest,
 ) -> Result<KeyedResponse, Problem> {
-    QueryParameters::read(request, &[])?;
+    check_parameters(request, &[])?;
     // `idempotency/order.rs` has what differs from a creation.
     let order = KeyedRequest::order(caller.principal.account, order);
     flow::handle_request(&Service::of(request)?, &order, preference).await

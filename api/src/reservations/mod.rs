@@ -30,7 +30,7 @@ use fields::{Change, Creation, OrderNumber, OrderRequest};
 use read::{ClientReference, ItemCode, PageLimit};
 use refresh::{Follow, RefreshBody};
 
-pub struct ReservationsApi;
+pub(crate) struct ReservationsApi;
 
 #[derive(Tags)]
 enum Tag {
@@ -41,7 +41,7 @@ enum Tag {
 /// State of the reservations to list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Enum)]
 #[oai(rename = "ReservationStatusFilter", rename_all = "lowercase")]
-pub enum StatusFilter {
+pub(crate) enum StatusFilter {
     Confirmed,
     Cancelled,
 }

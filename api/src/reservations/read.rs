@@ -13,7 +13,7 @@ use crate::auth::Caller;
 use crate::found::{FoundReservation, unreadable};
 use crate::openapi::parameters::QueryValue;
 use crate::problem::Problem;
-use crate::query::{QueryParameters, invalid};
+use crate::query::{check_parameters, invalid};
 use crate::state::Service;
 use crate::storage::storage_problem;
 
@@ -22,7 +22,7 @@ pub(super) async fn get(
     caller: &Caller,
     id: &str,
 ) -> Result<ReservationBody, Problem> {
-    QueryParameters::read(request, &[])?;
+    check_parameters(request, &[])?;
     let service = Service::of(request)?;
     match FoundReservation::find(&service, caller.account(), id).await? {
         FoundReservation::Permanent(reservation) => Ok(ReservationBody::from(&*reservation)),
@@ -37,7 +37,7 @@ pub(super) async fn list(
     selection: ListSelection,
     limit: Option<PageLimit>,
 ) -> Result<ReservationListBody, Problem> {
-    QueryParameters::read(request, &LIST_PARAMETERS)?;
+    check_parameters(request, &LIST_PARAMETERS)?;
     let service = Service::of(request)?;
     let limit = limit.map_or(DEFAULT_LIMIT, |limit| limit.0);
     let (page, next_cursor) = page(&service, ScanQueue::Clients, selection, limit.into()).await?;

@@ -21,7 +21,7 @@ use crate::idempotency::precondition::is_settled;
 use crate::idempotency::problems::reservation_busy;
 use crate::openapi::parameters::QueryValue;
 use crate::problem::{Code, Problem};
-use crate::query::QueryParameters;
+use crate::query::check_parameters;
 use crate::state::Service;
 use crate::storage::storage_problem;
 
@@ -29,7 +29,7 @@ use crate::storage::storage_problem;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Enum)]
 #[oai(rename = "RefreshResult", rename_all = "snake_case")]
 #[serde(rename_all = "snake_case")]
-pub enum RefreshResult {
+pub(crate) enum RefreshResult {
     Same,
     Cancelled,
     Differs,
@@ -55,7 +55,7 @@ impl QueryValue for Follow {
 /// The result of a refresh.
 #[derive(Debug, Serialize, Object)]
 #[oai(rename = "Refresh")]
-pub struct RefreshBody {
+pub(crate) struct RefreshBody {
     /// `same`: the booking matches the reservation. `cancelled`: the reservation is cancelled, by this request or before. `differs` and
     /// `not_found` have changed nothing; a person should look at them.
     /// Only with `follow=changes`: `changed`, the reservation was updated from the booking.
@@ -90,7 +90,7 @@ pub(super) async fn refresh(
     id: &str,
     follow: Option<Follow>,
 ) -> Result<RefreshBody, Problem> {
-    QueryParameters::read(request, &["follow"])?;
+    check_parameters(request, &["follow"])?;
     let service = Service::of(request)?;
     let seen = find(&service, caller.account(), id).await?;
     let asked_by = format!("account {}", caller.account());

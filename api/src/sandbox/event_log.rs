@@ -16,7 +16,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Storage {
+pub(crate) enum Storage {
     /// Every call reads and writes the file, so processes can share it, and the events survive a
     /// restart.
     File(PathBuf),

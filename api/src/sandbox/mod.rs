@@ -20,7 +20,7 @@ use jobs::process::listener::{self, Limits};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-pub use event_log::Storage;
+pub(crate) use event_log::Storage;
 use ledger::Ledger;
 
 /// A stop waits no longer than this. Only requests that were meant to be slow can still be running
@@ -29,7 +29,7 @@ const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
 
 /// Returns the file `NAME.sandbox.jsonl` beside a SQLite database, and memory for any other
 /// database.
-pub fn file_beside(database_url: &str, protocol: Protocol) -> Storage {
+pub(crate) fn file_beside(database_url: &str, protocol: Protocol) -> Storage {
     let extension = match protocol {
         Protocol::Http | Protocol::Rest => "sandbox.jsonl",
         Protocol::Octo => "octo.jsonl",
@@ -44,7 +44,7 @@ pub fn file_beside(database_url: &str, protocol: Protocol) -> Storage {
 ///
 /// # Errors
 /// One line for the user: the file of bookings cannot be read or written.
-pub async fn start(
+pub(crate) async fn start(
     listener: TcpListener,
     protocol: Protocol,
     storage: Storage,

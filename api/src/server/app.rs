@@ -29,7 +29,7 @@ use crate::server::root::{KnownPath, Root};
 use crate::state::Service;
 
 #[derive(Debug, Clone)]
-pub struct AppSettings {
+pub(crate) struct AppSettings {
     /// The server runs without tokens.
     pub open: bool,
     pub body: BodyLimits,
@@ -64,7 +64,7 @@ const PAGES: [&str; 15] = [
     "/operator/openapi.json",
 ];
 
-pub fn app(
+pub(crate) fn app(
     service: Arc<Service>,
     settings: AppSettings,
 ) -> impl Endpoint<Output = Response> + 'static {

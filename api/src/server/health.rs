@@ -12,17 +12,17 @@ use crate::state::Service;
 
 /// Cancelled when the process begins to stop.
 #[derive(Debug, Clone)]
-pub struct Stopping(pub CancellationToken);
+pub(crate) struct Stopping(pub CancellationToken);
 
 #[handler]
-pub fn live() -> Response {
+pub(crate) fn live() -> Response {
     Json(json!({"status": "live"})).into_response()
 }
 
 /// The service is ready if it could store a booking now and is not stopping. The response also says
 /// when each job last succeeded in any process, and whether that is too long ago.
 #[handler]
-pub async fn ready(
+pub(crate) async fn ready(
     service: Data<&Arc<Service>>,
     stopping: Data<&Stopping>,
 ) -> Result<Response, Problem> {
@@ -40,7 +40,7 @@ pub async fn ready(
 
 /// Answers within a second. While the database is away, its values are those of the last reading.
 #[handler]
-pub async fn metrics(service: Data<&Arc<Service>>) -> Response {
+pub(crate) async fn metrics(service: Data<&Arc<Service>>) -> Response {
     let text = service.exposition.text(|registry| service.metrics.register(registry)).await;
     Response::builder().content_type(jobs::process::monitor::OPENMETRICS).body(text)
 }

@@ -19,15 +19,15 @@ tokio::task_local! {
 }
 
 /// The memory of one request. It is free again when the last clone is dropped.
-pub type MemoryShare = Arc<OwnedSemaphorePermit>;
+pub(crate) type MemoryShare = Arc<OwnedSemaphorePermit>;
 
 /// For work that goes on after its caller has hung up. `None` outside a request.
-pub fn share() -> Option<MemoryShare> {
+pub(crate) fn share() -> Option<MemoryShare> {
     SHARE.try_with(Arc::clone).ok()
 }
 
 #[derive(Debug, Clone)]
-pub struct RequestMemory {
+pub(crate) struct RequestMemory {
     free: Arc<Semaphore>,
     total_bytes: usize,
     /// `BODY_LIMIT`
@@ -35,8 +35,7 @@ pub struct RequestMemory {
 }
 
 impl RequestMemory {
-    #[must_use]
-    pub fn new(total_bytes: usize, body_limit: usize) -> Self {
+    pub(crate) fn new(total_bytes: usize, body_limit: usize) -> Self {
         Self { free: Arc::new(Semaphore::new(total_bytes)), total_bytes, body_limit }
     }
 
@@ -44,7 +43,11 @@ impl RequestMemory {
     ///
     /// # Errors
     /// `too-many-requests`; no byte of the body was read.
-    pub async fn limit<E: Endpoint>(self, next: Arc<E>, mut request: Request) -> Result<E::Output> {
+    pub(crate) async fn limit<E: Endpoint>(
+        self,
+        next: Arc<E>,
+        mut request: Request,
+    ) -> Result<E::Output> {
         let needed = u32::try_from(self.needed_bytes(&mut request)).unwrap_or(u32::MAX);
         let Ok(share) = self.free.try_acquire_many_owned(needed) else {
             let problem = Problem::new(

@@ -25,7 +25,7 @@ const REQUEST_ID: HeaderName = HeaderName::from_static("request-id");
 
 /// A path and its methods, for the header `Allow`.
 #[derive(Debug, Clone)]
-pub struct KnownPath {
+pub(crate) struct KnownPath {
     /// Such as `/reservations/{id}`.
     template: String,
     /// `None` stands for any segment.
@@ -33,7 +33,7 @@ pub struct KnownPath {
     methods: Vec<String>,
 }
 
-pub struct Root<E> {
+pub(crate) struct Root<E> {
     pub inner: E,
     pub service: Arc<Service>,
     pub paths: Vec<KnownPath>,
@@ -254,8 +254,10 @@ impl<E> Root<E> {
 
 impl KnownPath {
     /// `template` is a path such as `/reservations/{id}`.
-    #[must_use]
-    pub fn new(template: &str, methods: impl IntoIterator<Item = impl Into<String>>) -> Self {
+    pub(crate) fn new(
+        template: &str,
+        methods: impl IntoIterator<Item = impl Into<String>>,
+    ) -> Self {
         let segments = template
             .split('/')
             .skip(1)

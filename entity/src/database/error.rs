@@ -26,14 +26,11 @@ impl From<DbErr> for StoreError {
 
 impl StoreError {
     /// The database did not answer within the caller's time.
-    #[must_use]
     pub fn timed_out() -> Self {
         Self::Unavailable(DbErr::Custom("no answer in time".into()))
     }
 
     /// A claim was read, but was gone at the next write.
-    #[doc(hidden)]
-    #[must_use]
     pub fn claim_lost() -> Self {
         Self::Unavailable(DbErr::Custom("a repeated claim lost its lease".into()))
     }

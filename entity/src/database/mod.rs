@@ -37,7 +37,6 @@ mod writer;
 pub use error::StoreError;
 pub use migration::MigrateError;
 pub use migration::connect::ConnectError;
-#[doc(hidden)]
 pub use scan::ScanQueue;
 
 use batch::{Batch, BatchSql, WriteBatches};
@@ -150,31 +149,25 @@ impl Database {
     }
 
     /// Like [`Database::migrate`], with a limit for the wait behind locks.
-    #[doc(hidden)]
     pub async fn migrate_within(&self, wait: LockWait) -> Result<(), Box<dyn std::error::Error>> {
         migration::up_within(&self.0.pool, self.0.sessions, wait).await
     }
 
-    #[doc(hidden)]
     pub async fn pending_migrations(&self) -> migration::PendingMigrations {
         migration::PendingMigrations::of(&self.0.pool, self.0.sessions).await
     }
 
     /// The roles of others that could make themselves a token.
-    #[doc(hidden)]
     pub async fn other_token_writers(&self) -> Result<Vec<String>, StoreError> {
         Ok(migration::other_writers::find(&self.0.pool, self.0.sessions).await?)
     }
 
     /// Names this database in a message, without its password.
-    #[doc(hidden)]
-    #[must_use]
     pub fn location(&self) -> String {
         migration::database_location(&self.0.url)
     }
 
     /// Says who keeps a lock that stops writers, if somebody does.
-    #[doc(hidden)]
     pub async fn find_lock_holder(&self) -> Option<String> {
         migration::locks::find_holder(&self.0.url).await
     }
@@ -182,7 +175,6 @@ impl Database {
     /// Builds what [`Database::migrate`] leaves out because it would stop bookings. This may take
     /// long, and nothing has to wait for it. It tries until it succeeds, with growing pauses,
     /// because each try may read a whole table.
-    #[doc(hidden)]
     pub async fn build_indexes(self) {
         let mut pause = Duration::from_secs(5);
         while let Err(error) = migration::late_indexes::build(&self.0.pool, self.0.sessions).await {
@@ -190,11 +182,6 @@ impl Database {
             tokio::time::sleep(pause).await;
             pause = (pause * 4).min(Duration::from_secs(3600));
         }
-    }
-
-    /// Whether no release has ever used this database. It is false if the database cannot be asked.
-    pub async fn is_empty(&self) -> bool {
-        migration::is_empty(&self.0.pool, self.0.sessions).await
     }
 
     /// Says why the database does not answer, if that can be found out. The pool itself only says
@@ -206,19 +193,16 @@ impl Database {
     /// Number of SQL statements sent so far. The begin and end of a transaction do not count, nor
     /// do statements that no request waits for. Tests compare it: the number of statements per
     /// request is a guarantee.
-    #[must_use]
     pub fn statements(&self) -> u64 {
         self.0.statistics.statements.get()
     }
 
     /// Counters and histograms of this process. Clones share them.
-    #[must_use]
     pub fn statistics(&self) -> &Statistics {
         &self.0.statistics
     }
 
     /// Open connections, and how many of them are idle.
-    #[must_use]
     pub fn connections(&self) -> (u32, usize) {
         match &self.0.backend {
             Backend::Postgres(server) => {
@@ -249,7 +233,6 @@ impl Database {
     /// Copies SQLite's write-ahead log into the file and empties it, so that neither keeps an
     /// earlier state of a row. Returns false if other connections still need the log after
     /// `acquire_timeout`. On PostgreSQL it does nothing.
-    #[doc(hidden)]
     pub async fn truncate_wal(&self) -> Result<bool, StoreError> {
         match &self.0.backend {
             Backend::Postgres(_) => Ok(true),
@@ -276,8 +259,6 @@ impl Database {
     }
 
     /// Returns whether a write of this process has failed since the last call.
-    #[doc(hidden)]
-    #[must_use]
     pub fn take_write_failure(&self) -> bool {
         self.0.has_write_failed.swap(false, Ordering::Relaxed)
     }

@@ -15,19 +15,16 @@ pub struct KeyDigests {
 }
 
 impl KeyDigests {
-    #[must_use]
     pub fn of(account: &str, operation: Operation, key: &str) -> Self {
         Self::of_spellings(key, |key| KeyDigest::of(account, operation, key))
     }
 
     /// See [`KeyDigest::of_order`].
-    #[must_use]
     pub fn of_order(account: &str, number: &str) -> Self {
         Self::of_spellings(number, |number| KeyDigest::of_order(account, number))
     }
 
     /// See [`KeyDigest::of_unsent_order`].
-    #[must_use]
     pub fn of_unsent_order(account: &str, number: &str) -> Self {
         Self::of_spellings(number, |number| KeyDigest::of_unsent_order(account, number))
     }

@@ -5,14 +5,12 @@ use sha2::{Digest, Sha256};
 use super::{Fingerprint, Operation};
 use crate::spelling::other_case;
 
-#[doc(hidden)]
 impl Fingerprint {
     /// The version of the fingerprint algorithm that new keys use.
     pub const CURRENT: u16 = 1;
 
     /// SHA-256 over the canonical form of `{body, method, path_parameters, route, version}`, in
     /// each known version, newest first. `path_id` is the `{id}` of the route.
-    #[must_use]
     pub fn all(operation: Operation, path_id: Option<&str>, canonical_body: &[u8]) -> Vec<Self> {
         let path_parameters =
             path_id.map(|id| format!("\"id\":{}", serde_json::Value::from(id))).unwrap_or_default();

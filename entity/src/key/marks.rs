@@ -8,8 +8,7 @@ use super::KeyState;
 use super::record::KeyRow;
 use crate::database::StoreError;
 
-/// The value of `doubted_reference` for the mark *reported as created*. It equals no reference, so
-/// 0.14.0 ignores it.
+/// The value of `doubted_reference` for the mark *reported as created*. It equals no reference.
 pub(crate) const REPORTED_CREATED: &str = "created";
 
 /// What a call with an unknown outcome leaves in `doubted_reference`. No key needs both marks,
@@ -52,8 +51,7 @@ pub enum RecoveryObstacle {
     NotWithdrawn,
 }
 
-/// The state of the booking before we sent a change, stored in `was_pending`. Version 0.7.0 reads
-/// every number except 1 as `Booked`.
+/// The state of the booking before we sent a change, stored in `was_pending`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum BeforeChange {
     #[default]

@@ -10,7 +10,6 @@ mod state;
 
 pub use digests::KeyDigests;
 pub(crate) use marks::REPORTED_CREATED;
-#[doc(hidden)]
 pub use marks::{BeforeChange, Doubt, KeyMarks, RecoveryObstacle};
 pub(crate) use record::{COLUMNS, KeyRow};
 pub use record::{Fingerprint, Record, State, StoredResponse};

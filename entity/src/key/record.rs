@@ -190,7 +190,6 @@ impl Record {
     }
 
     /// Returns the key's state without the data of that state.
-    #[must_use]
     pub const fn key_state(&self) -> KeyState {
         match self.state {
             State::InProgress { .. } => KeyState::InProgress,
@@ -201,7 +200,6 @@ impl Record {
     }
 
     /// Whether the retention is over. An expired key behaves exactly like one that is not stored.
-    #[must_use]
     pub fn is_expired(&self) -> bool {
         match self.state {
             State::Completed { expires_at_ms, .. } => expires_at_ms <= self.now_ms,
@@ -214,7 +212,6 @@ impl Record {
 
     /// Returns the latest time at which a call with an unknown outcome can have begun. A crashed
     /// worker may have called until its lease ended, so the end of that lease counts too.
-    #[must_use]
     pub fn last_possible_send_ms(&self) -> Option<i64> {
         let lease_until_ms = match self.state {
             State::InProgress { lease_until_ms, ended_by_worker: false } => Some(lease_until_ms),
@@ -227,7 +224,6 @@ impl Record {
     }
 
     /// Time left of the lease: 0 if it has expired, `None` in a state without a lease.
-    #[must_use]
     pub fn lease_left_ms(&self) -> Option<i64> {
         match self.state {
             State::InProgress { lease_until_ms, .. } => Some((lease_until_ms - self.now_ms).max(0)),
@@ -236,7 +232,6 @@ impl Record {
     }
 }
 
-#[doc(hidden)]
 impl StoredResponse {
     /// The status of a creation that has made its reservation.
     pub const BOOKED: u16 = 201;
@@ -249,7 +244,6 @@ impl StoredResponse {
 
     /// Whether the request was carried out. False for an erased response, whose original status is
     /// lost.
-    #[must_use]
     pub const fn is_success(&self) -> bool {
         self.status < 400
     }

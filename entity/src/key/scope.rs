@@ -42,12 +42,10 @@ pub enum Operation {
 
 impl Operation {
     /// The operationId.
-    #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()
     }
 
-    #[must_use]
     pub const fn method(self) -> &'static str {
         match self {
             Self::Create => "POST",
@@ -56,7 +54,6 @@ impl Operation {
         }
     }
 
-    #[must_use]
     pub const fn route(self) -> &'static str {
         match self {
             Self::Create => "/reservations",
@@ -71,30 +68,24 @@ impl Operation {
 pub struct KeyDigest([u8; 32]);
 
 impl KeyDigest {
-    #[must_use]
     pub fn of(account: &str, operation: Operation, key: &str) -> Self {
         Self::of_parts([account, operation.method(), operation.route(), key])
     }
 
     /// The key of `POST /reservations/ensure`. It has a route of its own, so no `Idempotency-Key`
     /// has the same digest.
-    #[must_use]
     pub fn of_order(account: &str, client_reference: &str) -> Self {
         Self::of_parts([account, "POST", "/reservations/ensure", client_reference])
     }
 
     /// Returns the digest under which the call log files an order whose request had no effect. It
     /// cannot collide with a real key, because keys contain no line break.
-    #[doc(hidden)]
-    #[must_use]
     pub fn of_unsent_order(account: &str, client_reference: &str) -> Self {
         Self::of(account, Operation::Create, &format!("client_reference\n{client_reference}"))
     }
 
     /// Returns the request's order number if this is the key of an `ensure`. It recomputes the
-    /// digest to find out. No column marks such keys, so earlier releases recover them like any
-    /// creation.
-    #[must_use]
+    /// digest to find out, because no column marks such keys.
     pub fn order(&self, account: &str, request: &[u8]) -> Option<String> {
         #[derive(serde::Deserialize)]
         struct Order {
@@ -116,12 +107,10 @@ impl KeyDigest {
     }
 
     /// `None` unless there are 32 bytes.
-    #[must_use]
-    pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
         bytes.try_into().ok().map(Self)
     }
 
-    #[must_use]
     pub const fn as_bytes(&self) -> &[u8; 32] {
         &self.0
     }

@@ -82,7 +82,6 @@ pub struct IllegalTransition {
 }
 
 impl KeyState {
-    #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()
     }
@@ -90,7 +89,6 @@ impl KeyState {
 
 impl Event {
     /// Returns the event's name in the manual, in logs and in crash points.
-    #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Claim => "claim",
@@ -109,16 +107,15 @@ impl Event {
     }
 
     /// The stored states from which this event is possible.
-    pub fn from_states(self) -> impl Iterator<Item = KeyState> {
+    pub(crate) fn source_states(self) -> impl Iterator<Item = KeyState> {
         KeyState::VARIANTS.iter().copied().filter(move |state| next(Some(*state), self).is_ok())
     }
 
     /// The SQL condition on the state that guards this event's statement. No index serves it, so
     /// the statement must find its rows by another condition.
-    #[must_use]
-    pub fn state_filter(self) -> String {
+    pub(crate) fn state_filter(self) -> String {
         let names: Vec<_> =
-            self.from_states().map(|state| format!("'{}'", state.as_str())).collect();
+            self.source_states().map(|state| format!("'{}'", state.as_str())).collect();
         guard(&format!("state IN ({})", names.join(", ")))
     }
 }

@@ -67,7 +67,6 @@ impl BatchRow for AcceptWrite {
     }
 }
 
-#[doc(hidden)]
 impl Keys {
     /// Stores that the caller of this claim gets a 202. [`Keys::mark`] does that too.
     ///

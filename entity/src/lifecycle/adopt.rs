@@ -14,7 +14,6 @@ use crate::tables::reservation_versions::KEEP_VERSION;
 use crate::timestamp::Timestamp;
 
 /// The released or parked key of an adopted booking, and the response that completes it.
-#[doc(hidden)]
 pub struct ReleasedKey<'a> {
     pub seen: &'a Record,
     pub response: &'a StoredResponse,
@@ -22,7 +21,6 @@ pub struct ReleasedKey<'a> {
 }
 
 /// The values that an adopted booking has got since its request, and their audit entry.
-#[doc(hidden)]
 pub struct FollowedChange<'a> {
     pub there: &'a Reservation,
     pub action: OperatorAction,
@@ -84,7 +82,6 @@ impl Keys {
     /// Stores the order number and the times of `corrected` in the reservation that was `seen`.
     /// Returns false if it has another version by now, which may have a number. Also returns false
     /// during an unsettled change, which could never store its outcome over the new version.
-    #[doc(hidden)]
     pub async fn correct_adoption(
         &self,
         seen: &Reservation,

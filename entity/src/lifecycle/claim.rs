@@ -67,7 +67,6 @@ impl Keys {
     /// # Errors
     /// [`StoreError`]: the claim may or may not be stored. Claim again with the same token to find
     /// out.
-    #[doc(hidden)]
     pub async fn claim(
         &self,
         new: &Arc<NewKey>,

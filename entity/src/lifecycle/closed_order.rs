@@ -18,7 +18,6 @@ use crate::tables::closed_order::{Entity, Model};
 use crate::tables::standing_booking::has_failing_cancellation_sql;
 
 /// An order number within its account.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OrderId {
     pub account: String,
@@ -26,13 +25,11 @@ pub struct OrderId {
 }
 
 impl OrderId {
-    #[must_use]
     pub fn digest(&self) -> KeyDigest {
         KeyDigest::of_order(&self.account, &self.number)
     }
 
     /// This order, and then its UUID in the other letter case.
-    #[must_use]
     pub fn spellings(&self) -> Vec<Self> {
         let numbers = std::iter::once(self.number.clone()).chain(other_case(&self.number));
         numbers.map(|number| Self { account: self.account.clone(), number }).collect()
@@ -41,7 +38,6 @@ impl OrderId {
 
 /// One check of a closed order. It cannot mark the order as finished if a caller has closed the
 /// order again since, because that caller may mean a booking that this check has not seen.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OrderCheck {
     pub order: OrderId,
@@ -151,7 +147,6 @@ statement!(
     guard(&format!("next_check_at_ms > {{now}} + {MAX_PAUSE_MS}"))
 );
 
-#[doc(hidden)]
 impl Keys {
     /// Closes the order. The release job checks it in `check_in_ms`, and again until
     /// [`Keys::end_order_checks`]. So its bookings are cancelled even if this process dies now.

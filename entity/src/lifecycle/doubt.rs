@@ -24,7 +24,6 @@ statement!(
     "UPDATE idempotency_key SET found_booking = $3 WHERE digest = $1 AND lease_token = $2"
 );
 
-#[doc(hidden)]
 impl Keys {
     /// Stores what the lookups of a cancellation have shown, so that a later worker can compare its
     /// own lookup with it.

@@ -88,7 +88,6 @@ impl Keys {
     ///
     /// # Errors
     /// [`StoreError`]: a part may be erased. Repeating it is safe.
-    #[doc(hidden)]
     pub async fn erase_ended(
         &self,
         by: Timestamp,

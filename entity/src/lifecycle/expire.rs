@@ -64,7 +64,6 @@ impl Keys {
     ///
     /// # Errors
     /// [`StoreError`]: the refusal may be replayed again.
-    #[doc(hidden)]
     pub async fn expire_refused_cancellation(&self, digest: &KeyDigest) -> Result<(), StoreError> {
         self.db.execute(&END_REFUSAL, vec![(*digest).into()]).await.map(drop)
     }

@@ -193,7 +193,6 @@ impl Keys {
     /// Stores the refusal of a change and cancels the reservation, because its booking is gone too.
     /// It writes a `reservation.cancelled` event for `operation` after the key's own event. Like
     /// [`Keys::finalize`], it is safe to repeat.
-    #[doc(hidden)]
     pub async fn finalize_and_cancel(
         &self,
         lease: &Lease,
@@ -246,7 +245,6 @@ impl Keys {
     ///
     /// # Errors
     /// [`StoreError`]: read the key again to see what happened.
-    #[doc(hidden)]
     pub async fn refuse_unsent(
         &self,
         seen: &Record,

@@ -77,8 +77,8 @@ statement!(RECHECK_WAITING = Event::Recheck.as_str(), "{}", recheck_sql("IS TRUE
 /// Builds the statement that leases unknown keys for a recheck. `is_slow` is `IS TRUE` to select
 /// the keys that have long waited for approval, and `IS NOT TRUE` to select all others.
 fn recheck_sql(is_slow: &str) -> String {
-    // Exclude parked keys explicitly, because `keys look-again` of an earlier release can schedule
-    // a recheck for one.
+    // Exclude parked keys explicitly, because `keys look-again` of an earlier release may have
+    // scheduled a recheck for one.
     let due = format!(
         "next_look_at_ms <= {{now}} AND (lease_until_ms IS NULL OR lease_until_ms <= {{now}}) \
          AND parked_at_ms IS NULL AND ({} <= {{now}}) {is_slow}",
@@ -130,7 +130,6 @@ impl Keys {
     }
 
     /// Like [`Keys::end_lease`], but the next worker can start only after `leave_for_ms`.
-    #[doc(hidden)]
     pub async fn end_lease_in(
         &self,
         lease: &Lease,
@@ -170,7 +169,6 @@ impl Keys {
     /// Like [`Keys::take_over_stale`], for the keys that are marked as not sent, oldest first. It
     /// skips keys for `blocked_items`, whose circuit breakers are open, if
     /// [`Keys::store_item_code`] has stored their item.
-    #[doc(hidden)]
     pub async fn take_over_unsent(
         &self,
         token: &str,
@@ -194,7 +192,6 @@ impl Keys {
     }
 
     /// Returns the references of the next `limit` keys that [`Keys::take_over_unsent`] would take.
-    #[doc(hidden)]
     pub async fn oldest_unsent(
         &self,
         limit: u32,
@@ -208,7 +205,6 @@ impl Keys {
 
     /// Like [`Keys::take_over_unsent`], but reads only the keys with these references. It skips a
     /// key that another worker has taken since [`Keys::oldest_unsent`] listed it.
-    #[doc(hidden)]
     pub async fn take_over_listed(
         &self,
         token: &str,
@@ -257,7 +253,6 @@ impl Keys {
 
     /// Leases one due key that has long waited for approval. [`Keys::take_for_recheck`] skips such
     /// keys.
-    #[doc(hidden)]
     pub async fn take_waiting(
         &self,
         token: &str,

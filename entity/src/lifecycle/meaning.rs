@@ -4,7 +4,6 @@ use super::ClaimResult;
 use super::order::is_replaceable;
 use crate::key::{Fingerprint, Record, State};
 
-#[doc(hidden)]
 #[derive(Debug)]
 pub enum KeyDisposition {
     /// The retention is over, so the request counts as new.
@@ -23,7 +22,6 @@ pub enum KeyDisposition {
 impl KeyDisposition {
     /// Classifies a stored key. `fingerprints` are those of the request, one per known version of
     /// the algorithm, and `body` is its canonical form.
-    #[must_use]
     pub fn of(record: Record, fingerprints: &[Fingerprint], body: &[u8], is_order: bool) -> Self {
         if record.is_expired() {
             return Self::Expired(record);

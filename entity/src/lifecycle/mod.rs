@@ -35,25 +35,18 @@ mod write_check;
 
 use std::sync::Arc;
 
-#[doc(hidden)]
 pub use adopt::{FollowedChange, ReleasedKey};
 pub use claim::{ClaimMode, ClaimResult};
-#[doc(hidden)]
 pub use closed_order::{OrderCheck, OrderId};
 pub use erase::{ERASED_NAME, ErasureCounts, Person};
-#[doc(hidden)]
 pub use erase_ended::ErasureByAgeCounts;
 pub use finalize::ReservationEffect;
-#[doc(hidden)]
 pub use meaning::KeyDisposition;
 pub use new_key::{CommitDecision, NewKey, Precondition};
 pub use order::is_replaceable;
-#[doc(hidden)]
 pub use outcomes::NextRecheck;
 pub use read::{Backlog, KeyFilter, KeyOrder};
-#[doc(hidden)]
 pub use unsent::UnsentMark;
-#[doc(hidden)]
 pub use waiting::CallsAnswered;
 
 use sea_orm::{DbErr, QueryResult};
@@ -75,7 +68,6 @@ pub struct Keys {
 }
 
 impl Keys {
-    #[must_use]
     pub fn new(db: Database) -> Self {
         Self {
             queues: shared_write::WriteQueues::new(&db),
@@ -87,7 +79,6 @@ impl Keys {
     }
 
     /// The database that holds the keys.
-    #[must_use]
     pub const fn db(&self) -> &Database {
         &self.db
     }

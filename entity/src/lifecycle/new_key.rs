@@ -34,7 +34,6 @@ pub struct NewKey {
 }
 
 impl NewKey {
-    #[must_use]
     pub const fn digests(&self) -> KeyDigests {
         KeyDigests { own: self.digest, other_case: self.other_case }
     }
@@ -68,20 +67,17 @@ impl CommitDecision {
     /// Creations are claimed in batches, which check the decision only if `is_checked_by_batches`.
     /// That check costs two more round trips on PostgreSQL. Without it, a claim may commit after
     /// its client got an error, and must then be unclaimed.
-    #[must_use]
     pub fn new(is_checked_by_batches: bool) -> Self {
         Self { is_checked_by_batches, ..Self::default() }
     }
 
     /// Decides that the claim commits. Returns false if [`Self::refuse`] came first.
-    #[must_use]
-    pub fn may_commit(&self) -> bool {
+    pub(crate) fn may_commit(&self) -> bool {
         *self.commits.get_or_init(|| true)
     }
 
     /// Decides that the client gets an error. Returns false if [`Self::may_commit`] came first: the
     /// claim may then commit at any moment.
-    #[must_use]
     pub fn refuse(&self) -> bool {
         !*self.commits.get_or_init(|| false)
     }

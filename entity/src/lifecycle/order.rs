@@ -27,7 +27,6 @@ pub(super) fn has_no_reservation_sql(account: &str, spellings: [&str; 2]) -> Str
 /// Whether a request with other values may replace this key of an order. That requires a stored
 /// refusal or a final release, so that the key has booked nothing and no earlier call can still
 /// book.
-#[must_use]
 pub const fn is_replaceable(record: &Record) -> bool {
     match &record.state {
         // An erasure turns a stored 201 into a 410, so a key that has booked can look refused.

@@ -68,7 +68,6 @@ statement!(
 );
 
 /// In how many milliseconds the release job asks again about an unknown key.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NextRecheck {
     /// It adds to the key's count of rechecks, which lengthens later pauses. `None` leaves the key to
@@ -99,7 +98,6 @@ impl Keys {
     ///
     /// # Errors
     /// [`StoreError`]: the key may or may not be gone.
-    #[doc(hidden)]
     pub async fn unclaim(&self, lease: &Lease, knows_202: bool) -> Result<Transition, StoreError> {
         let owner = || vec![lease.digest.into(), lease.token.clone().into()];
         if self.db.execute(&UNCLAIM_WITHOUT_EVENT, owner()).await? > 0 {
@@ -120,7 +118,6 @@ impl Keys {
     ///
     /// # Errors
     /// [`StoreError`]: the lease expires, and the release job takes the key again.
-    #[doc(hidden)]
     pub async fn release(
         &self,
         lease: &Lease,

@@ -53,7 +53,6 @@ statement!(
     "UPDATE idempotency_key SET obstacle = $3 WHERE {SAME_ATTEMPT}"
 );
 
-#[doc(hidden)]
 impl Keys {
     /// Parks every unsettled creation and change, and every released key before its final check. It
     /// skips creations that wait for approval, because recovery never sends or releases those.

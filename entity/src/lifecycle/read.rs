@@ -32,7 +32,6 @@ pub struct KeyFilter {
     pub limit: u64,
 }
 
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy)]
 pub enum KeyOrder {
     OldestFirst,
@@ -226,7 +225,6 @@ impl Keys {
     ///
     /// - keys that are not completed, and whose reference is one of the ids;
     /// - changes and cancellations that are in progress or have an unknown outcome.
-    #[doc(hidden)]
     pub async fn find_uncompleted(
         &self,
         reservation_ids: &[&str],
@@ -237,7 +235,6 @@ impl Keys {
     }
 
     /// Finds every key of this reservation, oldest first. It reads the whole table.
-    #[doc(hidden)]
     pub async fn of_reservation(&self, reservation_id: &str) -> Result<Vec<Record>, StoreError> {
         let mut scan = TableScan::keys(&self.db, &OF_RESERVATION, vec![reservation_id.into()]);
         let mut keys = Vec::new();
@@ -254,7 +251,6 @@ impl Keys {
     }
 
     /// Like [`Keys::list`]. The cursor of the filter follows the `order`.
-    #[doc(hidden)]
     pub async fn list_in_order(
         &self,
         filter: &KeyFilter,
@@ -302,7 +298,6 @@ impl Keys {
     /// Lists the keys that need an operator, oldest first: those without a recheck, those with an
     /// obstacle, and unknown ones older than `patience_ms`. A key that waits for approval is listed
     /// at its own `list_at_ms` instead.
-    #[doc(hidden)]
     pub async fn list_needing_operator(
         &self,
         patience_ms: i64,
@@ -315,7 +310,6 @@ impl Keys {
 
     /// Reads the marks of a key. Returns empty marks if another attempt has begun since `seen` was
     /// read.
-    #[doc(hidden)]
     pub async fn marks(&self, seen: &Record) -> Result<KeyMarks, StoreError> {
         let same = Entity::find()
             .filter(self.db.bytewise(Column::Reference).eq(&seen.reference))

@@ -66,7 +66,6 @@ impl Keys {
 
     /// Like [`Keys::follow_cancellation`], but stores the quantity, the times and the booking id of
     /// `there`, which is the reservation with the values that the booking system shows.
-    #[doc(hidden)]
     pub async fn store_external_change(
         &self,
         seen: &Reservation,

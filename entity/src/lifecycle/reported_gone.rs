@@ -29,7 +29,6 @@ statement!(
     guard("status = 'cancelled'")
 );
 
-#[doc(hidden)]
 impl Keys {
     /// Returns the references of the unexpired creations whose release is final, oldest first.
     pub async fn finally_released(&self) -> Result<Vec<String>, StoreError> {

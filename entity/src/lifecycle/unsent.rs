@@ -17,7 +17,6 @@ use crate::database::{Database, StoreError};
 use crate::key::{Event, KeyDigest, Operation, Record};
 
 /// A write that sets or removes the mark *not sent*.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UnsentMark {
     /// No request under this key can have had an effect, and there is no hold.
@@ -115,7 +114,6 @@ impl Keys {
     ///
     /// # Errors
     /// [`StoreError`]: the write may or may not be stored. Repeat it with the same version.
-    #[doc(hidden)]
     pub async fn write_unsent_mark(
         &self,
         lease: &Lease,
@@ -127,14 +125,12 @@ impl Keys {
 
     /// Whether this is a change that is marked as not sent, so that a cancellation may withdraw it.
     /// Its worker may still win the race, which [`Keys::refuse_unsent`] decides.
-    #[doc(hidden)]
     pub async fn is_unsent_change(&self, key: &Record) -> Result<bool, StoreError> {
         Ok(key.operation == Operation::Change && self.marks(key).await?.is_unsent)
     }
 
     /// Stores the key's item, so that [`Keys::take_over_unsent`] can skip the key while that item's
     /// circuit breaker is open.
-    #[doc(hidden)]
     pub async fn store_item_code(&self, lease: &Lease, item_code: &str) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into(), item_code.into()];
         self.db.execute(&NOTE_ITEM, values).await.map(drop)

@@ -1,5 +1,5 @@
 //! Keys whose request waits for approval in the booking system. They get a row in `waiting_key`
-//! instead of a new state, so that earlier releases can still read them.
+//! beside their state.
 
 use std::sync::Arc;
 
@@ -84,7 +84,6 @@ statement!(
 );
 
 /// Whether a call of a waiting key may still be in flight.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CallsAnswered {
     /// A response has just named the booking, and no earlier call can still arrive.
@@ -93,7 +92,6 @@ pub enum CallsAnswered {
     Unknown,
 }
 
-#[doc(hidden)]
 impl Keys {
     /// Stores that the key waits for approval, in one commit with the time of its last call.
     /// Returns the stored row and the key's `maybe_sent_until_ms`, or `None` if the lease is lost.

@@ -47,7 +47,6 @@ const NOTE_CHARACTERS: usize = 1600;
 impl Keys {
     /// Whether new claims wait for a batch that the database does not answer. Other statements may
     /// work meanwhile, over other connections.
-    #[must_use]
     pub fn are_claims_stuck(&self) -> bool {
         self.queues.claims.is_stuck()
     }
@@ -67,7 +66,6 @@ impl Keys {
 
     /// Like [`Keys::check_writable`], with small rows. It adds much less to the write-ahead log, but
     /// may succeed on a full disk.
-    #[doc(hidden)]
     pub async fn check_small_write(&self) -> Result<(), StoreError> {
         self.write_and_remove(b"{}".to_vec(), None).await
     }
@@ -78,7 +76,6 @@ impl Keys {
     ///
     /// # Errors
     /// [`StoreError`]: a promotion may still undo those rows.
-    #[doc(hidden)]
     pub async fn wait_for_standby(&self) -> Result<(), StoreError> {
         if self.db.is_postgres() { self.check_small_write().await } else { Ok(()) }
     }

@@ -113,7 +113,6 @@ pub async fn search(db: &Database, text: &str, limit: usize) -> Result<Vec<Strin
 ///
 /// # Errors
 /// [`StoreError`]: nothing is known.
-#[doc(hidden)]
 pub async fn exact_or_unbooked(
     db: &Database,
     text: &str,

@@ -36,7 +36,6 @@ pub struct SearchQuery {
 }
 
 impl SearchQuery {
-    #[must_use]
     pub fn new(typed: &str) -> Self {
         let (typed, mut name) = (typed.trim().to_owned(), fold(typed, Punctuation::AsGaps));
         let address = fold(&typed, Punctuation::Kept);
@@ -61,7 +60,6 @@ impl SearchQuery {
     }
 
     /// Whether a text of any kind has this name, address or number in it.
-    #[must_use]
     pub fn occurs_in(&self, text: &str) -> bool {
         if let Some(address) = self.address.as_ref().filter(|_| self.is_email_only()) {
             let has = |part: &str| {
@@ -89,7 +87,6 @@ impl SearchQuery {
     }
 
     /// Whether a text is this name, address or number, and nothing more.
-    #[must_use]
     pub fn matches_whole(&self, text: &str) -> bool {
         [self.match_name(text), self.match_phone(text)].contains(&Some(MatchQuality::Whole))
     }
@@ -113,7 +110,6 @@ impl SearchQuery {
 
     /// The likely spellings of an order number, for places where the stored one cannot be folded.
     /// The last one differs from the typed text only in its width.
-    #[must_use]
     pub fn order_number_spellings(&self) -> [String; 8] {
         let narrow = self.typed.nfkc().collect::<String>().replace('ー', "-");
         let spellings = [&self.typed, &self.id, &self.id.to_ascii_uppercase(), &narrow];

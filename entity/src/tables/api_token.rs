@@ -66,7 +66,6 @@ pub struct Principal {
 
 impl Model {
     /// The first 8 hexadecimal digits of the token's SHA-256. They name a token in lists and logs.
-    #[must_use]
     pub fn fingerprint(&self) -> String {
         fingerprint(&self.token_sha256)
     }
@@ -77,7 +76,6 @@ impl Model {
 }
 
 /// Names a token by its SHA-256 without revealing it.
-#[must_use]
 pub fn fingerprint(sha256: &[u8]) -> String {
     hex::encode(sha256.get(..4).unwrap_or(sha256))
 }

@@ -8,7 +8,6 @@ use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::ExprTrait as _;
 use sea_orm::{Condition, QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
-use super::call_log_cleanup::OrphanSweep;
 use crate::database::batch::{BatchSql, ColumnType};
 use crate::database::sql::{ROW_ID, statement, tie_breaker};
 use crate::database::{Database, StoreError};
@@ -61,10 +60,8 @@ pub struct Entry {
 }
 
 /// The result of a call that has shown the request as pending.
-#[doc(hidden)]
 pub const SHOWN_PENDING: &str = "waits for approval";
 /// The result of a change that the booking system has taken, without showing what became of it.
-#[doc(hidden)]
 pub const UNCONFIRMED: &str = "not confirmed yet";
 
 /// Entries in one statement at most: SQLite takes 32766 parameters.
@@ -142,7 +139,6 @@ pub async fn of_reference(
 }
 
 /// Whether a logged call has shown the request with this reference as pending.
-#[doc(hidden)]
 pub async fn has_shown_pending(db: &Database, reference: &str) -> Result<bool, StoreError> {
     let query = Entity::find()
         .filter(Column::Reference.eq(reference))
@@ -163,7 +159,6 @@ pub async fn find(
 }
 
 /// Like [`find`], but returns the whole entry.
-#[doc(hidden)]
 pub async fn find_last_entry(
     db: &Database,
     request_id: Option<&str>,
@@ -179,14 +174,4 @@ pub async fn find_last_entry(
         .with_scan_permit(async move { own.select_as::<Model>("find in journal", &query).await })
         .await?;
     Ok(found.pop())
-}
-
-/// Deletes at most `limit` entries that are older than `retention_ms` and whose key is gone, and
-/// returns their number. It skips the rows that another process is deleting.
-pub async fn delete_orphaned(
-    db: &Database,
-    retention_ms: i64,
-    limit: u64,
-) -> Result<u64, StoreError> {
-    OrphanSweep::new(db, retention_ms).delete_next(limit).await
 }

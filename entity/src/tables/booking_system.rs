@@ -68,7 +68,6 @@ statement!(MOVE as Sql, {
 
 /// Replaces the row, and writes the audit log in the same commit. Returns false if the row is no
 /// longer the one from `before`.
-#[doc(hidden)]
 pub async fn store_move(
     db: &Database,
     before: Option<Model>,
@@ -114,7 +113,6 @@ pub async fn used(db: &Database) -> Result<Option<String>, StoreError> {
 /// Returns the id of a reservation whose booking id no sandbox makes. The search has no index but
 /// stops at the first match, so it reads the whole table only in a database that has seen nothing
 /// but the sandbox.
-#[doc(hidden)]
 pub async fn find_real_booking(db: &Database) -> Result<Option<String>, StoreError> {
     let other_shape = SANDBOX_IDS
         .iter()

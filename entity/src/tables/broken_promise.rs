@@ -41,7 +41,6 @@ pub enum Relation {}
 impl ActiveModelBehavior for ActiveModel {}
 
 impl Model {
-    #[must_use]
     pub fn key_digest(&self) -> Option<KeyDigest> {
         KeyDigest::from_bytes(&self.digest)
     }

@@ -101,7 +101,6 @@ pub struct OrphanSweep<'a> {
 }
 
 impl<'a> OrphanSweep<'a> {
-    #[must_use]
     pub const fn new(db: &'a Database, retention_ms: i64) -> Self {
         Self { db, retention_ms, from_ms: AtomicI64::new(i64::MIN) }
     }

@@ -28,14 +28,12 @@ pub enum NoEffectCause {
 }
 
 impl EntryKind {
-    #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()
     }
 }
 
 impl NoEffectCause {
-    #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()
     }

@@ -49,20 +49,17 @@ pub struct ChangeHistory {
 
 impl ChangeHistory {
     /// Whether a recorded change has given the field another value.
-    #[must_use]
     pub fn has_changed(&self, field: &str) -> bool {
         let position = CHANGEABLE.iter().position(|name| *name == field);
         position.is_some_and(|position| self.changed_fields & (1 << position) != 0)
     }
 
     /// Whether a search may still show values that no version of the reservation has.
-    #[must_use]
     pub const fn overwrote_staff_edit(&self) -> bool {
         self.changed_fields & OVERWROTE_EDIT != 0
     }
 
     /// Whether a recorded change may have given the field another value in the booking system.
-    #[must_use]
     pub fn may_have_changed_remotely(&self, field: &str) -> bool {
         self.has_changed(field) || self.changed_fields & RESTORED != 0
     }
@@ -101,7 +98,6 @@ statement!(
 
 /// Says that the change which made this `version` sent nothing, so no search can lag behind it.
 /// `before` was read under its key. If this is lost, callers only wait as after any other change.
-#[doc(hidden)]
 pub async fn clear_unsent_change(
     db: &Database,
     reservation_id: &str,
@@ -137,7 +133,6 @@ statement!(
 
 /// Call it under the lease of a change, once no search can show the overwritten values. It does
 /// nothing after that lease is lost, because a later change may have overwritten another edit.
-#[doc(hidden)]
 pub async fn clear_overwritten_edit(
     db: &Database,
     reservation_id: &str,

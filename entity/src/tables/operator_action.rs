@@ -64,7 +64,6 @@ statement!(WRITE as Sql, {
 
 impl OperatorAction {
     /// Writes a row about a reservation in a commit of its own.
-    #[doc(hidden)]
     pub async fn write_and_commit(
         &self,
         db: &Database,
@@ -102,7 +101,6 @@ impl OperatorAction {
 }
 
 /// Writes an action on a reservation before it is done, for one that has no commit of its own.
-#[doc(hidden)]
 pub async fn write_before_action(
     db: &Database,
     reference: &str,

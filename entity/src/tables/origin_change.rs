@@ -15,7 +15,7 @@ pub struct Model {
     #[sea_orm(primary_key, auto_increment = false)]
     pub id: i64,
     /// The new origin. The row counts only while `booking_system` has it too, because a server of
-    /// an earlier release updates only that table.
+    /// an earlier release has updated only that table.
     pub origin: String,
     /// Milliseconds since the Unix epoch.
     pub changed_at_ms: i64,

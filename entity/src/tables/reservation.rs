@@ -7,7 +7,6 @@ use sea_orm::{FromQueryResult, Iterable as _, QueryOrder as _, QuerySelect as _,
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr};
 
-#[doc(hidden)]
 pub use super::reservation_list::{Cursor, ListSelection, select, select_with_queue};
 use crate::database::batch::{BatchSql, ColumnType};
 use crate::database::scan::TableScan;
@@ -188,7 +187,6 @@ pub(crate) const FIELDS: [(&str, ColumnType); 10] = [
 impl Reservation {
     /// A reservation that the booking system has just confirmed. `created_at_ms` is when its key
     /// was claimed.
-    #[must_use]
     pub fn new(
         id: String,
         account: String,
@@ -240,7 +238,6 @@ impl Reservation {
     }
 
     /// The reference under which the booking system knows its booking.
-    #[must_use]
     pub fn reference(&self) -> &str {
         self.booked_as.as_deref().unwrap_or(&self.id)
     }
@@ -328,7 +325,6 @@ async fn of_spelling(
 }
 
 /// Finds at most `limit` confirmed reservations with this spelling of a number, from either route.
-#[doc(hidden)]
 pub async fn confirmed_of_order(
     db: &Database,
     account: &str,
@@ -355,7 +351,6 @@ pub async fn find_any(db: &Database, id: &str) -> Result<Option<Reservation>, St
 }
 
 /// The fields of a reservation that a list of bookings shows too.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, FromQueryResult)]
 pub struct Summary {
     pub id: String,
@@ -371,7 +366,6 @@ statement!(SUMMARIES as BatchSql<1>, {
 });
 
 /// Finds these reservations of any account in one statement.
-#[doc(hidden)]
 pub async fn summaries(db: &Database, ids: &[&str]) -> Result<Vec<Summary>, StoreError> {
     let rows = db.read_batch(&SUMMARIES, ids.iter().map(|id| [(*id).into()]).collect()).await?;
     rows.iter().map(|row| Ok(Summary::from_query_result(row, "")?)).collect()
@@ -437,7 +431,6 @@ statement!(
 
 /// Calls `visit` with the id and the booking id of each confirmed reservation. It reads the whole
 /// table.
-#[doc(hidden)]
 pub async fn for_each_confirmed(
     db: &Database,
     mut visit: impl FnMut(String, String),
@@ -459,7 +452,6 @@ statement!(
 
 /// Calls `visit` with the [reference](Reservation::reference), the id and the booking id of each
 /// confirmed reservation. It reads the whole table.
-#[doc(hidden)]
 pub async fn for_each_booking_reference(
     db: &Database,
     mut visit: impl FnMut(&str, String, String),

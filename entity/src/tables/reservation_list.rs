@@ -33,7 +33,6 @@ impl ListSelection {
     }
 
     /// Whether the cursor comes from a list in the same order. Another one would skip reservations.
-    #[must_use]
     pub fn cursor_matches_sort(&self) -> bool {
         self.after.as_ref().is_none_or(|after| after.start.is_some() == self.sorts_by_start())
     }

@@ -50,7 +50,7 @@ async fn with_nothing_to_delete_sqlite_needs_no_write_lock() {
     let writer = fresh.raw.begin().await.unwrap();
     writer.execute_unprepared("DELETE FROM job_run").await.unwrap();
     assert_eq!(shorten_logs(&fresh).await, 0);
-    assert_eq!(attempt_journal::delete_orphaned(&fresh.db, 0, 10).await.unwrap(), 0);
+    assert_eq!(call_log_cleanup::OrphanSweep::new(&fresh.db, 0).delete_next(10).await.unwrap(), 0);
     assert_eq!(booking_reference::delete_orphaned(&fresh.db, 0, 10).await.unwrap(), 0);
 }
 

@@ -17,6 +17,7 @@ use entity::lifecycle::{
 };
 use entity::tables::api_token::{self, Role, Source};
 use entity::tables::attempt_journal;
+use entity::tables::call_log_cleanup::OrphanSweep;
 use entity::tables::reservation::{self, Filter, Reservation, Status};
 use sea_orm::{ConnectionTrait, DatabaseBackend, TransactionTrait};
 
@@ -499,7 +500,7 @@ async fn the_call_log_of_a_stored_key_is_kept(fresh: TestDatabase) {
         entry("young", 0),
     ];
     attempt_journal::write(db, "w", &entries).await.unwrap();
-    assert_eq!(attempt_journal::delete_orphaned(db, LONG_MS, 10).await.unwrap(), 1);
+    assert_eq!(OrphanSweep::new(db, LONG_MS).delete_next(10).await.unwrap(), 1);
     let left =
         async |reference| attempt_journal::of_reference(db, reference, 10).await.unwrap().len();
     assert_eq!(

@@ -13,6 +13,7 @@ use entity::lifecycle::{
     Transition,
 };
 use entity::tables::attempt_journal;
+use entity::tables::call_log_cleanup::OrphanSweep;
 use entity::tables::reservation::{self, Details, Filter};
 use sea_orm::{ConnectionTrait, DatabaseBackend};
 use strum::VariantArray as _;
@@ -497,5 +498,5 @@ async fn no_sweep_takes_more_than_its_limit(fresh: TestDatabase) {
     )
     .await
     .unwrap();
-    assert_eq!(attempt_journal::delete_orphaned(db, 0, LIMIT).await.unwrap(), 4);
+    assert_eq!(OrphanSweep::new(db, 0).delete_next(LIMIT).await.unwrap(), 4);
 }

@@ -9,6 +9,7 @@ use crate::support::{
 };
 use entity::key::KeyState;
 use entity::lifecycle::{KeyFilter, NewKey, OrderId, Precondition, ReservationEffect, Transition};
+use entity::tables::call_log_cleanup::OrphanSweep;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Filter, ListSelection, Reservation, Status};
 use entity::tables::{attempt_journal, booking_reference, standing_booking, webhook};
@@ -445,7 +446,7 @@ async fn no_request_reads_a_whole_table() {
     assert_eq!(keys.confirm_absence(&seen, LONG_MS).await.unwrap(), Transition::Applied);
     lease(keys, &new_key("u")).await;
     attempt_journal::write(&fresh.db, "w", &[entry(&seen.reference, 1)]).await.unwrap();
-    assert_eq!(attempt_journal::delete_orphaned(&fresh.db, 0, 10).await.unwrap(), 0);
+    assert_eq!(OrphanSweep::new(&fresh.db, 0).delete_next(10).await.unwrap(), 0);
     assert_eq!(scans(&url).await, by_the_migrations);
 }
 

@@ -13,7 +13,6 @@ use super::{LeaseLasts, Reason, Refusal};
 
 /// Most systems cannot find a booking by our reference alone. Later releases may add fields.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub struct Context<'a> {
     /// Like [`super::NewBooking::reference`].
     pub reference: &'a str,
@@ -73,7 +72,6 @@ pub(crate) enum ValuesComparison {
 
 impl<'a> Context<'a> {
     /// A booking of which only the reference is known.
-    #[must_use]
     pub fn new(reference: &'a str) -> Self {
         static NO_EXTRAS: Extras = Extras::NONE;
         Self {
@@ -103,7 +101,6 @@ impl<'a> Context<'a> {
 
     /// `request` is what a key asks for: a new booking, or a change of the `reservation`. See also
     /// [`Context::or_extras`].
-    #[must_use]
     pub fn of(
         reference: &'a str,
         request: Option<&'a Details>,
@@ -134,8 +131,6 @@ impl<'a> Context<'a> {
     }
 
     /// Adds the `history` of the reservation, and the in-flight window.
-    #[doc(hidden)]
-    #[must_use]
     pub fn with_history(self, history: &'a ChangeHistory, window_ms: i64) -> Self {
         let stored_at_ms = Some(history.stored_at_ms);
         let changed_at_ms = Some(history.changed_at_ms);
@@ -241,7 +236,6 @@ impl<'a> Context<'a> {
     }
 
     /// Adds the extras of a request, unless the context has those of a reservation.
-    #[must_use]
     pub fn or_extras(self, extras: &'a Extras) -> Self {
         if self.extras.is_empty() { Self { extras, ..self } } else { self }
     }

@@ -33,7 +33,6 @@ pub struct LookupStamp {
 
 impl LookupStamp {
     /// The stamp of a result that no cache has touched, such as the response to a write.
-    #[must_use]
     pub const fn at(began_ms: i64) -> Self {
         Self { began_ms, took_ms: 0, age_s: None }
     }
@@ -44,7 +43,6 @@ impl LookupStamp {
 
     /// Returns the time of the result's data. An `Age` above 0 counts one second more, because
     /// caches round it down.
-    #[must_use]
     pub fn as_of_ms(self) -> i64 {
         self.began_ms - if self.age_ms() > 0 { self.age_ms() + 1000 } else { 0 }
     }
@@ -52,7 +50,6 @@ impl LookupStamp {
     /// Returns how long to wait until a lookup with the same `Age` would show the write. Returns
     /// `None` if this one shows it already, or if it comes from a real cache, where a short wait
     /// would not help.
-    #[must_use]
     pub fn delay_until_visible(self, written_at_ms: i64) -> Option<Duration> {
         if self.shows_write(written_at_ms, 0) || !self.is_uncached() {
             return None;
@@ -197,14 +194,12 @@ pub enum TicketComparison {
 /// lag.
 impl LookupStamp {
     /// Whether the `Age` alone forbids showing the result to a caller.
-    #[must_use]
     pub fn is_too_old_for_ticket(self, window_ms: i64, lag_ms: i64) -> bool {
         lag_ms > 0 && !self.is_current(window_ms)
     }
 
     /// Whether a caller may see this booking. It must not be a cached copy from before our last
     /// change or cancellation.
-    #[must_use]
     pub fn may_show_ticket(self, comparison: TicketComparison, history: &ChangeHistory) -> bool {
         match comparison {
             TicketComparison::SameValues => self.is_roughly_from_after(history.changed_at_ms),
@@ -214,7 +209,6 @@ impl LookupStamp {
     }
 
     /// Whether the service may say that the booking is missing, or differs from its reservation.
-    #[must_use]
     pub fn may_report_difference(self, history: &ChangeHistory) -> bool {
         self.shows_write(history.stored_at_ms, 0)
     }

@@ -35,21 +35,18 @@ impl Refusal {
     /// Only these words tell a stored withdrawal from another refusal, so they must not change.
     pub(crate) const WITHDRAWN_DETAIL: &str = "The reservation was cancelled before it was booked.";
 
-    #[must_use]
     pub const fn with_status(status: u16) -> Self {
         Self { status: Some(status), detail: None, reason: None, reason_text: None }
     }
 
     /// Nothing was sent that could book.
-    #[must_use]
     pub const fn before_sending(reason: Reason, detail: String) -> Self {
         Self { status: None, detail: Some(detail), reason: Some(reason), reason_text: None }
     }
 
     /// The booking system accepted a change, and still shows the old values after the time in which
     /// it could have made it.
-    #[must_use]
-    pub fn not_made() -> Self {
+    pub(crate) fn not_made() -> Self {
         let detail = Some("The booking system accepted this change, but did not make it.".into());
         Self { detail, reason: Some(Reason::Other), ..Self::with_status(200) }
     }
@@ -60,7 +57,6 @@ impl Refusal {
     }
 
     /// What the response of the booking system says about its refusal.
-    #[must_use]
     pub fn said(status: u16, code: Option<&str>, text: Option<&str>) -> Self {
         let reason_text = text.and_then(sanitize_text);
         let known =
@@ -73,8 +69,7 @@ impl Refusal {
 
 impl Reason {
     /// For metrics and logs.
-    #[must_use]
-    pub const fn as_str(self) -> &'static str {
+    pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::SoldOut => "sold_out",
             Self::NotAvailable => "not_available",

@@ -19,7 +19,6 @@ static RULES: LazyLock<TimeZoneRules> = LazyLock::new(|| {
 });
 
 /// The version of the rules that this process uses, such as `2026f`.
-#[must_use]
 pub fn version() -> &'static str {
     &RULES.version
 }

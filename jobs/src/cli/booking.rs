@@ -18,9 +18,7 @@ use crate::config::{self, BookingArgs, KeyArgs, Protocol};
 use crate::engine::settle::policy::Capabilities;
 use crate::operator::booking_check::{self, BookingCheck, Pace};
 
-#[doc(hidden)]
 #[derive(Debug, Subcommand)]
-#[non_exhaustive]
 pub enum BookingCommand {
     /// Try the settings on the booking system; it only reads, unless you add --book
     Check(CheckArgs),
@@ -29,7 +27,6 @@ pub enum BookingCommand {
     Moved(MovedArgs),
 }
 
-#[doc(hidden)]
 #[derive(Debug, clap::Args)]
 pub struct CheckArgs {
     /// Make real bookings of this item_code, change them and cancel them

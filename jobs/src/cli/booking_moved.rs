@@ -8,7 +8,6 @@ use entity::tables::audit_word::AuditWord;
 use super::Action;
 use crate::config::{self, BookingArgs};
 
-#[doc(hidden)]
 #[derive(Debug, clap::Args)]
 pub struct MovedArgs {
     /// Record any settings, even if they do not find our bookings; DELETE may then leave such a

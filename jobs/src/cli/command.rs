@@ -28,7 +28,6 @@ use crate::operator::Operator;
 use crate::wiring;
 
 #[derive(Debug, Subcommand)]
-#[non_exhaustive]
 pub enum Command {
     /// List, show, release and resolve keys
     #[command(subcommand)]
@@ -70,7 +69,6 @@ pub enum Command {
 
 /// Whether the help of a command, such as `["keys", "list"]`, shows a setting. Every command
 /// accepts all settings.
-#[must_use]
 pub fn uses_setting(command: &[&str], setting: &str) -> bool {
     // Each text is the beginning of the names of some settings.
     const DATABASE_SETTINGS: &[&str] = &["DATABASE_URL", "DATABASE_ACQUIRE_TIMEOUT"];

@@ -135,7 +135,10 @@ pub(super) fn operation(name: &str) -> Result<Operation, String> {
 ///
 /// # Errors
 /// One line for the user: nothing has changed.
-pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, Box<dyn Error>> {
+pub(crate) async fn run(
+    operator: &Operator,
+    command: &KeysCommand,
+) -> Result<String, Box<dyn Error>> {
     match command {
         KeysCommand::List { state, account, older_than, limit, after } => {
             let account = account.clone();

@@ -19,7 +19,7 @@ pub enum OctoCommand {
 ///
 /// # Errors
 /// Each mistake on a line of its own, or why the supplier cannot be asked.
-pub async fn check(booking: &BookingArgs) -> Result<String, Box<dyn Error>> {
+pub(crate) async fn check(booking: &BookingArgs) -> Result<String, Box<dyn Error>> {
     let Some(url) = booking.booking_url.clone() else {
         return Err("BOOKING_URL is not set: name the supplier's OCTO address".into());
     };

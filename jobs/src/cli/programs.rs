@@ -50,13 +50,11 @@ pub(super) enum JobName {
 }
 
 /// Runs the program `jobs`.
-#[must_use]
 pub fn jobs() -> ExitCode {
     program::run(parse_and_run(Arguments::command()))
 }
 
 /// Runs the program `reservation-ctl`.
-#[must_use]
 pub fn reservation_ctl() -> ExitCode {
     // Without arguments it runs the scheduler, as `jobs` does. That needs a booking system; without
     // one, the list of commands helps more.

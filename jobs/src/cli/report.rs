@@ -33,7 +33,10 @@ const GROUPS: [&str; 8] = [
 ];
 
 /// Prints what happened: a line per day, and the sums with their details.
-pub async fn run(operator: &Operator, Report { since }: &Report) -> Result<String, StoreError> {
+pub(crate) async fn run(
+    operator: &Operator,
+    Report { since }: &Report,
+) -> Result<String, StoreError> {
     let mut days = BTreeMap::<i64, [i64; GROUPS.len()]>::new();
     let mut details = BTreeMap::<(usize, String), i64>::new();
     for daily_count::Model { day, name, count } in

@@ -58,7 +58,7 @@ fn fingerprint(text: &str) -> Result<String, String> {
 /// # Errors
 /// One line for the user. If the database failed, `reservation-ctl token list` shows whether the
 /// command took effect.
-pub async fn run(
+pub(crate) async fn run(
     db: &Database,
     booking: &BookingArgs,
     command: &TokenCommand,

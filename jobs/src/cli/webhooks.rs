@@ -83,7 +83,7 @@ pub enum WebhookCommand {
 /// # Errors
 /// One line for the user. If the database failed, `reservation-ctl webhook list` shows whether the
 /// command took effect.
-pub async fn run(
+pub(crate) async fn run(
     db: &Database,
     proxy: Option<&reqwest::Url>,
     command: &WebhookCommand,

@@ -33,8 +33,7 @@ pub struct DatabaseArgs {
 }
 
 impl DatabaseArgs {
-    #[must_use]
-    pub fn settings(&self) -> DatabaseSettings {
+    pub(crate) fn settings(&self) -> DatabaseSettings {
         DatabaseSettings {
             url: self.database_url.clone(),
             pool: self.database_pool,
@@ -55,7 +54,6 @@ pub async fn open(
     open_for(OpenPurpose::Server, database, stop).await
 }
 
-#[doc(hidden)]
 pub struct OpenedDatabase {
     pub db: Database,
     /// The database had no tables of this service, so it knows no earlier keys.
@@ -76,7 +74,7 @@ pub(crate) async fn open_or_create(
 ///
 /// # Errors
 /// Like [`open`], and if the database does not exist, is empty, or stays locked for a minute.
-pub async fn open_existing(
+pub(crate) async fn open_existing(
     database: &DatabaseArgs,
     stop: &mut StopSignal,
 ) -> Result<Database, Box<dyn Error>> {

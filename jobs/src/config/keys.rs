@@ -27,7 +27,6 @@ pub struct KeyArgs {
 
 impl KeyArgs {
     /// `PUBLIC_URL` without its trailing slash, or an empty text.
-    #[must_use]
     pub fn public_base(&self) -> String {
         self.public_url
             .as_ref()

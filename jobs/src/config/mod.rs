@@ -10,18 +10,17 @@ mod parts;
 mod real_system;
 
 pub use booking::{BookingArgs, OctoEnvironment, OnAbsent, Protocol};
-#[doc(hidden)]
 pub use database::OpenedDatabase;
+pub(crate) use database::open_existing;
 pub(crate) use database::open_or_create;
-pub use database::{DatabaseArgs, open, open_existing};
+pub use database::{DatabaseArgs, open};
 pub use keys::{KeyArgs, ScheduleArgs};
-#[doc(hidden)]
 pub use noted::record_settings;
 pub(crate) use noted::{EffectiveSettings, ServerSettingsReader};
-#[doc(hidden)]
 pub use parts::adapter;
+pub use parts::octo;
 pub(crate) use parts::{check_adapter, http, identity_check, rest, startup_pace};
-pub use parts::{limiter, octo, settle_settings};
+pub(crate) use parts::{limiter, settle_settings};
 pub use real_system::{has_real_system, require_named_database};
 
 pub use crate::process::values::{duration, duration_or_zero, months_warning, retention_warning};

@@ -22,7 +22,6 @@ use crate::process::boot_clock::millis;
 ///
 /// # Errors
 /// One line for the user.
-#[doc(hidden)]
 pub fn adapter(
     booking: &BookingArgs,
     url: Url,
@@ -140,8 +139,7 @@ fn capabilities(booking: &BookingArgs) -> Capabilities {
 }
 
 /// A process makes one concurrency limiter for all its calls.
-#[must_use]
-pub fn limiter(booking: &BookingArgs) -> ConcurrencyLimiter {
+pub(crate) fn limiter(booking: &BookingArgs) -> ConcurrencyLimiter {
     ConcurrencyLimiter::new(&LimiterSettings {
         concurrency: booking.booking_concurrency,
         rate: booking.booking_rate.0,
@@ -149,8 +147,7 @@ pub fn limiter(booking: &BookingArgs) -> ConcurrencyLimiter {
     })
 }
 
-#[must_use]
-pub fn settle_settings(booking: &BookingArgs, keys: &KeyArgs) -> SettleSettings {
+pub(crate) fn settle_settings(booking: &BookingArgs, keys: &KeyArgs) -> SettleSettings {
     let mapping = booking.rest.mapping();
     SettleSettings {
         capabilities: capabilities(booking),

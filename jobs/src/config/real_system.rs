@@ -13,7 +13,6 @@ fn is_real(booking: &BookingArgs, url: &str) -> bool {
 }
 
 /// Whether `BOOKING_URL` is set, and does not lead to `BOOKING_SANDBOX_URL`.
-#[must_use]
 pub fn has_real_system(booking: &BookingArgs) -> bool {
     booking.booking_url.as_ref().is_some_and(|url| is_real(booking, url.as_str()))
 }

@@ -44,7 +44,6 @@ pub struct CancelKey {
 }
 
 impl CancelKey {
-    #[must_use]
     pub fn of(account: &str, id: &str) -> Self {
         let body = b"null".to_vec();
         let fingerprints = Fingerprint::all(Operation::Cancel, Some(id), &body);
@@ -53,7 +52,6 @@ impl CancelKey {
 }
 
 /// Returns the refusal in the stored response to a cancellation, or `None` for a 204.
-#[must_use]
 pub fn parse_cancellation_refusal(status: u16, body: &[u8]) -> Option<Refusal> {
     #[derive(Default, Deserialize)]
     struct Stored {
@@ -73,7 +71,6 @@ fn stored_status(key: &Record) -> Option<u16> {
     }
 }
 
-#[doc(hidden)]
 impl Settler {
     /// Stops this `creation` from booking later. Returns false if it may still book.
     ///
@@ -147,7 +144,7 @@ impl Settler {
     ///
     /// # Errors
     /// [`StoreError`]: the claim may be stored. Then the release job sends the cancellation.
-    pub async fn cancel_or_withdraw(
+    pub(crate) async fn cancel_or_withdraw(
         &self,
         reservation: &Reservation,
     ) -> Result<CancellationOutcome, StoreError> {
@@ -162,7 +159,6 @@ impl Settler {
     ///
     /// # Errors
     /// [`StoreError`]: the refusal may still be stored.
-    #[doc(hidden)]
     pub async fn end_outdated_refusal(&self, digest: &KeyDigest) -> Result<bool, StoreError> {
         let Some(key) = self.keys().find(digest).await? else { return Ok(false) };
         let State::Completed { response, .. } = &key.state else { return Ok(false) };

@@ -58,7 +58,6 @@ pub enum CancellationProgress {
 impl CancellationProgress {
     /// Combines the results of an order's cancellations. `bookings` has one for each of
     /// [`OrderRemainder::confirmed`].
-    #[must_use]
     pub fn of_order(bookings: &[Self], may_book: bool) -> Self {
         // After a full batch, check again for more bookings. If all were refused, stop, because the
         // next check would read the same batch.
@@ -73,7 +72,6 @@ impl CancellationProgress {
     }
 }
 
-#[doc(hidden)]
 impl Settler {
     /// Withdraws the keys of a closed order, and finds what is left to cancel.
     ///

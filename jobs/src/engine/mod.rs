@@ -1,9 +1,7 @@
 //! The work under a lease: [`settle`] finds the outcome of a key, and [`representation`] turns it
 //! into the response that is stored.
 
-#[doc(hidden)]
 pub mod cancel;
-#[doc(hidden)]
 pub mod closed_order;
 mod final_check;
 pub mod representation;

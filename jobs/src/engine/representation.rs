@@ -178,7 +178,6 @@ pub struct Representation {
 impl Representation {
     /// Serializes the body and computes its entity tag. It uses serde, because poem-openapi would
     /// reorder the fields.
-    #[must_use]
     pub fn of(body: &impl Serialize) -> Self {
         let body = json(body);
         let etag = format!("\"{}\"", hex::encode(&Sha256::digest(&body)[..16]));
@@ -194,7 +193,7 @@ pub struct UnreadableRequest(#[source] serde_json::Error);
 ///
 /// # Errors
 /// [`UnreadableRequest`]: this release did not write the record.
-pub fn stored_details(record: &Record) -> Result<Details, UnreadableRequest> {
+pub(crate) fn stored_details(record: &Record) -> Result<Details, UnreadableRequest> {
     serde_json::from_slice(record.change_to.as_deref().unwrap_or(&record.request))
         .map_err(UnreadableRequest)
 }
@@ -204,14 +203,13 @@ pub fn stored_details(record: &Record) -> Result<Details, UnreadableRequest> {
 ///
 /// # Errors
 /// This release did not write the record.
-pub fn stored_creation(record: &Record) -> Result<(Details, Extras), UnreadableRequest> {
+pub(crate) fn stored_creation(record: &Record) -> Result<(Details, Extras), UnreadableRequest> {
     Ok((
         stored_details(record)?,
         serde_json::from_slice(&record.request).map_err(UnreadableRequest)?,
     ))
 }
 
-#[must_use]
 pub fn represent(reservation: &Reservation) -> Representation {
     Representation::of(&ReservationBody::from(reservation))
 }
@@ -301,7 +299,6 @@ impl ReservationBody {
 }
 
 impl ReservationListBody {
-    #[must_use]
     pub fn new(reservations: &[Reservation], next_cursor: Option<&str>) -> Self {
         Self {
             items: reservations.iter().map(Into::into).collect(),
@@ -311,8 +308,7 @@ impl ReservationListBody {
 }
 
 /// 201: the reservation is booked.
-#[must_use]
-pub fn created(public_base: &str, reservation: &Reservation) -> Arc<StoredResponse> {
+pub(crate) fn created(public_base: &str, reservation: &Reservation) -> Arc<StoredResponse> {
     let representation = represent(reservation);
     Arc::new(StoredResponse {
         status: StoredResponse::BOOKED,
@@ -324,7 +320,6 @@ pub fn created(public_base: &str, reservation: &Reservation) -> Arc<StoredRespon
 }
 
 /// 200: the reservation is changed.
-#[must_use]
 pub fn changed(reservation: &Reservation) -> Arc<StoredResponse> {
     let representation = represent(reservation);
     Arc::new(StoredResponse {
@@ -337,7 +332,6 @@ pub fn changed(reservation: &Reservation) -> Arc<StoredResponse> {
 }
 
 /// 204: the reservation is cancelled.
-#[must_use]
 pub fn cancelled() -> Arc<StoredResponse> {
     Arc::new(StoredResponse {
         status: StoredResponse::CANCELLED,
@@ -349,8 +343,11 @@ pub fn cancelled() -> Arc<StoredResponse> {
 }
 
 /// 422 `booking-rejected`: the booking system refused, and may have said why.
-#[must_use]
-pub fn rejected(public_base: &str, reservation_id: &str, refusal: &Refusal) -> Arc<StoredResponse> {
+pub(crate) fn rejected(
+    public_base: &str,
+    reservation_id: &str,
+    refusal: &Refusal,
+) -> Arc<StoredResponse> {
     let detail =
         refusal.detail.as_deref().unwrap_or("The booking system refused this request for good.");
     let detail = format!("{detail} Sending it again gives this answer again.");
@@ -403,8 +400,7 @@ fn rejected_with_detail(
 }
 
 /// The reason that a stored refusal names.
-#[must_use]
-pub fn reason(response: &StoredResponse) -> Option<Reason> {
+pub(crate) fn reason(response: &StoredResponse) -> Option<Reason> {
     #[derive(Deserialize)]
     struct Stored {
         reason: Option<Reason>,
@@ -417,8 +413,7 @@ pub fn reason(response: &StoredResponse) -> Option<Reason> {
 
 /// 410: the stored response held data of a person who was erased. It is replayed in place of the
 /// original.
-#[must_use]
-pub fn erased(public_base: &str) -> StoredResponse {
+pub(crate) fn erased(public_base: &str) -> StoredResponse {
     let problem = Problem {
         r#type: format!("{public_base}/problems/answer-erased"),
         title: "Answer erased",
@@ -438,12 +433,10 @@ pub fn erased(public_base: &str) -> StoredResponse {
 }
 
 /// Returns the public URL of a reservation.
-#[must_use]
 pub fn location(public_base: &str, reservation_id: &str) -> String {
     format!("{public_base}/reservations/{reservation_id}")
 }
 
-#[must_use]
 #[expect(clippy::expect_used, reason = "strings, numbers and nulls always have a JSON form")]
 pub fn json(value: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec(value).expect("a plain struct serializes")

@@ -22,11 +22,9 @@ use super::settle::Settler;
 use super::settle::policy::{Trigger, pause_ms};
 use crate::process::boot_clock::{BootInstant, millis};
 
-#[doc(hidden)]
 impl Settler {
     /// Whether a booking can wait for approval with this protocol. That is true of every mapping,
     /// because any of its expressions may yield `pending`.
-    #[must_use]
     pub fn supports_approvals(&self) -> bool {
         let properties = self.raw_adapter().properties();
         properties.decides_later || properties.is_mapping

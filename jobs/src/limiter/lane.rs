@@ -61,7 +61,6 @@ fn hash(name: &str) -> u64 {
 }
 
 impl Lane {
-    #[must_use]
     pub fn new(account: &str, item_code: &str, kind: CallKind) -> Self {
         let purpose = match kind {
             CallKind::Send => LanePurpose::Send,
@@ -72,8 +71,6 @@ impl Lane {
 
     /// Returns the lane for the first call of a cancellation. It keeps that call from counting as a
     /// repetition, although both have [`Priority::Settling`].
-    #[doc(hidden)]
-    #[must_use]
     pub fn of_cancellations(account: &str, item_code: &str) -> Self {
         Self { purpose: LanePurpose::Cancellation, ..Self::new(account, item_code, CallKind::Send) }
     }

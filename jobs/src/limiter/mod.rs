@@ -86,7 +86,6 @@ struct Waiter {
 }
 
 impl ConcurrencyLimiter {
-    #[must_use]
     pub fn new(settings: &LimiterSettings) -> Self {
         let state = Mutex::new(LimiterState {
             schedule: SlotScheduler::new(settings),
@@ -101,15 +100,17 @@ impl ConcurrencyLimiter {
     }
 
     /// Joins the queue. The slot may be granted immediately.
-    #[must_use]
     pub fn enqueue(&self, lane: Lane, priority: Priority) -> QueuePlace {
         self.enqueue_since(lane, priority, Instant::now())
     }
 
     /// Joins the queue ahead of those in its lane who came after `arrived`.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn enqueue_since(&self, lane: Lane, priority: Priority, arrived: Instant) -> QueuePlace {
+    pub(crate) fn enqueue_since(
+        &self,
+        lane: Lane,
+        priority: Priority,
+        arrived: Instant,
+    ) -> QueuePlace {
         let (sender, receiver) = oneshot::channel();
         let since = Instant::now();
         let waiter = Waiter { sender, since, is_kept: false };
@@ -134,14 +135,13 @@ impl ConcurrencyLimiter {
     /// Begins the shutdown, and dismisses the waiting calls. Two kinds stay: calls that settle a
     /// key while their circuit breaker lets them through, and places marked by
     /// [`QueuePlace::keep_during_shutdown`].
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         self.update_and_grant_slots(|state, _| state.is_closed = true);
     }
 
     /// Returns a random `Retry-After` for a caller who got no slot. It spreads over only a quarter
     /// of the time that the queue needs, because most waiting requests may time out too, which
     /// would leave the booking system idle.
-    #[must_use]
     pub fn retry_after_s(&self) -> u64 {
         let (closed_for, needs) =
             self.lock().schedule.blocked_and_drain_times(self.0.started.elapsed());
@@ -306,7 +306,6 @@ impl QueuePlace {
     /// Keeps this place in the queue during shutdown, even behind an open circuit breaker. If the
     /// shutdown has dismissed it already, it rejoins. The owner must drop it when the grace period
     /// ends.
-    #[doc(hidden)]
     pub fn keep_during_shutdown(&mut self) {
         self.limiter.clone().update_and_grant_slots(|state, _| {
             // Replacing the channel cannot lose a slot, because slots are handed out under this
@@ -321,7 +320,7 @@ impl QueuePlace {
     }
 
     /// Waits for the slot and returns it, or `None` if the process shuts down first.
-    pub async fn slot(mut self) -> Option<Slot> {
+    pub(crate) async fn slot(mut self) -> Option<Slot> {
         self.wait().await.then_some(Slot(self))
     }
 }

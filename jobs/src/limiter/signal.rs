@@ -32,12 +32,10 @@ pub trait CallResult {
     fn signal(&self, took: Duration) -> LoadSignal;
 
     /// Why the call failed, if it did.
-    #[doc(hidden)]
     fn fault(&self) -> Option<&Fault> {
         None
     }
 
-    #[doc(hidden)]
     fn has_booked(&self) -> bool {
         Self::KIND == CallKind::Send
     }

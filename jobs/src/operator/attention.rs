@@ -153,7 +153,6 @@ fn unknown_for_long() -> Cause {
     )
 }
 
-#[doc(hidden)]
 impl Operator {
     pub async fn attention_list(&self) -> Result<AttentionList, StoreError> {
         let db = self.keys.db();
@@ -272,7 +271,6 @@ impl Operator {
 }
 
 /// The `kind` of an entry that can be dismissed.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, poem_openapi::Enum, clap::ValueEnum)]
 #[oai(rename_all = "snake_case")]
 #[value(rename_all = "snake_case")]

@@ -18,7 +18,7 @@ pub struct ListedBooking {
 
 /// The status of a booking in the booking system's list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ListedStatus<'a> {
+pub(crate) enum ListedStatus<'a> {
     Confirmed,
     Cancelled,
     /// Such as an expired hold, or a word that we do not know.
@@ -27,7 +27,7 @@ pub enum ListedStatus<'a> {
 
 /// A booking that does not fit our reservations.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Difference {
+pub(crate) enum Difference {
     /// There is no reservation.
     Missing(ListedBooking),
     /// The reservation has this booking id instead.
@@ -39,8 +39,7 @@ pub enum Difference {
 }
 
 /// A reference as we write it. The service makes only UUIDs of version 7.
-#[must_use]
-pub fn reference(text: &str) -> Option<String> {
+pub(crate) fn reference(text: &str) -> Option<String> {
     let id = uuid::Uuid::try_parse(text).ok()?;
     (id.get_version_num() == 7).then(|| id.to_string())
 }
@@ -49,7 +48,7 @@ impl Operator {
     /// Finds the confirmed reservations that a complete list lacks: their bookings were cancelled
     /// there, or got lost. The references contain the time at which they were made, so only
     /// reservations between the oldest and the newest of the list count.
-    pub async fn not_listed(
+    pub(crate) async fn not_listed(
         &self,
         list: &[ListedBooking],
     ) -> Result<Vec<ListedBooking>, OperatorError> {

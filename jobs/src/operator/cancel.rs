@@ -32,8 +32,7 @@ pub enum CancelError {
 }
 
 impl CancelError {
-    #[must_use]
-    pub fn busy() -> Self {
+    pub(crate) fn busy() -> Self {
         busy().into()
     }
 }
@@ -52,8 +51,7 @@ pub enum Cancellable {
 }
 
 impl Cancellable {
-    #[must_use]
-    pub fn id(&self) -> &str {
+    pub(crate) fn id(&self) -> &str {
         match self {
             Self::Booked(reservation) => &reservation.id,
             Self::Waiting(key) => &key.reservation_id,
@@ -63,7 +61,6 @@ impl Cancellable {
 
 impl Operator {
     /// Finds a reservation that has or had a booking.
-    #[doc(hidden)]
     pub async fn find_booked_reservation(&self, id: &str) -> Result<Reservation, CancelError> {
         let id = operator_id(id).ok_or(CancelError::NotFound)?;
         let key = self.keys.find_by_reference(&id).await?.filter(|key| key.reservation_id == id);
@@ -79,7 +76,6 @@ impl Operator {
 
     /// Finds a reservation that may be cancelled now, and that still has the `version` that the
     /// operator saw. Before a cancellation `here_only`, it asks the booking system if it can.
-    #[doc(hidden)]
     pub async fn find_cancellable(
         &self,
         id: &str,
@@ -129,7 +125,6 @@ impl Operator {
     }
 
     /// Cancels the reservation as it was `seen`, and sends nothing to the booking system.
-    #[doc(hidden)]
     pub async fn cancel_locally(
         &self,
         seen: &Cancellable,

@@ -119,7 +119,6 @@ pub enum CauseCode {
 }
 
 impl CauseCode {
-    #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()
     }

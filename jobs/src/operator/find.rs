@@ -46,7 +46,6 @@ pub enum KeyTrace {
 
 impl KeyTrace {
     /// The reference under which call log and audit log know it.
-    #[must_use]
     pub fn reference(&self) -> &str {
         match self {
             Self::Key(key) => &key.reference,
@@ -76,13 +75,11 @@ const CALL_LOG_LIMIT: u64 = call_log_cleanup::NEWEST_KEPT;
 impl History {
     /// Says that the last attempt did nothing, and why. The key of such an attempt is deleted, so
     /// the caller may send it again.
-    #[must_use]
-    pub fn nothing_done(&self) -> Option<String> {
+    pub(crate) fn nothing_done(&self) -> Option<String> {
         self.why_nothing_was_done().map(|cause| cause.text)
     }
 
     /// Like [`History::nothing_done`], with a code.
-    #[must_use]
     pub fn why_nothing_was_done(&self) -> Option<Cause> {
         let end = self
             .journal

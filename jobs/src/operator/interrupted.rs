@@ -18,8 +18,6 @@ const MAX_ATTEMPTS: i64 = 200;
 
 impl History {
     /// Returns how long an entry took, or `None` if it was derived and nobody knows.
-    #[doc(hidden)]
-    #[must_use]
     pub fn duration_ms(entry: &Model) -> Option<i64> {
         (![INTERRUPTED, UNFINISHED].contains(&&*entry.result)).then_some(entry.duration_ms)
     }

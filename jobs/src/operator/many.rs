@@ -136,7 +136,6 @@ impl Operator {
     ///
     /// # Errors
     /// The list lacks a booking that we know, or shows its id as a spreadsheet alters it.
-    #[doc(hidden)]
     pub async fn evidence(
         &self,
         export: &Export,
@@ -267,7 +266,6 @@ impl Operator {
     }
 
     /// Does what the operator decided for many keys. The results are in their order.
-    #[doc(hidden)]
     pub async fn apply_decisions(
         &self,
         decisions: Vec<(Record, Decision)>,
@@ -284,7 +282,10 @@ impl Operator {
     }
 
     /// Reads the keys after those of the last page; an empty page is the end.
-    pub async fn next_page(&self, filter: &mut KeyFilter) -> Result<Vec<Record>, OperatorError> {
+    pub(crate) async fn next_page(
+        &self,
+        filter: &mut KeyFilter,
+    ) -> Result<Vec<Record>, OperatorError> {
         filter.limit = PAGE_SIZE;
         let page = self.keys.list(filter).await?;
         filter.after = page.last().map(|key| key.reference.clone());

@@ -4,13 +4,11 @@
 pub mod adoption;
 mod advice;
 mod altered_ids;
-#[doc(hidden)]
 pub mod attention;
 pub(crate) mod booking_check;
 pub mod booking_list;
 mod booking_owners;
 pub mod bookings;
-#[doc(hidden)]
 pub mod cancel;
 mod cause;
 mod cause_code;
@@ -21,14 +19,11 @@ pub mod many;
 pub(crate) mod name_clash;
 pub(crate) mod orphans;
 pub mod person;
-#[doc(hidden)]
 pub mod question;
 pub mod refresh;
-#[doc(hidden)]
 pub mod refusal;
 mod release_warning;
 mod repeated_change;
-#[doc(hidden)]
 pub mod reservation_detail;
 mod resolve;
 mod versions;
@@ -42,9 +37,7 @@ use entity::lifecycle::Keys;
 use entity::tables::audit_word::AuditWord;
 
 pub use cause::Cause;
-#[doc(hidden)]
 pub use cause_code::CauseCode;
-#[doc(hidden)]
 pub use release_warning::SettleWarnings;
 
 pub use find::{History, KeyName, KeyTrace};
@@ -65,7 +58,6 @@ pub enum Finding {
 
 impl Finding {
     /// The words for the audit log.
-    #[must_use]
     pub fn said(&self, operation: Operation) -> String {
         let word = self.audit_word(operation);
         match (word, self) {
@@ -133,7 +125,6 @@ pub struct Operator {
 
 impl Operator {
     /// Uses the keys and the booking system of these workers.
-    #[must_use]
     pub fn of(settler: &Settler) -> Self {
         let adapter = settler.limited_adapter(Priority::Settling);
         Self::new(settler.keys().clone(), Some(adapter), settler.settings().clone())

@@ -44,7 +44,6 @@ impl NameMatches {
 
 impl Operator {
     /// Like [`Operator::find_key`], but refuses a name that fits several unknown outcomes.
-    #[doc(hidden)]
     pub async fn find_key_for_write(&self, name: &KeyName) -> Result<Record, OperatorError> {
         let matches = self.match_name(name).await?;
         matches.check_for_write()?;

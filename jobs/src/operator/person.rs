@@ -14,7 +14,7 @@ use crate::engine::representation;
 /// Text by which a reservation may still name a person: its `reserved_by`, its `note`, its
 /// `contact`, or a name or value of its `metadata`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SimilarText {
+pub(crate) struct SimilarText {
     pub reservation_id: String,
     pub text: String,
 }
@@ -25,7 +25,7 @@ impl Operator {
     ///
     /// # Errors
     /// [`OperatorError::Unsettled`]: nothing was erased.
-    pub async fn erase(
+    pub(crate) async fn erase(
         &self,
         person: &Person,
         action: Option<&OperatorAction>,
@@ -46,7 +46,7 @@ impl Operator {
     /// Finds the reservations and requests that name somebody similar, and that [`Operator::erase`]
     /// leaves: the same name in other letters, in another order or with other spaces, or a note
     /// that contains it. Texts that have nothing else in them come first. It reads everything.
-    pub async fn similar(&self, name: &str) -> Result<Vec<SimilarText>, OperatorError> {
+    pub(crate) async fn similar(&self, name: &str) -> Result<Vec<SimilarText>, OperatorError> {
         const PAGE_SIZE: u64 = 1000;
         let wanted = SearchQuery::new(name);
         let mut found = BTreeSet::new();

@@ -20,7 +20,6 @@ pub struct ChangedField {
 
 /// Returns the values to compare with the booking system, if `key` is a change with an unknown
 /// outcome. Only then does the reservation still have the values from before.
-#[must_use]
 pub fn changed_fields(key: &Record, reservation: &Reservation) -> Option<Vec<ChangedField>> {
     if (key.operation, key.key_state()) != (Operation::Change, KeyState::OutcomeUnknown) {
         return None;

@@ -18,7 +18,6 @@ use crate::engine::settle::policy::Timing;
 use crate::process::boot_clock::millis;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum RefreshOutcome {
     Same,
     /// The booking system shows it as cancelled or expired.
@@ -31,11 +30,9 @@ pub enum RefreshOutcome {
     Busy,
     Unanswered(Fault),
     /// The names of the fields that were taken over.
-    #[doc(hidden)]
     Changed(Vec<&'static str>),
 }
 
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct RefreshReport {
     pub result: RefreshOutcome,
@@ -44,12 +41,10 @@ pub struct RefreshReport {
 }
 
 impl RefreshReport {
-    #[must_use]
     pub const fn of(result: RefreshOutcome) -> Self {
         Self { result, there: None }
     }
 
-    #[must_use]
     pub fn inconclusive(why: Fault) -> Self {
         Self::of(RefreshOutcome::Unanswered(why))
     }
@@ -59,7 +54,6 @@ impl RefreshReport {
     }
 }
 
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy)]
 pub struct RefreshOptions<'a> {
     pub follows_changes: bool,
@@ -84,7 +78,6 @@ impl Refresher {
     }
 
     /// Asks the booking system, and stores what the options allow.
-    #[doc(hidden)]
     pub async fn run(
         &self,
         seen: &Reservation,

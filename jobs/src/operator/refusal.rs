@@ -19,7 +19,6 @@ pub struct StoredRefusal {
 impl StoredRefusal {
     /// Returns `None` unless the key stores a refusal. An erasure replaces that response, so the
     /// words of the booking system, which may name the guest, go with it.
-    #[must_use]
     pub fn of(key: &Record) -> Option<Self> {
         let State::Completed { response, .. } = &key.state else { return None };
         if response.is_success() || response.status == StoredResponse::ERASED {

@@ -13,7 +13,6 @@ use entity::tables::origin_change;
 use super::{Cause, CauseCode, Finding, Operator};
 
 /// The warnings for some keys, whichever way an operator settles them.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct SettleWarnings {
     /// By reference, as is `if_booked`.
@@ -22,7 +21,6 @@ pub struct SettleWarnings {
 }
 
 impl SettleWarnings {
-    #[must_use]
     pub fn get(&self, key: &Record, finding: &Finding) -> Option<Cause> {
         let warnings = match finding {
             Finding::Booked(_) => &self.if_booked,
@@ -34,7 +32,6 @@ impl SettleWarnings {
 
 impl Operator {
     /// Call it before the keys are settled, which removes their marks.
-    #[doc(hidden)]
     pub async fn settle_warnings(&self, keys: &[&Record]) -> Result<SettleWarnings, StoreError> {
         let mut warnings = SettleWarnings::default();
         if keys.is_empty() {
@@ -54,7 +51,6 @@ impl Operator {
     }
 
     /// Returns the warning for an operator who settles the key with this `finding`.
-    #[doc(hidden)]
     pub async fn warning_for(
         &self,
         key: &Record,

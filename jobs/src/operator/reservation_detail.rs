@@ -196,7 +196,6 @@ pub fn search_text(text: &str) -> Result<String, String> {
 impl Operator {
     /// Finds reservations of all accounts by a name, an e-mail address, a telephone number, an
     /// order number or an id.
-    #[doc(hidden)]
     pub async fn search(&self, text: &str) -> Result<SearchMatches, OperatorError> {
         let ids = entity::search::search(self.keys.db(), text, MAX_MATCHES + 1).await?;
         self.load_matches_and_orders(text, &ids).await
@@ -241,7 +240,6 @@ impl Operator {
     }
 
     /// Finds only those matches of [`Operator::search`] that need no scan.
-    #[doc(hidden)]
     pub async fn search_exactly(&self, text: &str) -> Result<SearchMatches, OperatorError> {
         self.load_matches(&entity::search::exact(self.keys.db(), text, MAX_MATCHES + 1).await?)
             .await
@@ -304,7 +302,6 @@ impl Operator {
     }
 
     /// `None` if there is no such reservation, not even in a key.
-    #[doc(hidden)]
     pub async fn reservation_detail(
         &self,
         id: &str,

@@ -229,7 +229,6 @@ impl Operator {
 
     /// Makes the release job look up an `outcome_unknown` key on its next run. Without an `action`
     /// it only checks whether that would work.
-    #[doc(hidden)]
     pub async fn recheck_soon(
         &self,
         seen: &Record,
@@ -255,7 +254,6 @@ impl Operator {
     /// Settles an `outcome_unknown` key by hand, and stores the `action` in the audit log. The key
     /// must still be as it was `seen`. `force`: even if the booking system says otherwise. Without
     /// an `action` it makes the same checks and changes nothing.
-    #[doc(hidden)]
     pub async fn settle(
         &self,
         seen: &Record,

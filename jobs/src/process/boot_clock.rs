@@ -18,7 +18,6 @@ thread_local! {
 
 /// Moves the clock of this thread forward, as a suspension would. A test whose workers run on its
 /// own thread calls it instead of sleeping, because a busy machine would oversleep.
-#[doc(hidden)]
 pub fn skip_for_test(time: Duration) {
     SKIPPED.set(SKIPPED.get() + time);
 }
@@ -28,37 +27,31 @@ pub fn skip_for_test(time: Duration) {
 pub struct BootInstant(Duration);
 
 impl BootInstant {
-    #[must_use]
     pub fn now() -> Self {
         let t = rustix::time::clock_gettime(CLOCK);
         let seconds = u64::try_from(t.tv_sec).unwrap_or(0);
         Self(Duration::new(seconds, u32::try_from(t.tv_nsec).unwrap_or(0)) + SKIPPED.get())
     }
 
-    #[must_use]
-    pub fn elapsed(self) -> Duration {
+    pub(crate) fn elapsed(self) -> Duration {
         Self::now().0.saturating_sub(self.0)
     }
 
-    #[must_use]
-    pub fn elapsed_ms(self) -> i64 {
+    pub(crate) fn elapsed_ms(self) -> i64 {
         millis(self.elapsed())
     }
 
-    #[must_use]
     pub fn plus_ms(self, ms: i64) -> Self {
         Self(self.0 + Duration::from_millis(u64::try_from(ms).unwrap_or(0)))
     }
 
     /// Time from now until then; zero if it has passed.
-    #[must_use]
     pub fn left(self) -> Duration {
         self.0.saturating_sub(Self::now().0)
     }
 }
 
 /// Whole milliseconds of a duration.
-#[must_use]
 pub fn millis(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }

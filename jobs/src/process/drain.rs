@@ -10,14 +10,13 @@ use tokio::time::{Instant, timeout_at};
 const MAX_FINAL_WRITE_TIME: Duration = Duration::from_secs(2);
 
 /// The part of the grace that running work may use.
-#[must_use]
 pub fn for_work(grace: Duration) -> Duration {
     grace - (grace / 5).min(MAX_FINAL_WRITE_TIME)
 }
 
 /// Waits for `work`, then for `finish`, for at most `grace` in all and until the next signal. If
 /// `work` takes too long, `finish` begins without it. Returns whether both ended.
-pub async fn drain(
+pub(crate) async fn drain(
     grace: Duration,
     stop: &mut StopSignal,
     work: impl Future<Output = ()>,

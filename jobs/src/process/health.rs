@@ -66,8 +66,7 @@ struct MissingJob {
 }
 
 impl Health {
-    #[must_use]
-    pub fn new(keys: Keys) -> Self {
+    pub(crate) fn new(keys: Keys) -> Self {
         Self(Arc::new(HealthInner {
             keys,
             started_at: BootInstant::now(),
@@ -142,12 +141,11 @@ impl Health {
 
     /// A worker could not store an outcome. A full disk may still have room for a claim, so until a
     /// test write succeeds, new requests must not be sent to the booking system.
-    pub fn outcome_not_stored(&self) {
+    pub(crate) fn outcome_not_stored(&self) {
         self.0.suspect.store(true, Ordering::Relaxed);
     }
 
     /// Whether to call [`Health::check_writable`] before the booking system gets a new request.
-    #[must_use]
     pub fn is_suspect(&self) -> bool {
         self.0.suspect.load(Ordering::Relaxed)
     }

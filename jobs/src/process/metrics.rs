@@ -213,7 +213,6 @@ pub struct Exposition {
 }
 
 impl Exposition {
-    #[must_use]
     pub fn new(keys: Keys, metrics: Metrics) -> Self {
         Self {
             keys,

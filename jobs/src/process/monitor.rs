@@ -22,7 +22,7 @@ pub const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; char
 const READINESS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What the pages show.
-pub struct Monitor {
+pub(crate) struct Monitor {
     pub health: Health,
     pub patience: JobDeadlines,
     pub exposition: Exposition,
@@ -34,7 +34,7 @@ pub struct Monitor {
 ///
 /// # Errors
 /// The address cannot be used.
-pub async fn start(address: SocketAddr, monitor: Monitor) -> std::io::Result<SocketAddr> {
+pub(crate) async fn start(address: SocketAddr, monitor: Monitor) -> std::io::Result<SocketAddr> {
     let listener = TcpListener::bind(address).await?;
     let bound = listener.local_addr()?;
     let stop = monitor.stop.clone();

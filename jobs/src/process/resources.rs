@@ -8,7 +8,7 @@ use tokio::signal::unix::{SignalKind, signal};
 ///
 /// # Errors
 /// Signals cannot be received.
-pub fn configure_process_limits() -> std::io::Result<()> {
+pub(crate) fn configure_process_limits() -> std::io::Result<()> {
     if let Err(error) = raise_open_file_limit() {
         tracing::debug!(%error, "cannot raise the limit of open files");
     }

@@ -9,9 +9,9 @@ use tokio_cron_scheduler::Job;
 use super::boot_clock::millis;
 
 /// Names of the jobs in logs, metrics and the database.
-pub const RELEASE: &str = "release-stale-leases";
+pub(crate) const RELEASE: &str = "release-stale-leases";
 pub const CLEANUP: &str = "delete-expired-keys";
-pub const WEBHOOKS: &str = "deliver-webhooks";
+pub(crate) const WEBHOOKS: &str = "deliver-webhooks";
 
 /// The schedule of each job, and how long a run may take. They say how long ago a job may have
 /// succeeded last.
@@ -20,7 +20,6 @@ pub struct JobDeadlines(pub(crate) [(&'static str, String, Duration); 3]);
 
 impl JobDeadlines {
     /// Whether two runs have been due since, and had the time to end.
-    #[must_use]
     pub fn is_overdue(&self, job: &str, last_success_age_ms: i64) -> bool {
         let known = self.0.iter().find(|(name, ..)| *name == job);
         let longest = known.and_then(|(_, schedule, run)| overdue_threshold(schedule, *run));
@@ -32,7 +31,7 @@ impl JobDeadlines {
 ///
 /// # Errors
 /// One line for the user.
-pub fn check_schedule(text: &str) -> Result<String, String> {
+pub(crate) fn check_schedule(text: &str) -> Result<String, String> {
     // The scheduler's own parser accepts more, so both have to accept the text.
     let (Some(pattern), Ok(_)) = (parse(text), Job::new_async(text, |_, _| Box::pin(async {})))
     else {

@@ -50,14 +50,11 @@ static SENDS_SPANS: OnceLock<()> = OnceLock::new();
 /// Whether spans are recorded. A collector gets them unless `OTEL_TRACES_EXPORTER` is `none`.
 /// `tracing::enabled!` would answer this too, but with several layers it makes the log lose the
 /// next line (tokio-rs/tracing#2704).
-#[must_use]
 pub fn sends_spans() -> bool {
     SENDS_SPANS.get().is_some()
 }
 
 /// Returns a warning if the variables ask for a protocol that the exporter does not speak.
-#[doc(hidden)]
-#[must_use]
 pub fn protocol_warning() -> Option<String> {
     let (name, protocol) = ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_EXPORTER_OTLP_PROTOCOL"]
         .into_iter()
@@ -76,8 +73,7 @@ fn is_exporter_off() -> bool {
 }
 
 /// How many lines of the log were dropped, because nobody read it.
-#[must_use]
-pub fn dropped_lines() -> u64 {
+pub(crate) fn dropped_lines() -> u64 {
     DROPPED_LINES.get().map_or(0, |count| count.dropped_lines() as u64)
 }
 
@@ -278,7 +274,6 @@ fn service_name(program: &str) -> String {
 
 /// Adds OpenTelemetry's attributes for HTTP to the span of a request. They are no fields of the
 /// span, because those would appear in every line of the log.
-#[doc(hidden)]
 pub fn describe_request(span: &Span, method: &str, route: Option<&str>, status: u16) {
     const METHODS: [&str; 9] =
         ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "CONNECT", "TRACE"];
@@ -309,7 +304,6 @@ fn context(traceparent: &str) -> Context {
 }
 
 /// The header that makes a call a part of the current trace; `None` without a trace.
-#[must_use]
 pub fn traceparent() -> Option<String> {
     let context = Span::current().context();
     let span = context.span().span_context().clone();
@@ -333,7 +327,6 @@ fn write_field(
 }
 
 /// Names this process in the database: its id and a random part.
-#[must_use]
-pub fn worker_id() -> String {
+pub(crate) fn worker_id() -> String {
     format!("{}-{:08x}", std::process::id(), rand::random::<u32>())
 }

@@ -13,7 +13,7 @@ pub struct DecodeError {
 ///
 /// # Errors
 /// [`DecodeError`] names the first line that is in another encoding.
-pub fn decode(bytes: &[u8], encoding: &'static Encoding) -> Result<String, DecodeError> {
+pub(crate) fn decode(bytes: &[u8], encoding: &'static Encoding) -> Result<String, DecodeError> {
     let (text, encoding, malformed) = encoding.decode(bytes);
     if malformed {
         let line = 1 + text.split('\u{fffd}').next().unwrap_or_default().matches('\n').count();

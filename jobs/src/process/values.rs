@@ -30,8 +30,6 @@ pub fn duration_or_zero(text: &str) -> Result<Duration, String> {
 const MONTH: Duration = Duration::from_secs(2_630_016);
 
 /// Returns a warning if a duration that is usually short lasts a month or more.
-#[doc(hidden)]
-#[must_use]
 pub fn months_warning(name: &str, duration: Duration) -> Option<String> {
     (duration >= MONTH).then(|| {
         format!("{name} is {}; M means months, and m minutes", humantime::format_duration(duration))
@@ -40,8 +38,6 @@ pub fn months_warning(name: &str, duration: Duration) -> Option<String> {
 
 /// Returns a warning if the time for which a booking system deduplicates was written in months. It
 /// may be that long, but if minutes were meant, a retry books twice.
-#[doc(hidden)]
-#[must_use]
 pub fn retention_warning(name: &str, duration: Duration) -> Option<String> {
     let warning = months_warning(name, duration)?;
     let is_in_months = duration.as_secs().is_multiple_of(MONTH.as_secs());

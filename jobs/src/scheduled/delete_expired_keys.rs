@@ -65,7 +65,6 @@ impl CleanupReport {
 
 impl DeleteExpiredKeys {
     /// The job with its usual limits.
-    #[must_use]
     pub const fn new(keys: Keys, retention: Duration) -> Self {
         Self {
             keys,

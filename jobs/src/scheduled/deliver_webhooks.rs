@@ -82,7 +82,6 @@ struct WebhookClient {
 type RunningDeliveries = JoinSet<(Event, ReceiverResponse)>;
 
 impl DeliverWebhooks {
-    #[must_use]
     pub fn new(db: Database, proxy: Option<Url>, metrics: Metrics, time_limit: Duration) -> Self {
         Self { db, proxy, metrics, time_limit, called: Arc::default() }
     }
@@ -312,8 +311,7 @@ fn retry_or_give_up(attempt: i64, busy_s: i64) -> DeliveryOutcome {
 
 impl DeliveryReport {
     /// Summarises the run for the log. Returns `None` if nothing was due.
-    #[must_use]
-    pub fn sentence(&self) -> Option<String> {
+    pub(crate) fn sentence(&self) -> Option<String> {
         (*self != Self::default())
             .then(|| format!("{} delivered, {} failed", self.delivered, self.failed))
     }

@@ -33,7 +33,6 @@ const LONGEST_CLEANUP: Duration =
     delete_expired_keys::TIME_LIMIT.saturating_add(Duration::from_secs(10));
 
 impl JobDeadlines {
-    #[must_use]
     pub fn new(schedule: &ScheduleArgs) -> Self {
         let ScheduleArgs { release_schedule: often, cleanup_schedule: cleanup, .. } = schedule;
         Self([
@@ -45,8 +44,7 @@ impl JobDeadlines {
 }
 
 /// The cleanup job. `retention` is `KEY_RETENTION`; `worker` names this process.
-#[must_use]
-pub fn cleanup_job(
+pub(crate) fn cleanup_job(
     keys: Keys,
     retention: Duration,
     worker: String,
@@ -57,8 +55,7 @@ pub fn cleanup_job(
 }
 
 /// The webhook job. `metrics` counts its calls; `worker` names this process.
-#[must_use]
-pub fn webhook_job(
+pub(crate) fn webhook_job(
     db: Database,
     proxy: Option<Url>,
     metrics: Metrics,
@@ -76,7 +73,7 @@ pub fn webhook_job(
 ///
 /// # Errors
 /// [`JobSchedulerError`]: a schedule is not a cron expression.
-pub async fn start(
+pub(crate) async fn start(
     schedule: &ScheduleArgs,
     release: ScheduledJob,
     cleanup: ScheduledJob,

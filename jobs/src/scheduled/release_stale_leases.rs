@@ -407,8 +407,7 @@ impl ReleaseStaleLeases {
 
 impl ReleaseReport {
     /// Summarises the run for the log. Returns `None` if no key was due.
-    #[must_use]
-    pub fn sentence(&self) -> Option<String> {
+    pub(crate) fn sentence(&self) -> Option<String> {
         let Self { taken_over, rechecked, final_checks, completed, released, unclaimed, unknown } =
             self;
         (*self != Self::default()).then(|| {
@@ -421,8 +420,7 @@ impl ReleaseReport {
     }
 
     /// Whether keys were due, and the outcome of each is as unknown as before.
-    #[must_use]
-    pub fn settled_nothing(&self) -> bool {
+    pub(crate) fn settled_nothing(&self) -> bool {
         self.unknown > 0 && self.completed + self.released + self.unclaimed == 0
     }
 

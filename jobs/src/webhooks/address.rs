@@ -16,7 +16,7 @@ use crate::process::values::is_loopback;
 ///
 /// # Errors
 /// One line for the user.
-pub fn check(text: &str) -> Result<String, String> {
+pub(crate) fn check(text: &str) -> Result<String, String> {
     let url = Url::parse(text).map_err(|error| format!("not an address: {error}"))?;
     if url.scheme() != "https" && !(url.scheme() == "http" && is_loopback(&url)) {
         return Err("must begin with https://, or lead to this machine".into());

@@ -16,22 +16,22 @@ use serde::Serialize;
 
 use crate::booking::client::{call_webhook, retry_after_s};
 
-pub use address::check;
+pub(crate) use address::check;
 pub use signature::new_secret;
 
 /// For one call, from the connection to the end of the response's head.
-pub const CALL_TIMEOUT: Duration = Duration::from_secs(15);
+pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// What a receiver answered.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ReceiverResponse {
+pub(crate) struct ReceiverResponse {
     /// For a person: the status, or why there is none.
     pub text: String,
     pub verdict: DeliveryVerdict,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DeliveryVerdict {
+pub(crate) enum DeliveryVerdict {
     Delivered,
     /// 410: the receiver wants no more events.
     Gone,
@@ -63,7 +63,7 @@ struct EventData<'a> {
 
 /// Calls one webhook.
 #[derive(Debug, Clone)]
-pub struct Receiver {
+pub(crate) struct Receiver {
     client: Client,
     webhook: Webhook,
 }
@@ -71,19 +71,18 @@ pub struct Receiver {
 impl Receiver {
     /// # Errors
     /// One line for a person, such as that this machine has no CA certificates.
-    pub fn new(webhook: Webhook, proxy: Option<&Url>) -> Result<Self, String> {
+    pub(crate) fn new(webhook: Webhook, proxy: Option<&Url>) -> Result<Self, String> {
         let client = address::client_for(&webhook.url, webhook.allows_private == 1, proxy)?;
         Ok(Self { client, webhook })
     }
 
     /// The same connections with what has changed, such as a new secret. The address never changes.
-    #[must_use]
-    pub fn with(&self, webhook: Webhook) -> Self {
+    pub(crate) fn with(&self, webhook: Webhook) -> Self {
         Self { client: self.client.clone(), webhook }
     }
 
     /// Sends an event once.
-    pub async fn send(&self, event: &Event) -> ReceiverResponse {
+    pub(crate) async fn send(&self, event: &Event) -> ReceiverResponse {
         let Event {
             event_type,
             operation,

@@ -11,7 +11,6 @@ use sha2::Sha256;
 const PREFIX: &str = "whsec_";
 
 /// A secret of 32 random bytes.
-#[must_use]
 pub fn new_secret() -> String {
     format!("{PREFIX}{}", BASE64_STANDARD.encode(rand::random::<[u8; 32]>()))
 }

@@ -71,7 +71,6 @@ pub fn parse_as<T: FromArgMatches>(mut command: Command) -> Result<T, ExitCode> 
 }
 
 /// Whether the user gave this setting, as a variable or as a flag.
-#[must_use]
 pub fn is_set_explicitly(setting: &str) -> bool {
     let flag = format!("--{}", setting.to_lowercase().replace('_', "-"));
     std::env::var_os(setting).is_some()
@@ -145,7 +144,6 @@ fn job_typed_as_command(error: &clap::Error, command: &Command) -> Option<String
 /// Lets the help of each command show only the settings that it `uses`, and that of a group none.
 /// `uses` gets the words of the command and the name of the setting. Every command still accepts
 /// all settings, so that a script can pass the same flags to each.
-#[must_use]
 pub fn show_used_settings(program: Command, uses: impl Fn(&[&str], &str) -> bool) -> Command {
     fn hide_in_subcommand(
         command: Command,
@@ -221,8 +219,6 @@ fn find_invalid_setting(
 
 /// Whether a value begins and ends with a quote. No setting needs that, but `docker --env-file`
 /// keeps the quotes of a shell.
-#[doc(hidden)]
-#[must_use]
 pub fn is_quoted(value: &str) -> bool {
     value.len() > 1
         && ['"', '\''].iter().any(|quote| value.starts_with(*quote) && value.ends_with(*quote))

@@ -4,7 +4,6 @@
 use std::process::ExitCode;
 
 pub mod arguments;
-#[doc(hidden)]
 pub mod settings_file;
 mod signals;
 pub mod terminal;

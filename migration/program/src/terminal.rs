@@ -28,7 +28,6 @@ pub fn briefly(work: impl FnOnce() + Send + 'static) {
 
 /// Escapes control characters (`\n`, `\u{1b}`) and characters that change the direction of the
 /// text.
-#[must_use]
 pub fn printable(text: &str) -> Cow<'_, str> {
     if !text.contains(controls_terminal) {
         return Cow::Borrowed(text);
@@ -41,8 +40,6 @@ pub fn printable(text: &str) -> Cow<'_, str> {
 
 /// Like [`printable`], for one line of JSON. It uses JSON's own escapes, so every value stays the
 /// same, and [`show`] finds nothing more to escape.
-#[doc(hidden)]
-#[must_use]
 pub fn printable_json(json: &str) -> String {
     let escaped = |c: char| {
         if controls_terminal(c) { format!("\\u{:04x}", u32::from(c)) } else { c.to_string() }
@@ -63,7 +60,6 @@ pub fn print_error(line: impl Display) {
 }
 
 /// Like [`print_error`], for a line after which the program goes on.
-#[doc(hidden)]
 pub fn print_warning(line: impl Display) {
     print_with_severity(SYSLOG_WARNING, line);
 }
@@ -81,7 +77,6 @@ const SYSLOG_ERROR: &str = "<3>";
 const SYSLOG_WARNING: &str = "<4>";
 
 /// Whether standard error goes to the journal of systemd (`JOURNAL_STREAM` in systemd.exec(5)).
-#[must_use]
 pub fn logs_to_journal() -> bool {
     let stream =
         rustix::fs::fstat(std::io::stderr()).map(|file| format!("{}:{}", file.st_dev, file.st_ino));

@@ -9,7 +9,7 @@ use sea_orm_migration::sea_orm::DatabaseBackend;
 use super::m20261220_000016_create_webhook::{SETTLED, write_events_on_postgres};
 
 #[derive(DeriveMigrationName)]
-pub struct Migration;
+pub(crate) struct Migration;
 
 const CREATE_TRIGGER: &str = "CREATE OR REPLACE TRIGGER webhook_event AFTER UPDATE \
      ON idempotency_key

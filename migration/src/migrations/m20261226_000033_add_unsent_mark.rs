@@ -9,7 +9,7 @@
 use sea_orm_migration::prelude::*;
 
 #[derive(DeriveMigrationName)]
-pub struct Migration;
+pub(crate) struct Migration;
 
 const ADD: [&str; 3] = [
     "ALTER TABLE idempotency_key ADD COLUMN unsent_attempt {int}",

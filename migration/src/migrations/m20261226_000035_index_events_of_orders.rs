@@ -5,7 +5,7 @@ use sea_orm_migration::prelude::*;
 use crate::late_indexes::LateIndex;
 
 #[derive(DeriveMigrationName)]
-pub struct Migration;
+pub(crate) struct Migration;
 
 pub(crate) const INDEX: LateIndex = LateIndex {
     name: "webhook_event_reference_idx",

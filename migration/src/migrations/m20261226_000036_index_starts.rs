@@ -5,7 +5,7 @@ use sea_orm_migration::prelude::*;
 use crate::late_indexes::LateIndex;
 
 #[derive(DeriveMigrationName)]
-pub struct Migration;
+pub(crate) struct Migration;
 
 /// A reservation without a start has no entry, so it costs nothing.
 pub(crate) const INDEX: LateIndex = LateIndex {

@@ -5,7 +5,7 @@
 use sea_orm_migration::prelude::*;
 
 #[derive(DeriveMigrationName)]
-pub struct Migration;
+pub(crate) struct Migration;
 
 const ADD: [&str; 3] = [
     "ALTER TABLE reservation ADD COLUMN noted_changes {int}",

@@ -8,7 +8,7 @@ use sea_orm_migration::prelude::*;
 use sea_orm_migration::sea_orm::DatabaseBackend;
 
 #[derive(DeriveMigrationName)]
-pub struct Migration;
+pub(crate) struct Migration;
 
 const CATCH_UP: [&str; 4] = [
     "CREATE FUNCTION webhook_event_count() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER

@@ -5,7 +5,7 @@
 use sea_orm_migration::prelude::*;
 
 #[derive(DeriveMigrationName)]
-pub struct Migration;
+pub(crate) struct Migration;
 
 const TABLE: &str = "CREATE TABLE broken_promise (
     digest           {bytes} PRIMARY KEY NOT NULL,

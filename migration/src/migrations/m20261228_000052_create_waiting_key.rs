@@ -4,7 +4,7 @@
 use sea_orm_migration::prelude::*;
 
 #[derive(DeriveMigrationName)]
-pub struct Migration;
+pub(crate) struct Migration;
 
 const WAITING_KEY: &str = "CREATE TABLE waiting_key (
     digest            {bytes} PRIMARY KEY NOT NULL,

@@ -3,7 +3,7 @@
 use sea_orm_migration::prelude::*;
 
 #[derive(DeriveMigrationName)]
-pub struct Migration;
+pub(crate) struct Migration;
 
 const ADD: [&str; 1] = ["ALTER TABLE server_settings ADD COLUMN retry_accepted_for_ms {int}"];
 

@@ -4,7 +4,7 @@
 use sea_orm_migration::prelude::*;
 
 #[derive(DeriveMigrationName)]
-pub struct Migration;
+pub(crate) struct Migration;
 
 const ADD: [&str; 2] = [
     "ALTER TABLE idempotency_key ADD COLUMN unchecked_refusal text",

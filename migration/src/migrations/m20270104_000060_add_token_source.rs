@@ -3,7 +3,7 @@
 use sea_orm_migration::prelude::*;
 
 #[derive(DeriveMigrationName)]
-pub struct Migration;
+pub(crate) struct Migration;
 
 const ADD: [&str; 1] = ["ALTER TABLE api_token ADD COLUMN source text \
      CONSTRAINT api_token_source CHECK (source IN ('command', 'listed', 'unlisted'))"];

@@ -6,7 +6,7 @@ use sea_orm_migration::prelude::*;
 use crate::late_indexes::LateIndex;
 
 #[derive(DeriveMigrationName)]
-pub struct Migration;
+pub(crate) struct Migration;
 
 pub(crate) const DELIVERED: LateIndex = LateIndex {
     name: "webhook_event_delivered_idx",

@@ -5,7 +5,7 @@ use sea_orm_migration::prelude::*;
 use sea_orm_migration::sea_orm::DatabaseBackend;
 
 #[derive(DeriveMigrationName)]
-pub struct Migration;
+pub(crate) struct Migration;
 
 /// The two spellings have different digests, so no unique index keeps their claims apart. They share
 /// a lock instead, which a claim holds until its commit. It reads the table after it got the lock:

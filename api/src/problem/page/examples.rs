@@ -12,7 +12,7 @@ pub(super) const TOKEN_VARIABLE: &str = "$TOKEN";
 
 /// The server that the commands call.
 #[derive(Debug, Clone, Copy)]
-pub struct Server<'a> {
+pub(crate) struct Server<'a> {
     pub url: &'a str,
     /// It takes callers without a token, and none behind a proxy.
     pub is_open: bool,

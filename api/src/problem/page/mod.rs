@@ -7,7 +7,7 @@ mod japanese;
 
 use crate::problem::{Code, language::Language};
 
-pub use examples::Server;
+pub(crate) use examples::Server;
 
 /// Words between backticks are shown as code.
 struct ProblemPageText {
@@ -29,8 +29,7 @@ struct ProblemPageLabels {
 }
 
 /// Returns a self-contained HTML page without scripts. Its relative links work under any sub-path.
-#[must_use]
-pub fn page(code: Code, language: Language, server: Server<'_>) -> String {
+pub(crate) fn page(code: Code, language: Language, server: Server<'_>) -> String {
     let (text, frame, other) = match language {
         Language::English => {
             (english::text(code), english::labels(code.retry()), Language::Japanese)

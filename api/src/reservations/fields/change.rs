@@ -51,8 +51,7 @@ impl Change {
     }
 
     /// Returns all values after the change. The booking system always gets all of them.
-    #[must_use]
-    pub fn apply(&self, old: &Details) -> Details {
+    pub(crate) fn apply(&self, old: &Details) -> Details {
         Details {
             ends_at: self.ends_at.unwrap_or(old.ends_at),
             note: self.note.clone().unwrap_or_else(|| old.note.clone()),

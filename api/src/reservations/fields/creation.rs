@@ -17,7 +17,6 @@ pub struct Creation {
 impl Creation {
     /// The form that a key stores and that its fingerprint covers (RFC 8785). Without extras, it is
     /// that of earlier releases.
-    #[must_use]
     #[expect(clippy::expect_used, reason = "texts and integers always have a JSON form")]
     pub fn canonical(&self) -> Vec<u8> {
         match self.extras.is_empty() {

@@ -9,7 +9,7 @@ use poem_openapi::{Object, types::Example};
 /// A new reservation. An optional field may be absent or null; both mean the same.
 #[derive(Debug, Clone, Object)]
 #[oai(rename = "CreateReservation", deny_unknown_fields, skip_serializing_if_is_none, example)]
-pub struct CreateReservationBody {
+pub(crate) struct CreateReservationBody {
     /// Code of the item to reserve; 1 to 64 Unicode characters.
     #[oai(validator(min_length = 1, max_length = 64))]
     pub item_code: String,
@@ -43,7 +43,7 @@ pub struct CreateReservationBody {
 /// How to reach the person who reserves. A contact without any value is the same as none.
 #[derive(Debug, Clone, Object)]
 #[oai(rename = "CreateContact", deny_unknown_fields, skip_serializing_if_is_none)]
-pub struct NewContactBody {
+pub(crate) struct NewContactBody {
     /// E-mail address: text before and after an `@`, without spaces or control characters.
     #[oai(nullable, validator(min_length = 3, max_length = 254))]
     pub email: Option<String>,
@@ -71,7 +71,7 @@ impl Example for CreateReservationBody {
 /// A change of a reservation, with at least one field. An omitted field keeps its value. To erase a value, list its field in `clear`. A null erases it too, but gets 400 if the body names `starts_at`, `ends_at` and `note` together, because some SDKs send null for every unset field.
 #[derive(Debug, Clone, Object)]
 #[oai(rename = "ChangeReservation", deny_unknown_fields, skip_serializing_if_is_none, example)]
-pub struct ChangeReservationBody {
+pub(crate) struct ChangeReservationBody {
     /// Number of items, written as an integer without a fraction or an exponent. It cannot be null.
     #[oai(validator(minimum(value = "1"), maximum(value = "2147483647")))]
     pub quantity: Option<i32>,

@@ -13,9 +13,10 @@ use serde_json::Value;
 pub(crate) use self::change::CLEARABLE;
 pub use self::change::Change;
 pub use self::creation::Creation;
-pub use self::document::{ChangeReservationBody, CreateReservationBody, NewContactBody};
+pub(crate) use self::document::{ChangeReservationBody, CreateReservationBody, NewContactBody};
 pub(crate) use self::order::{OrderNumber, OrderRequest};
-pub use self::validate::{change, check_period, create, creation};
+pub use self::validate::{change, creation};
+pub(crate) use self::validate::{check_period, create};
 use crate::body::StrictBody;
 use crate::problem::FieldError;
 

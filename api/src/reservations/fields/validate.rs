@@ -99,7 +99,7 @@ pub(super) fn order_number(value: &Value) -> Result<String, Vec<FieldError>> {
 ///
 /// # Errors
 /// Every error in the body; the list is never empty.
-pub fn create(value: &Value) -> Result<Details, Vec<FieldError>> {
+pub(crate) fn create(value: &Value) -> Result<Details, Vec<FieldError>> {
     let Creation { details, extras } = creation(value)?;
     if extras.is_empty() {
         Ok(details)
@@ -182,7 +182,10 @@ fn fields_to_clear(value: &Value) -> Result<Vec<&'static str>, String> {
 ///
 /// # Errors
 /// An error at `/ends_at`.
-pub fn check_period(starts: Option<Timestamp>, ends: Option<Timestamp>) -> Result<(), FieldError> {
+pub(crate) fn check_period(
+    starts: Option<Timestamp>,
+    ends: Option<Timestamp>,
+) -> Result<(), FieldError> {
     match (starts, ends) {
         (Some(starts), Some(ends)) if ends <= starts => {
             Err(FieldError::new("/ends_at", "must be after starts_at"))

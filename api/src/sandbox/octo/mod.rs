@@ -40,7 +40,7 @@ use bookings::{Booking, Bookings};
 use products::Behaviour;
 
 /// The file `OCTO_ITEMS` for the products of this sandbox.
-pub const ITEMS: &str = include_str!("items.toml");
+pub(crate) const ITEMS: &str = include_str!("items.toml");
 const LIST_LIMIT: usize = 100;
 const SLOW_CONFIRM_DELAY: Duration = Duration::from_secs(5);
 

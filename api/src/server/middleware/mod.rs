@@ -29,7 +29,7 @@ use crate::state::Service;
 ///
 /// # Errors
 /// `forbidden`
-pub fn check_is_local(request: &Request) -> Result<(), Problem> {
+pub(crate) fn check_is_local(request: &Request) -> Result<(), Problem> {
     if !has_only_loopback_hosts(request) {
         return Err(Problem::new(
             Code::Forbidden,
@@ -89,7 +89,7 @@ fn has_only_loopback_hosts(request: &Request) -> bool {
 }
 
 /// Whether this host, with or without a port, is this machine and no other.
-pub fn is_loopback_name(name: &[u8]) -> bool {
+pub(crate) fn is_loopback_name(name: &[u8]) -> bool {
     let Ok(authority) = Authority::try_from(name) else { return false };
     let host = authority.host();
     // `Authority` also accepts a user name, and a port that is not a number.
@@ -112,7 +112,7 @@ pub fn is_loopback_name(name: &[u8]) -> bool {
 /// # Errors
 /// `unauthenticated` or `forbidden`, or a problem with the body. A U+0000 is refused here, because
 /// PostgreSQL stores none.
-pub async fn admit_operators<E: Endpoint<Output: 'static> + 'static>(
+pub(crate) async fn admit_operators<E: Endpoint<Output: 'static> + 'static>(
     next: Arc<E>,
     mut request: Request,
 ) -> Result<E::Output> {
@@ -156,7 +156,7 @@ pub async fn admit_operators<E: Endpoint<Output: 'static> + 'static>(
 
 /// While the process stops, asks callers on HTTP/1.1 to open another connection. Otherwise a
 /// request on a kept one could meet its closing.
-pub async fn close_while_stopping<E: Endpoint>(
+pub(crate) async fn close_while_stopping<E: Endpoint>(
     stopping: CancellationToken,
     next: Arc<E>,
     request: Request,
@@ -172,7 +172,10 @@ pub async fn close_while_stopping<E: Endpoint>(
 /// Sets headers that keep browsers from guessing the media type, framing the page, leaking its
 /// address or storing the response. A response keeps its own `Cache-Control` and
 /// `Content-Security-Policy`.
-pub async fn add_security_headers<E: Endpoint>(next: Arc<E>, request: Request) -> Result<Response> {
+pub(crate) async fn add_security_headers<E: Endpoint>(
+    next: Arc<E>,
+    request: Request,
+) -> Result<Response> {
     let mut response = next.get_response(request).await;
     let headers = response.headers_mut();
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
@@ -196,7 +199,7 @@ const PREFLIGHT_MAX_AGE_SECONDS: HeaderValue = HeaderValue::from_static("600");
 /// Lets pages of the listed `origins` call the API. Other pages get a response without CORS
 /// headers, which their browser hides from them. poem's own `Cors` refuses their requests with 403,
 /// sends no `Vary`, and treats an empty list as "any origin".
-pub async fn add_cors_headers<E: Endpoint>(
+pub(crate) async fn add_cors_headers<E: Endpoint>(
     origins: Arc<Vec<String>>,
     next: Arc<E>,
     request: Request,

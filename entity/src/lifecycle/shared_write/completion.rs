@@ -12,7 +12,7 @@ use crate::tables::reservation::{FIELDS, Reservation};
 
 /// A final response that can be stored in a batch, because it has a lease and changes no existing
 /// reservation.
-pub struct CompletionRow {
+pub(crate) struct CompletionRow {
     pub lease: Lease,
     pub response: Arc<StoredResponse>,
     pub retention_ms: i64,

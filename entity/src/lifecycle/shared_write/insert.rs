@@ -16,7 +16,7 @@ use crate::lifecycle::outcomes::UNCLAIM;
 use crate::spelling::other_case;
 
 /// The claim of a creation. It has no precondition, so it shares its statement with others.
-pub struct ClaimRow {
+pub(crate) struct ClaimRow {
     pub new: Arc<NewKey>,
     /// The `client_reference`, if this is the key of an order.
     pub order: Option<String>,

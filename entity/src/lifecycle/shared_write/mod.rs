@@ -67,8 +67,6 @@ impl WriteQueues {
 impl Keys {
     /// Counts the writes that have been queued so far. Tests wait for this number to get several
     /// writes into one batch.
-    #[doc(hidden)]
-    #[must_use]
     pub fn queued_write_count(&self) -> u64 {
         let WriteQueues { claims, completions, renewals } = &self.queues;
         claims.total_enqueued()

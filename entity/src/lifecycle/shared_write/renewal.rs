@@ -7,7 +7,7 @@ use crate::database::sql::statement;
 use crate::key::Event;
 use crate::lifecycle::Lease;
 
-pub struct RenewalRow {
+pub(crate) struct RenewalRow {
     pub lease: Lease,
     pub lease_ms: i64,
 }

@@ -145,7 +145,6 @@ statement!(POSTPONE as Sql, {
 ///
 /// An earlier event that is due within `hold_ms` may be in progress, and be delivered at any
 /// moment. The events behind it stay due.
-#[doc(hidden)]
 pub async fn postpone_blocked_events(
     db: &Database,
     webhook_id: i64,

@@ -64,7 +64,6 @@ pub struct Event {
 
 impl Event {
     /// For a person.
-    #[must_use]
     pub const fn state(&self) -> &'static str {
         match (self.next_attempt_at_ms, self.delivered_at_ms) {
             (Some(_), _) => "waiting",
@@ -75,7 +74,6 @@ impl Event {
 
     /// The `webhook-id`, the same for every attempt. The time is part of it, because a restored
     /// database counts on from an old number.
-    #[must_use]
     pub fn message_id(&self) -> String {
         format!("msg_{}_{}", self.created_at_ms, self.id)
     }

@@ -15,7 +15,6 @@ use sea_orm::{
 };
 
 pub use cleanup::delete_obsolete_events;
-#[doc(hidden)]
 pub use delivery::postpone_blocked_events;
 pub use delivery::{DeliveryOutcome, ResendSelection, answered, due, send_again, take};
 pub use event::{Event, EventFilter, count_undelivered, events, oldest_waiting_ms, test_event};
@@ -98,7 +97,6 @@ fn enabled_ids_query() -> SelectStatement {
 }
 
 /// Whether the webhook job has anybody to call.
-#[doc(hidden)]
 pub async fn is_any_enabled(db: &Database) -> Result<bool, StoreError> {
     Ok(!db.select("find enabled webhook", enabled_ids_query().limit(1)).await?.is_empty())
 }

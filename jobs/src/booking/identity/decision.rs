@@ -12,7 +12,7 @@ use Verdict::{Accept, Refuse, Warn};
 
 /// What the process is about to do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Occasion {
+pub(crate) enum Occasion {
     /// Any process starts. This compares the mappings.
     Start,
     /// `api` or `jobs` has passed `Start`, and will call the booking system.

@@ -22,7 +22,7 @@ use entity::tables::{booking_system, reservation};
 use reqwest::Url;
 use tokio::sync::{Mutex, OnceCell};
 
-pub use decision::Occasion;
+pub(crate) use decision::Occasion;
 use decision::{BookingIds, Contents, Facts, MissingFact, Verdict, decide};
 use messages::{Mismatch, NEW_DATABASE_ADVICE, NEW_PROJECT_ADVICE, Warning};
 pub(crate) use pace::StartupPace;
@@ -49,7 +49,7 @@ pub enum IdentityError {
 
 /// Compares the settings of one process with those of the latest server.
 #[derive(Debug)]
-pub struct IdentityCheck {
+pub(crate) struct IdentityCheck {
     own: SystemRecord,
     sandbox_origin: Option<String>,
     /// The search may read all reservations, so a scheduler makes it only once. A server that books
@@ -84,7 +84,7 @@ impl IdentityCheck {
     }
 
     /// Succeeds if the process may go on. `system` is `None` if it has no lookups.
-    pub async fn run(
+    pub(crate) async fn run(
         &self,
         occasion: Occasion,
         keys: &Keys,
@@ -95,7 +95,7 @@ impl IdentityCheck {
     }
 
     /// Stores the settings of a server that has passed [`Occasion::ServerStart`].
-    pub async fn record(&self, db: &Database) -> Result<(), StoreError> {
+    pub(crate) async fn record(&self, db: &Database) -> Result<(), StoreError> {
         let row = self.own.to_row();
         booking_system::note(db, &row.origin, row.mapping).await
     }

@@ -63,7 +63,7 @@ impl OctoBookingSystem {
     }
 
     /// The supplier's name, if it tells.
-    pub async fn supplier(&self) -> Option<String> {
+    pub(crate) async fn supplier(&self) -> Option<String> {
         let reply = self.send_read(self.build_read_request(Method::GET, "supplier")).await.ok()?;
         parse_success_body::<Value>(&reply)?["name"].as_str().map(str::to_owned)
     }

@@ -23,7 +23,6 @@ pub struct RestArgs {
 
 impl RestArgs {
     /// The mapping, if `BOOKING_PROTOCOL` is `rest`.
-    #[must_use]
     pub const fn mapping(&self) -> Option<&Arc<Mapping>> {
         self.mapping.as_ref()
     }

@@ -13,8 +13,6 @@ static LOGS: LazyLock<LogLimiter> = LazyLock::new(LogLimiter::default);
 
 impl Mapping {
     /// The lines for the start of a server and for `booking check`.
-    #[doc(hidden)]
-    #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         let is_quoted =
             |name: &&str| std::env::var(name).is_ok_and(|it| program::arguments::is_quoted(&it));

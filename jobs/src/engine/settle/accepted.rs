@@ -34,20 +34,17 @@ const MAX_BACKOFF_DOUBLINGS: i64 = 4;
 
 /// Resolves the race between a request that wants to respond with 202 and its worker that wants to
 /// give up. Each has a clone, and the first to ask decides.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default)]
 pub struct AcceptanceDecision(pub(super) Arc<OnceLock<bool>>);
 
 impl AcceptanceDecision {
     /// Decides that the caller gets a 202. Returns false if the worker has already decided to give
     /// the key up.
-    #[must_use]
     pub fn accept(&self) -> bool {
         *self.0.get_or_init(|| true)
     }
 
     /// Whether the caller gets a 202. Returns false while that is undecided.
-    #[must_use]
     pub fn is_accepted(&self) -> bool {
         self.0.get() == Some(&true)
     }
@@ -59,7 +56,6 @@ impl AcceptanceDecision {
 }
 
 /// The state with which a request or the release job starts a worker.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct AttemptSetup {
     pub acceptance: AcceptanceDecision,

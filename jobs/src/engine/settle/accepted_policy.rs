@@ -75,7 +75,6 @@ pub enum SendVerdict {
 impl SendConditions {
     /// Decides whether the booking is still wanted for `step`. `policy.rs` has already decided that
     /// the step is safe.
-    #[must_use]
     pub fn verdict(&self, step: Step, situation: &KeySituation, timing: &Timing) -> SendVerdict {
         let is_unwanted = self.is_closed || self.order_has_reservation;
         // With lookups, `policy.rs` proposes a call only after a lookup has found no booking, so
@@ -158,7 +157,6 @@ pub enum StopAction {
 impl RetryContext {
     /// Chooses the step after a call without an effect. Call it only if no earlier call has an
     /// unknown outcome.
-    #[must_use]
     pub fn after_no_effect(&self, why: &Fault) -> AfterNoEffect {
         // Only a key in progress can be unclaimed.
         if self.origin == LeaseOrigin::Recheck {
@@ -190,7 +188,6 @@ impl RetryContext {
         self.has_202 && self.may_wait && !self.is_overdue
     }
 
-    #[must_use]
     pub fn stop_action(&self) -> StopAction {
         if !self.has_202 || self.effects != PossibleEffects::None {
             return StopAction::AsUsual;

@@ -8,7 +8,7 @@ use super::policy::{KeySituation, Timing};
 use crate::booking::freshness::{LookupStamp, WriteHistory};
 
 /// For this long after the start of the wait, or after a withdrawal, lookups use the short pause.
-pub const FAST_POLLING_FOR_MS: i64 = 60_000;
+pub(crate) const FAST_POLLING_FOR_MS: i64 = 60_000;
 const FAST_POLL_INTERVAL_MS: i64 = 3_000;
 const SLOW_POLL_INTERVAL_MS: i64 = 45_000;
 /// A waiting key is listed for an operator after this time, or `ESCALATE_BEFORE_START_MS` before
@@ -74,8 +74,7 @@ pub struct ApprovalFacts {
 impl ApprovalFacts {
     /// Whether none of our calls can still arrive. Only then is an ended booking, or a refused
     /// withdrawal, final.
-    #[must_use]
-    pub fn no_call_in_flight(self) -> bool {
+    pub(crate) fn no_call_in_flight(self) -> bool {
         self.writes.answered_at_ms.is_some() || self.writes.is_past_call_window(self.stamp)
     }
 
@@ -88,12 +87,10 @@ impl ApprovalFacts {
     }
 
     /// Whether the lookup proves that no withdrawal has taken effect, or can still do so.
-    #[must_use]
     pub fn disproves_withdrawal(self, seen: ObservedBooking) -> bool {
         seen.is_active() && self.writes.are_visible(self.stamp)
     }
 
-    #[must_use]
     pub fn next_step(self, seen: ObservedBooking) -> ApprovalStep {
         let may_be_withdrawn = self.writes.withdrawn_at_ms.is_some();
         let is_late = self.writes.is_past_call_window(self.stamp);
@@ -127,7 +124,6 @@ impl ApprovalFacts {
 
     /// Returns the step after our withdrawal has succeeded. The key keeps waiting while a delayed
     /// call could still make another booking.
-    #[must_use]
     pub fn after_cancelled(self) -> ApprovalStep {
         if self.no_call_in_flight() { ApprovalStep::EndWithdrawn } else { ApprovalStep::Wait }
     }
@@ -135,8 +131,7 @@ impl ApprovalFacts {
 
 /// Returns the time until the next lookup. That is the usual pause, unless the in-flight window
 /// ends sooner, or the booking will have been missing for `ABSENT_AFTER` by then.
-#[must_use]
-pub fn next_lookup_in_ms(
+pub(crate) fn next_lookup_in_ms(
     is_quick: bool,
     situation: &KeySituation,
     absent_for_ms: Option<i64>,
@@ -149,8 +144,7 @@ pub fn next_lookup_in_ms(
 }
 
 /// Returns when to list a key for an operator, if it has waited for approval since `since_ms`.
-#[must_use]
-pub fn escalate_at_ms(since_ms: i64, starts_at_ms: Option<i64>) -> i64 {
+pub(crate) fn escalate_at_ms(since_ms: i64, starts_at_ms: Option<i64>) -> i64 {
     let near = starts_at_ms.map_or(i64::MAX, |start| start - ESCALATE_BEFORE_START_MS);
     near.clamp(since_ms + FAST_POLLING_FOR_MS, since_ms + ESCALATE_AFTER_MS)
 }

@@ -44,7 +44,6 @@ pub struct CallLog {
 
 impl CallLog {
     /// Starts the writers of the entries and of the [`DailyCounts`]. `worker` names this process.
-    #[must_use]
     pub fn start(db: Database, worker: String) -> Self {
         let (entries, waiting) = mpsc::channel(CAPACITY);
         let closing = CancellationToken::new();
@@ -58,7 +57,7 @@ impl CallLog {
     }
 
     /// Writes the waiting entries and numbers, and ends the writers.
-    pub async fn close(&self) {
+    pub(crate) async fn close(&self) {
         self.closing.cancel();
         self.writer.wait().await;
     }
@@ -77,7 +76,6 @@ impl CallLog {
 
     /// Logs a creation that got no slot. It made no attempt, but operators must find it, because
     /// most orders end this way during an outage.
-    #[doc(hidden)]
     pub fn log_no_slot(&self, account: &str, request: &[u8]) {
         let end = Entry {
             reference: Uuid::now_v7().to_string(),
@@ -203,7 +201,7 @@ impl CallEntry {
     }
 
     /// Builds the entry for an unknown outcome. It keeps the wording of [`Unknown`], because the
-    /// console and earlier releases parse it.
+    /// operator API parses it.
     fn unknown(why: &Fault) -> Self {
         let words = match (why, Unknown::from(why.clone())) {
             (_, Unknown::Status(status)) => return Self::new("unknown", Some(status)),

@@ -17,15 +17,15 @@ use crate::booking::Reason;
 
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
-pub const BOOKINGS: &str = "bookings";
-pub const CHANGES: &str = "changes";
-pub const CANCELLATIONS: &str = "cancellations";
-pub const REFUSALS: &str = "refusals";
+pub(crate) const BOOKINGS: &str = "bookings";
+pub(crate) const CHANGES: &str = "changes";
+pub(crate) const CANCELLATIONS: &str = "cancellations";
+pub(crate) const REFUSALS: &str = "refusals";
 pub const CONFLICTS: &str = "conflicts";
 /// Keys that became `outcome_unknown`.
-pub const UNKNOWN: &str = "unknown outcomes";
+pub(crate) const UNKNOWN: &str = "unknown outcomes";
 /// Keys that left `outcome_unknown`, by result.
-pub const SETTLED: &str = "unknown outcomes settled";
+pub(crate) const SETTLED: &str = "unknown outcomes settled";
 /// Requests with a 202 that were given up.
 pub(crate) const GIVEN_UP_REQUESTS: &str = "broken promises";
 

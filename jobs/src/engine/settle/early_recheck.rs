@@ -59,7 +59,6 @@ fn pause_ms(call_age_ms: i64, timing: &Timing) -> Option<i64> {
 /// Returns when the caller of an unknown key should retry, if the key has had only early rechecks.
 /// That is the middle of the window, and then its end. A caller who followed each recheck would use
 /// up its retries.
-#[must_use]
 pub fn retry_after_ms(record: &Record, timing: &Timing) -> Option<i64> {
     let last_call_ms = record.maybe_sent_until_ms.filter(|_| record.recheck_count == 0)?;
     Some(until_middle_or_end_ms(record.now_ms - last_call_ms, timing))

@@ -27,7 +27,6 @@ pub enum Outcome {
 }
 
 /// The end of an attempt, for the request or the job that started it.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct AttemptResult {
     pub outcome: Outcome,
@@ -37,7 +36,6 @@ pub struct AttemptResult {
 
 impl Outcome {
     /// Why the booking system refused, if it said so.
-    #[must_use]
     pub fn reason(&self) -> Option<Reason> {
         match self {
             Self::Completed(response) => representation::reason(response),
@@ -50,8 +48,7 @@ impl Outcome {
     pub(crate) const UNCLAIMED: &str = "unclaimed";
 
     /// Returns the outcome's name in logs, metrics and the call log.
-    #[must_use]
-    pub const fn name(&self) -> &'static str {
+    pub(crate) const fn name(&self) -> &'static str {
         match self {
             Self::Completed(_) => Self::COMPLETED,
             Self::CancellationRefused(_) => "refused",

@@ -23,8 +23,7 @@ pub struct Capabilities {
 
 impl Capabilities {
     /// Whether the service can find out what became of a request. Otherwise only a person can.
-    #[must_use]
-    pub const fn reveal_outcomes(self) -> bool {
+    pub(crate) const fn reveal_outcomes(self) -> bool {
         self.idempotent || self.lookup
     }
 }
@@ -41,7 +40,6 @@ pub struct Timing {
 
 impl Timing {
     /// Returns the in-flight window: how long after its start a call can still take effect.
-    #[must_use]
     pub const fn in_flight_window_ms(&self) -> i64 {
         self.booking_timeout_ms.saturating_add(self.absent_after_ms)
     }
@@ -86,7 +84,6 @@ pub enum LeaveAction {
 }
 
 /// What the reply to a write proves.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReplyCertainty {
     /// The worker acts on the reply.
@@ -100,7 +97,6 @@ pub enum ReplyCertainty {
 impl ReplyCertainty {
     /// Classifies the response to a write. Both flags come from the [`KeySituation`] in which the
     /// call began.
-    #[must_use]
     pub const fn of<T>(
         reply: &WriteReply<T>,
         refusal_is_trusted: bool,
@@ -131,7 +127,6 @@ pub struct KeySituation {
 impl KeySituation {
     /// Builds the situation. It switches deduplication off once the reference is so old that the
     /// booking system may forget it before a new call arrives.
-    #[must_use]
     pub fn new(
         capabilities: Capabilities,
         timing: &Timing,
@@ -146,8 +141,12 @@ impl KeySituation {
     }
 
     /// Builds the situation from a record that was read `since_ms` ago.
-    #[must_use]
-    pub fn of(record: &Record, since_ms: i64, capabilities: Capabilities, timing: &Timing) -> Self {
+    pub(crate) fn of(
+        record: &Record,
+        since_ms: i64,
+        capabilities: Capabilities,
+        timing: &Timing,
+    ) -> Self {
         let age_of = |at_ms: i64| record.now_ms - at_ms + since_ms;
         Self::new(
             capabilities,
@@ -159,9 +158,7 @@ impl KeySituation {
 
     /// Moves the situation back from the start of a lookup to the time of its data, which is
     /// earlier for a cached response.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn as_of(self, stamp: LookupStamp) -> Self {
+    pub(crate) fn as_of(self, stamp: LookupStamp) -> Self {
         let earlier_ms = stamp.began_ms - stamp.as_of_ms();
         Self { unknown_send_age_ms: self.unknown_send_age_ms.map(|age| age - earlier_ms), ..self }
     }
@@ -169,8 +166,11 @@ impl KeySituation {
     /// Returns how long the reservation's next change must wait, because a delayed call of this one
     /// could undo it. Deduplication makes the wait unnecessary, unless the system applies repeated
     /// changes again (`repeats_changes`).
-    #[must_use]
-    pub fn delays_next_change_ms(&self, timing: &Timing, repeats_changes: bool) -> Option<i64> {
+    pub(crate) fn delays_next_change_ms(
+        &self,
+        timing: &Timing,
+        repeats_changes: bool,
+    ) -> Option<i64> {
         if self.capabilities.idempotent && !repeats_changes {
             return None;
         }
@@ -185,28 +185,24 @@ impl KeySituation {
     }
 
     /// Whether a final refusal settles the key.
-    #[must_use]
     pub fn refusal_is_trusted(&self, timing: &Timing) -> bool {
         !self.may_still_arrive(timing)
     }
 
     /// Whether no call under this key has an unknown outcome. Only then does a call without an
     /// effect, such as a failed connection or a 429, prove that nothing is booked.
-    #[must_use]
     pub const fn no_call_in_doubt(&self) -> bool {
         self.unknown_send_age_ms.is_none()
     }
 
     /// Whether "not found" settles the key.
-    #[must_use]
-    pub fn absence_is_trusted(&self, timing: &Timing) -> bool {
+    pub(crate) fn absence_is_trusted(&self, timing: &Timing) -> bool {
         self.capabilities.idempotent || !self.may_still_arrive(timing)
     }
 
     /// Whether "not found" holds forever, because no earlier request can arrive any more. Where the
     /// booking system deduplicates, `absence_is_trusted` is true earlier: a second request would
     /// not book twice.
-    #[must_use]
     pub fn absence_is_certain(&self, timing: &Timing) -> bool {
         !self.may_still_arrive(timing)
     }
@@ -214,13 +210,11 @@ impl KeySituation {
     /// Whether a booking call now cannot book twice. Ask immediately before the call, because the
     /// booking system may have forgotten our key meanwhile. `absent` means that a lookup since the
     /// last call found nothing when no call could still arrive, or that the reference is new.
-    #[must_use]
     pub const fn may_send(&self, absent: bool) -> bool {
         self.unknown_send_age_ms.is_none() || self.capabilities.idempotent || absent
     }
 
     /// The first step of a worker.
-    #[must_use]
     pub const fn begin(&self, origin: LeaseOrigin, trigger: Trigger) -> Step {
         match origin {
             LeaseOrigin::First => Step::Send,
@@ -244,7 +238,6 @@ impl KeySituation {
 
     /// The step after "not found". Call it on the situation in which the lookup began, because the
     /// result is as old as that.
-    #[must_use]
     pub fn after_not_found(&self, trigger: Trigger, timing: &Timing) -> Step {
         if !self.absence_is_trusted(timing) {
             return Step::Stop;
@@ -258,7 +251,6 @@ impl KeySituation {
     /// Returns the step after the reference's hold has expired. A delayed confirmation could revive
     /// that hold, so nothing is booked until the in-flight window is over. Call it on the situation
     /// in which the call began, so that retries do not extend that window.
-    #[must_use]
     pub fn after_spent(&self, trigger: Trigger, timing: &Timing) -> Step {
         match trigger {
             _ if self.may_still_arrive(timing) => Step::Stop,
@@ -270,8 +262,6 @@ impl KeySituation {
     /// Like [`KeySituation::after_not_found`], but replaces a reference that `is_doubted`: the
     /// system responded with 5xx when we reused it. Some suppliers reject used references that way.
     /// That call may also have booked, so the replacement waits for the in-flight window.
-    #[doc(hidden)]
-    #[must_use]
     pub fn after_not_found_or_doubted(
         &self,
         is_doubted: bool,
@@ -286,7 +276,6 @@ impl KeySituation {
     }
 
     /// The step after an inconclusive call.
-    #[must_use]
     pub const fn after_inconclusive(&self, trigger: Trigger) -> Step {
         match trigger {
             Trigger::Recovery { .. } => Step::Stop,
@@ -298,7 +287,6 @@ impl KeySituation {
 
     /// How to leave a key that cannot be settled now. `sent`: this attempt sent a request and does
     /// not know its effect. `repeatable`: the request may always be sent again (a change).
-    #[must_use]
     pub const fn leave(&self, trigger: Trigger, sent: bool, repeatable: bool) -> LeaveAction {
         let only_an_operator_can_tell = !repeatable && !self.capabilities.reveal_outcomes();
         match (self.unknown_send_age_ms, trigger) {
@@ -313,7 +301,6 @@ impl KeySituation {
     /// Returns the time until the next recheck of an unknown key: the rest of the in-flight window,
     /// or else a pause that doubles with each recheck. `None` means that only an operator can
     /// settle the key.
-    #[must_use]
     pub fn next_check_in_ms(&self, timing: &Timing, recheck_count: i64) -> Option<i64> {
         if !self.capabilities.reveal_outcomes() {
             return None;
@@ -331,20 +318,17 @@ impl KeySituation {
 /// The longest pause of a request's worker after an inconclusive call: 0.1 s, 0.2 s, ... 3.2 s. A
 /// later `attempt` begins with longer ones, up to four times as long, so a retry does not start the
 /// series again.
-#[must_use]
-pub fn pause_ms(attempt: i64, pauses: u32) -> u64 {
+pub(crate) fn pause_ms(attempt: i64, pauses: u32) -> u64 {
     100 << (pauses.min(5) + u32::try_from(attempt.clamp(1, 8) - 1).unwrap_or(0)).min(7)
 }
 
 /// Returns how long a retry waits after taking over a key with an unknown outcome. This keeps an
 /// impatient client from causing a flood of lookups. The first takeover does not wait.
-#[must_use]
-pub fn pause_before_takeover(attempt: i64) -> Duration {
+pub(crate) fn pause_before_takeover(attempt: i64) -> Duration {
     Duration::from_millis(if attempt <= 2 { 0 } else { pause_ms(attempt, 0) })
 }
 
 /// Returns the pause before a recheck: 1 s, 2 s, 4 s, and so on up to 5 min.
-#[must_use]
 pub fn backoff_ms(recheck_count: i64) -> i64 {
     let doublings = u32::try_from(recheck_count.clamp(0, 9)).unwrap_or(9);
     (1000_i64 << doublings).min(300_000)

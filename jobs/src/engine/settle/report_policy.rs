@@ -64,7 +64,6 @@ pub enum ReportAction {
 }
 
 /// Returns what the worker of a creation does with a response.
-#[must_use]
 pub fn next_action(response: ResponseKind, facts: ReportFacts) -> ReportAction {
     let ReportFacts { has_report, has_lookups, unreadable_successes } = facts;
     let may_repeat = unreadable_successes.is_some_and(|seen| seen + 1 < MAX_UNREADABLE_SUCCESSES);

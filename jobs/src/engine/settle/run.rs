@@ -38,7 +38,6 @@ impl Settler {
 
     /// Like [`Settler::run`], but the first call uses `place` in the limiter's queue. It waits for
     /// that slot without a timeout, because the caller may have got a 202.
-    #[doc(hidden)]
     pub async fn run_attempt(
         &self,
         leased: LeasedKey,

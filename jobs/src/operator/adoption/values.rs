@@ -292,15 +292,15 @@ fn contradicted_fields(
     fields
 }
 
-pub fn parse_item_code(text: &str) -> Result<String, String> {
+pub(crate) fn parse_item_code(text: &str) -> Result<String, String> {
     parse_text(text, 64)
 }
 
-pub fn parse_guest(text: &str) -> Result<String, String> {
+pub(crate) fn parse_guest(text: &str) -> Result<String, String> {
     parse_text(text, 128)
 }
 
-pub fn parse_note(text: &str) -> Result<String, String> {
+pub(crate) fn parse_note(text: &str) -> Result<String, String> {
     parse_text(text, 1000)
 }
 

@@ -58,7 +58,6 @@ impl From<serde_json::Error> for ListError {
 
 /// Why [`examine`](super::examine) cannot use a list.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum ExportError {
     #[error(transparent)]
     List(#[from] ListError),
@@ -126,7 +125,6 @@ impl fmt::Display for RowPosition {
 
 /// Why a row cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum RowError {
     #[error("it has {found} fields instead of {expected}")]
     Fields { found: usize, expected: usize },

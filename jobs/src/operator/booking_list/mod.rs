@@ -111,8 +111,7 @@ pub struct BookingList {
 }
 
 impl BookingList {
-    #[must_use]
-    pub fn standing(&self, reference: &str) -> ListedStatus<'_> {
+    pub(crate) fn standing(&self, reference: &str) -> ListedStatus<'_> {
         match self.unconfirmed.get(reference) {
             _ if self.cancelled.contains(reference) => ListedStatus::Cancelled,
             Some(status) => ListedStatus::Unclear(status),
@@ -123,7 +122,6 @@ impl BookingList {
 
 /// A list, and how it was read.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Export {
     pub list: BookingList,
     /// The name of the column, as the list spells it. Without a header it is the number of the
@@ -148,7 +146,6 @@ pub struct Export {
 impl Export {
     /// When the oldest and the newest of our references were made. A person sees by it whether this
     /// is the export of the right day.
-    #[must_use]
     pub fn period(&self) -> Option<(Timestamp, Timestamp)> {
         let times = || self.list.ours.iter().filter_map(|listed| created_at_ms(&listed.reference));
         Some((Timestamp::from_millis(times().min()?), Timestamp::from_millis(times().max()?)))

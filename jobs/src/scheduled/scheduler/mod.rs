@@ -24,7 +24,8 @@ use tokio_util::sync::CancellationToken;
 use crate::booking::identity::IdentityCheck;
 use crate::config::ServerSettingsReader;
 use crate::process::boot_clock::BootInstant;
-pub use crate::process::schedule::{CLEANUP, RELEASE, WEBHOOKS, check_schedule};
+pub use crate::process::schedule::CLEANUP;
+pub(crate) use crate::process::schedule::{RELEASE, WEBHOOKS};
 use crate::process::schedule::{parse, until_next};
 use crate::scheduled::delete_expired_keys::DeleteExpiredKeys;
 use crate::scheduled::deliver_webhooks::DeliverWebhooks;
@@ -56,7 +57,7 @@ type JobFunction =
 /// A job that never overlaps itself, records its successes, and survives a panic, an error and a
 /// run that hangs.
 #[derive(Clone)]
-pub struct ScheduledJob {
+pub(crate) struct ScheduledJob {
     name: &'static str,
     run: JobFunction,
     db: Database,
@@ -117,8 +118,7 @@ impl ScheduledJob {
     }
 
     /// Wraps the cleanup job. `worker` names this process in the table `job_run`.
-    #[must_use]
-    pub fn cleanup(
+    pub(crate) fn cleanup(
         job: DeleteExpiredKeys,
         db: Database,
         worker: String,
@@ -148,8 +148,7 @@ impl ScheduledJob {
     }
 
     /// Wraps the webhook job. `worker` names this process in the table `job_run`.
-    #[must_use]
-    pub fn webhooks(job: DeliverWebhooks, worker: String, stop: CancellationToken) -> Self {
+    pub(crate) fn webhooks(job: DeliverWebhooks, worker: String, stop: CancellationToken) -> Self {
         let db = job.db.clone();
         let time_limit = job.time_limit;
         let hangs_after = job.time_limit + CALL_TIMEOUT + DATABASE_GRACE_PERIOD;
@@ -210,7 +209,7 @@ impl ScheduledJob {
 
     /// Runs the job now. Returns false if it failed, ran out of time, or settled nothing because
     /// the booking system gave no clear answer.
-    pub async fn run(&self) -> bool {
+    pub(crate) async fn run(&self) -> bool {
         self.run_with_summary().await.is_ok()
     }
 
@@ -273,7 +272,7 @@ impl ScheduledJob {
     }
 }
 
-pub struct Scheduler {
+pub(crate) struct Scheduler {
     inner: JobScheduler,
     jobs: Vec<ScheduledJob>,
 }
@@ -303,7 +302,9 @@ impl Scheduler {
     ///
     /// # Errors
     /// [`JobSchedulerError`]: a schedule is not a cron expression.
-    pub async fn start(jobs: Vec<(String, ScheduledJob)>) -> Result<Self, JobSchedulerError> {
+    pub(crate) async fn start(
+        jobs: Vec<(String, ScheduledJob)>,
+    ) -> Result<Self, JobSchedulerError> {
         let inner = JobScheduler::new().await?;
         for (schedule, job) in &jobs {
             let ticked = Arc::new(AtomicBool::new(false));
@@ -324,7 +325,7 @@ impl Scheduler {
     }
 
     /// Starts no more runs, and waits for those in progress.
-    pub async fn stop(mut self) {
+    pub(crate) async fn stop(mut self) {
         if let Err(error) = self.inner.shutdown().await {
             tracing::warn!(%error, "the scheduler did not stop");
         }
