@@ -74,7 +74,7 @@ pub enum MoveError {
         "{0}; the SQLite database is retired, and its data is not there. Stop every process that \
          uses the target, save any reservations that it has, create it anew, and repeat this command. \
          The keys that it has now are then lost, so their retries book again: go on with \"After a \
-         restore\" in docs/operate/backups.md"
+         restore\" in docs/operate/restore.md"
     )]
     TargetUsedMeanwhile(Box<Self>),
     #[error(

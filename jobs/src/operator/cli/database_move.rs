@@ -58,7 +58,7 @@ fn summary(Moved { target, counts, retired_file, plan }: &Moved) -> String {
         Plan::CopyAgain => format!(
             "the database has moved to {target}, from the file that an earlier run retired\n\
              if the service has booked since that run, first follow \"After a restore\" in \
-             docs/operate/backups.md"
+             docs/operate/restore.md"
         ),
     });
     lines.push(
