@@ -3,7 +3,7 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
-# The commit of the last version, 0.16.0.
+# The commit of the last version, 0.17.0.
 RELEASED := 3926a52c
 
 CARGO_DENY_VERSION := 0.19.0
@@ -39,8 +39,7 @@ build: ## build every binary
 	cargo build --workspace
 
 test: ## run the quick tests, on SQLite; they need only Rust and a C compiler
-	cargo test --workspace --no-fail-fast
-	@echo 'Left out: PostgreSQL, the slow tests and those that need other programs. `make test-all` runs them too.'
+	@.ci/total cargo test --workspace --no-fail-fast
 
 test-all: test ## run `make test` and `make test-slow`
 	$(MAKE) test-slow

@@ -19,7 +19,7 @@
 //!
 //! The file `0.17.0-open` has only steps 1, 2 and 7, without `API_TOKENS` and `DATABASE_URL`.
 //!
-//! If the records of a client library have changed, also add some to its test `released`.
+//! If the records of a client library have changed, also add some to the tests of its stores.
 //!
 //! The webhook is there from 0.3.0 on, the orders from 0.4.0 on, and the closed orders and the
 //! request with a 202 from 0.5.0 on.
