@@ -14,8 +14,14 @@ tests!(both [
     the_server_warns_after_its_start_and_serves,
 ]);
 
-const ADVICE: [&str; 4] =
-    ["404 without our `reference`", "<the reference in the path>", "route", "BOOKING_LOOKUP=false"];
+const ADVICE: [&str; 6] = [
+    "404 without our `reference`",
+    "<the reference in the path>",
+    "route",
+    "not by the system's own id",
+    "booking check --book",
+    "BOOKING_LOOKUP=false",
+];
 
 /// Returns a request whose call has booked nothing, and whose key the service cannot settle.
 async fn stuck_request(case: &Case) -> (Upstream, Service, String, Value) {
