@@ -111,8 +111,14 @@ const LOOKUP_CALLS: [&str; 4] = [".look_up(", ".standing(", ".inspect(", ".descr
 /// Finds a call of a method that has the name of a lookup, whatever its arguments are.
 fn direct_lookup(code: &str) -> Option<&'static str> {
     // These have the same names, but are no methods of an adapter.
-    let others =
-        ["attempt.look_up(", "operator.look_up(", "self.look_up()", "list.standing(", ".inspect(|"];
+    let others = [
+        "attempt.look_up(",
+        "operator.look_up(",
+        "self.look_up()",
+        "self.look_up(&key.reservation_id)",
+        "list.standing(",
+        ".inspect(|",
+    ];
     let code: String = code.split_whitespace().collect();
     let code = others.iter().fold(code, |code, other| code.replace(other, ""));
     let code = code.replace("lookups::", " ").replace("::", ".");

@@ -100,7 +100,7 @@ impl From<&ExportError> for Cause {
                 ListError::Columns => Self::new(CauseCode::NoColumns, text),
                 ListError::RowTooLarge(_) | ListError::TooManyRows(_) => {
                     Self::new(CauseCode::Other, text)
-                } // Only `read` fails for a single row.
+                }
             },
         }
     }

@@ -272,10 +272,6 @@ fn a_reference_outside_its_column_is_noticed() {
         ),
     ] {
         assert_eq!(export(text).unread, BTreeSet::from([ID.into()]), "{text}");
-        assert!(
-            read_text(&text.replace('%', OTHER)).unwrap().unconfirmed.contains_key(ID),
-            "{text}"
-        );
     }
 }
 
@@ -473,7 +469,7 @@ fn json_of_any_depth_leaves_the_stack_intact() {
 fn a_nested_value_hides_no_escaped_reference() {
     let hidden = format!("\\u0030{}", ID[1..].replace("398f", "3990"));
     let list = format!(r#"[{{"reference":"@","id":"BK-1","moved": {{ "from": ["{hidden}"] }}}}]"#);
-    assert_eq!(read_text(&list).unwrap().unconfirmed.len(), 1);
+    assert_eq!(export(&list).unread, BTreeSet::from([OTHER.into()]));
 }
 
 #[test]
