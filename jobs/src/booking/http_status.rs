@@ -16,6 +16,11 @@ pub(super) enum StatusField {
     Unknown(String),
 }
 
+pub(super) fn read(body: &[u8]) -> StatusField {
+    let body: Value = serde_json::from_slice(body).unwrap_or_default();
+    classify(&body["status"])
+}
+
 pub(super) fn classify(status: &Value) -> StatusField {
     match status.as_str().map(str::to_ascii_lowercase).as_deref() {
         None if status.is_null() => StatusField::Confirmed,
@@ -37,7 +42,8 @@ mod tests {
 
     #[test]
     fn only_four_words_or_none_confirm_a_booking() {
-        let of = |status: &str| classify(&serde_json::from_str(status).unwrap());
+        let of = |status: &str| read(format!(r#"{{"status":{status}}}"#).as_bytes());
+        assert_eq!(read(b"{}"), StatusField::Confirmed);
         for status in ["null", r#""confirmed""#, r#""BOOKED""#, r#""Reserved""#, r#""active""#] {
             assert_eq!(of(status), StatusField::Confirmed, "{status}");
         }

@@ -91,13 +91,16 @@ async fn the_limit_counts_decoded_bytes(case: &Case) {
             upstream.on_lookup([vec![Packed(coding, bomb.into())]]);
             let ended = case.jobs(&upstream).arguments(["booking", "check"]).run().await;
             let said = &ended.expect_refusal().stderr;
-            assert_eq!(said.contains("the body is too long"), is_too_long, "{coding}: {said}");
+            assert_eq!(
+                said.contains("the decoded body is too long"),
+                is_too_long,
+                "{coding}: {said}"
+            );
         }
     }
 }
 
-/// The HTTP client reports the damage like a cut connection. This system does not deduplicate, so
-/// a repetition would book again.
+/// This system does not deduplicate, so a repetition would book again.
 async fn a_success_with_a_damaged_body_books_once(case: &Case) {
     case.use_short_timeouts();
     let upstream = case.upstream_with(false, true).await;

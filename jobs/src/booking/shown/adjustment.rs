@@ -155,8 +155,18 @@ impl Shown {
     /// Whether the shown note is ours with HTML entities. If we sent it back, the system would
     /// escape it again.
     fn escapes_note_of(&self, ours: &Details) -> bool {
-        let shown = html_escape::decode_html_entities(self.note().unwrap_or_default().trim());
-        shown == ours.note.as_deref().unwrap_or_default().trim()
+        let mut ours = ours.note.as_deref().unwrap_or_default().trim().chars();
+        let rest = ours.try_fold(self.note().unwrap_or_default().trim(), |rest, character| {
+            let entity = rest.strip_prefix('&').and_then(|it| it.split_once(';'));
+            let is_name = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || c == '#');
+            match entity {
+                Some((name, rest)) if is_name(name) && !character.is_ascii_alphanumeric() => {
+                    Some(rest)
+                }
+                _ => rest.strip_prefix(character),
+            }
+        });
+        rest == Some("")
     }
 
     fn shows_note_of(&self, ours: &Details) -> bool {

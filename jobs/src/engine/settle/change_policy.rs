@@ -338,6 +338,7 @@ mod tests {
     fn our_note_is_not_sent_back_escaped() {
         for (note, sent) in [
             ("Tom &amp; Ann", "Tom & Ann"),
+            ("Tom&nbsp;&amp; Ann", "Tom & Ann"),
             ("Tom &#38; Ann", "Tom & Ann"),
             ("Tom &amp; Ann, vegan", "Tom &amp; Ann, vegan"),
             ("Tom &amp; Bob", "Tom &amp; Bob"),
