@@ -79,8 +79,10 @@ impl Process {
         let _ = child.wait();
     }
 
-    /// Starts the program again with the same settings.
+    /// Starts the program again with the same settings. A process that still runs is killed, or it
+    /// would keep the port and outlive the test.
     pub fn restart(&self) {
+        self.kill();
         let mut child = self.child.lock().unwrap();
         *child = run(&self.program);
         if self.disk_is_full.load(Ordering::SeqCst) {
