@@ -207,8 +207,8 @@ impl ScheduledJob {
         self.name
     }
 
-    /// Runs the job now. Returns false if it failed, ran out of time, or settled nothing because
-    /// the booking system gave no clear answer.
+    /// Runs the job now. Returns false if it failed, ran out of time, or could settle none of
+    /// its keys.
     pub(crate) async fn run(&self) -> bool {
         self.run_with_summary().await.is_ok()
     }
@@ -243,7 +243,7 @@ impl ScheduledJob {
                 humantime::format_duration(self.time_limit)
             )),
             Some(sentence) if settled_nothing => {
-                Err(format!("{sentence}; the booking system gave no clear answer for any key"))
+                Err(format!("{sentence}; no key could be settled yet"))
             }
             sentence => Ok(sentence.unwrap_or_else(|| "nothing was due".into())),
         }
@@ -257,7 +257,7 @@ impl ScheduledJob {
                 tracing::warn!(
                     job = self.name,
                     report,
-                    "run ended; the booking system gave no clear answer for any key"
+                    "run ended; no key could be settled yet"
                 );
             }
             Some(report) => tracing::info!(job = self.name, report, "run ended"),
