@@ -13,7 +13,7 @@ tests!(sqlite [
     a_command_refuses_a_huge_file_before_reading_it,
     a_list_with_another_status_key_in_each_row_is_read,
 ] postgres [
-    an_upload_whose_caller_has_left_holds_up_no_other,
+    an_upload_waits_for_another_only_while_its_caller_stays,
 ]);
 
 fn booking(number: usize) -> Value {
@@ -122,7 +122,7 @@ async fn concurrent_uploads_take_the_memory_of_one(case: &Case) {
     assert!(2 * three_kib < 5 * one_kib, "{one_kib} KiB for one, {three_kib} KiB for three");
 }
 
-async fn an_upload_whose_caller_has_left_holds_up_no_other(case: &Case) {
+async fn an_upload_waits_for_another_only_while_its_caller_stays(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     let upload = |route: &str| {
@@ -136,8 +136,11 @@ async fn an_upload_whose_caller_has_left_holds_up_no_other(case: &Case) {
     let waiting = "SELECT pid::text AS name FROM pg_stat_activity WHERE wait_event_type = 'Lock' \
          AND datname = current_database()";
     eventually("the upload waits", async || case.database.texts(waiting).await.pop()).await;
+    let mut second = std::pin::pin!(async { upload("lists").await });
+    let early = tokio::time::timeout(std::time::Duration::from_secs(1), &mut second).await;
+    assert!(early.is_err(), "two lists were in memory");
     abandoned.stream.shutdown().await.unwrap();
-    assert_eq!(upload("lists").await.json()["ours"], 1);
+    assert_eq!(second.await.json()["ours"], 1);
     assert!(!service.log().contains("lock timeout"), "{}", service.log());
     lock.release().await;
 }
