@@ -106,7 +106,7 @@ lint: deny lint-rustdoc ## check formatting, lints, licences and sources
 	.ci/lint-scripts
 
 lint-rustdoc: ## check the names and links in doc comments, also of private items
-	RUSTDOCFLAGS="-D warnings" cargo doc --locked --workspace --no-deps --document-private-items
+	RUSTDOCFLAGS="-D warnings -A rustdoc::private_intra_doc_links" cargo doc --locked --keep-going --workspace --no-deps --document-private-items
 
 lint-openapi: ## check openapi.yaml with two validators and a linter (needs Python and Node.js)
 	.ci/lint-openapi

@@ -68,7 +68,7 @@ impl BatchRow for AcceptWrite {
 }
 
 impl Keys {
-    /// Stores that the caller of this claim gets a 202. [`Keys::mark`] does that too.
+    /// Stores that the caller of this claim gets a 202. [`Keys::write_unsent_mark`] does that too.
     ///
     /// # Errors
     /// [`StoreError`]: it may or may not be stored, so the caller gets neither a 202 nor a refusal.

@@ -34,7 +34,7 @@ pub struct Model {
     /// Empty if an earlier release wrote the row. The database then takes the reference from
     /// the key.
     pub client_reference: Option<String>,
-    /// [`Extras`](crate::extras::Extras) as JSON, if there are any.
+    /// [`Extras`] as JSON, if there are any.
     pub extras: Option<String>,
     pub booking_id: String,
     pub version: i64,
@@ -49,7 +49,7 @@ pub struct Model {
     pub changed_at_ms: Option<i64>,
     /// JSON arrays, one per replaced version (`reservation_versions.rs`).
     pub earlier_versions: Option<String>,
-    /// [`Differences`](crate::differences::Differences) as JSON, if there are any.
+    /// [`Differences`] as JSON, if there are any.
     pub differences: Option<String>,
     /// The version for which `differences` holds, or NULL for the first. 0.17.0 raises only
     /// `version`, and so voids them.

@@ -134,8 +134,9 @@ pub struct Export {
     pub skipped: Vec<(RowPosition, RowError)>,
     /// References that appear in a skipped row, or only outside the column of references.
     pub unread: BTreeSet<String>,
-    /// Bookings that are not cancelled, and whose reference has the look of a [form](Forms) that we
-    /// do not know, as after a restore. Each has its status, if that is unclear.
+    /// Bookings that are not cancelled, and whose reference has the look of a
+    /// [form](ReferenceForms) that we do not know, as after a restore. Each has its status, if that
+    /// is unclear.
     pub forgotten: Vec<(ListedBooking, Option<String>)>,
     /// The quantities, by reference. A booking with several rows has none.
     pub quantities: BTreeMap<String, i32>,

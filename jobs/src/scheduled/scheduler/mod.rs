@@ -254,11 +254,7 @@ impl ScheduledJob {
         let done = ended?;
         match &done.sentence {
             Some(report) if done.settled_nothing => {
-                tracing::warn!(
-                    job = self.name,
-                    report,
-                    "run ended; no key could be settled yet"
-                );
+                tracing::warn!(job = self.name, report, "run ended; no key could be settled yet");
             }
             Some(report) => tracing::info!(job = self.name, report, "run ended"),
             None => tracing::debug!(job = self.name, "run ended; nothing was due"),
