@@ -52,4 +52,4 @@ pub fn reach(place: &str, moment: Moment) {
 /// Does nothing in a release build.
 #[cfg(not(debug_assertions))]
 #[inline(always)]
-pub(crate) fn reach(_place: &str, _moment: Moment) {}
+pub fn reach(_place: &str, _moment: Moment) {}
