@@ -1,6 +1,8 @@
 //! Tests in which a worker changes or cancels a reservation. It may send such a request again as
 //! often as it likes.
 
+use std::time::Instant;
+
 use entity::key::State;
 use entity::tables::reservation::{Reservation, Status};
 use jobs::booking::Refusal;
@@ -8,7 +10,7 @@ use jobs::booking::adapter::Fault;
 use jobs::engine::settle::Outcome;
 use jobs::engine::settle::policy::Trigger;
 
-use super::booking::{NO_BOOKING, respond};
+use super::booking::{NO_BOOKING, respond, respond_with_headers};
 use super::world::{
     BOTH, DEDUPLICATION, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json, is_completed,
     start_worker,
@@ -233,6 +235,29 @@ async fn a_refused_cancellation_is_not_stored() {
     assert_eq!(worker.await.unwrap(), Outcome::CancellationRefused(Refusal::with_status(409)));
     assert_eq!(world.reservation(&before.id).await.unwrap().status, Status::Confirmed);
     assert!(world.record(&leased).await.unwrap().is_expired());
+}
+
+/// The process has never seen `Age`, so it does not delay the lookup after its call.
+#[tokio::test]
+async fn an_absence_that_was_cached_before_the_call_overrules_no_refused_cancellation() {
+    let mut world = World::new().await;
+    let before = world.confirmed_reservation().await;
+    let leased = world.claim_cancellation(&before).await;
+    let mut worker = start_worker(world.settler(LOOKUP), leased, Trigger::Request);
+    show(&mut world, &before).await;
+    let cancellation = world.booking.next_request().await;
+    let cached_at = Instant::now();
+    respond(cancellation, 409, "{}").await;
+    let lookup = world.booking.next_request().await;
+    let age = format!("Age: {}\r\n", cached_at.elapsed().as_secs());
+    respond_with_headers(lookup, 404, &age, NO_BOOKING).await;
+    let outcome = loop {
+        tokio::select! {
+            outcome = &mut worker => break outcome.unwrap(),
+            () = show(&mut world, &before) => {}
+        }
+    };
+    assert_eq!(outcome, Outcome::CancellationRefused(Refusal::with_status(409)));
 }
 
 #[tokio::test]
