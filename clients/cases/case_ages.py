@@ -1,14 +1,7 @@
 """Cases: the server's clock, and keys that the server may have forgotten."""
 
 import proxy as p
-from case import DAY, OTHER_ACCOUNT, PROBLEM, Case, faults
-
-UNKNOWN_REFERENCE = p.respond_with(
-    400,
-    PROBLEM
-    | {"status": 400, "code": "request-invalid", "retry": "corrected"}
-    | {"errors": [{"pointer": "/client_reference", "detail": "unknown member"}]},
-)
+from case import DAY, OTHER_ACCOUNT, Case, faults
 
 
 @faults(forgetful=True)
@@ -170,43 +163,6 @@ def gateway_that_hides_a_short_retention(c: Case) -> None:
     c.proxy.server.ahead = 0
     c.proxy.server.question_faults = [p.respond_with(404, b"no such page")] * 5
     c.check(c.call(pause=0), "done", requests=4)
-
-
-@faults()
-def old_server_beside_a_new_one(c: Case) -> None:
-    """The older server does not know `client_reference`. Another attempt reaches the new one."""
-    c.proxy.server.faults = [UNKNOWN_REFERENCE, UNKNOWN_REFERENCE]
-    c.check(c.call(), "done", requests=3)
-    assert len({seen.body for seen in c.proxy.seen}) == 1
-
-
-@faults(p.pass_through)
-def server_that_goes_back_to_the_release_before(c: Case) -> None:
-    """The client begins an order with a reference, because it asked the server some minutes ago."""
-
-    def refuse(x: p.Exchange) -> None:
-        c.proxy.server.policy = {"client_reference": None}
-        UNKNOWN_REFERENCE(x)
-
-    c.proxy.server.faults += [refuse]
-    outcome = c.call(earlier="order/0")
-    assert (outcome["result"], outcome["attempts"], c.bookings()) == ("done", 2, 2), outcome
-    assert b"client_reference" not in c.proxy.seen[-1].body and c.proxy.seen[-1].key == c.proxy.seen[-2].key
-
-
-@faults(p.pass_through)
-def server_that_goes_back_while_an_attempt_is_lost(c: Case) -> None:
-    """The server cannot say that it never got the first request, but it does not know its key."""
-
-    def refuse(x: p.Exchange) -> None:
-        c.proxy.server.policy = {"client_reference": None}
-        UNKNOWN_REFERENCE(x)
-
-    c.proxy.server.faults += [p.cut_before, refuse]
-    outcome = c.call(earlier="order/0")
-    assert (outcome["result"], c.bookings()) == ("done", 2), outcome
-    attempts = [seen for seen in c.proxy.seen if seen.method == "POST"][-3:]
-    assert b"client_reference" not in attempts[-1].body and len({seen.key for seen in attempts}) == 1
 
 
 @faults(p.kill_before, forgetful=True)

@@ -51,7 +51,7 @@ def look_up_finds_a_change_in_another_spelling(c: Case) -> None:
 
 
 @faults(INVALID)
-def spelling_that_an_older_server_refuses_can_be_corrected(c: Case) -> None:
+def spelling_that_the_server_refuses_can_be_corrected(c: Case) -> None:
     c.check(c.call(body=order(c, SPELLINGS[0])), "needs-correction", requests=1, bookings=0)
     c.check(c.call(body=order(c, INSTANT)), "done", requests=2)
     refused, corrected = (json.loads(seen.body) for seen in c.proxy.seen)
@@ -77,18 +77,22 @@ def correction_keeps_rfc_3339(c: Case) -> None:
 
 
 @faults(p.pass_through, INVALID)
-def id_is_sent_in_lower_case(c: Case) -> None:
+def change_is_sent_with_its_id_in_lower_case(c: Case) -> None:
     made = c.call()
     path, capitals = f"/reservations/{made['id']}", made["id"].upper()
     change = {"operation": "change", "intent": "change/1", "id": capitals, "if_match": made["etag"], "body": {"quantity": 5}}
     assert c.call(**change)["result"] == "needs-correction"
-    # An earlier release stored the id as typed.
-    c.file("change/1").write_text(json.dumps(c.record("change/1") | {"path": f"/reservations/{capitals}"}))
     assert c.call(**change)["result"] == "done"
-    for operation in ["get", "cancel"]:
-        c.call(operation=operation, id=capitals)
     sent = [(seen.method, seen.path) for seen in c.proxy.seen[1:]]
-    assert sent == [(method, path) for method in ["PATCH", "PATCH", "GET", "DELETE"]], sent
+    assert sent == [("PATCH", path)] * 2, sent
+
+
+@faults()
+def id_in_capitals_is_read_and_cancelled(c: Case) -> None:
+    made = c.call()
+    assert c.call(operation="get", id=made["id"].upper())["id"] == made["id"]
+    c.call(operation="cancel", id=made["id"].upper())
+    assert [e["reference"] for e in c.service.events("cancelled")].count(made["id"]) == 1
 
 
 @faults(p.pass_through, p.cut_after, INVALID)

@@ -61,7 +61,7 @@ impl Outgoing {
         let create = record.method == "POST";
         Self {
             method: if create { Method::POST } else { Method::PATCH },
-            path: record.path.to_ascii_lowercase(), // an earlier release stored the id as typed
+            path: record.path.to_ascii_lowercase(), // one request, however the id was typed
             key: Some(record.key.clone()),
             if_match: record.request.if_match.clone(),
             prefer,

@@ -238,15 +238,12 @@ impl Client {
             respell(&mut opened.request, wanted);
             return opened;
         }
-        // The server may have gone back to a release that does not know the reference.
-        let is_unknown =
-            !facts.has_references && reference(&record.request) == Some(&record.intent);
         opened.state = State::Open;
         (opened.token, opened.witness) = self.identity();
         if is_unsent(record) {
             opened.request = with_reference(&record.intent, wanted.clone(), facts);
             opened.created_at_ms = facts.now_ms;
-        } else if is_unknown || !is_same(&record.intent, &record.request, wanted) {
+        } else if !is_same(&record.intent, &record.request, wanted) {
             opened.replaced.push(record.request.clone());
             opened.request = with_reference(&record.intent, wanted.clone(), facts);
         } else {
@@ -295,32 +292,6 @@ impl Client {
         let current = self.checked(&task.record.intent, self.store.begin_intent(&task.record))?;
         if current.answer.is_some() {
             return Ok(self.finish_stored(task, current, error)?);
-        }
-        let is_ours = reference(&task.record.request) == Some(&task.record.intent);
-        if is_ours && matches!(&error.fields()[..], [(name, _)] if name == "client_reference") {
-            if !task.is_fresh {
-                // An earlier attempt may have booked, but this server cannot take its request
-                // again.
-                match ask_for_key(&mut task.call, &task.record).await? {
-                    Some(key) if key.state == "completed" => {
-                        let answer = read_outcome(&mut task.call, &task.record, key).await?;
-                        return Ok(self.conclude(task, answer, true)?);
-                    }
-                    Some(_) => {}
-                    None => (task.record.lost, task.is_fresh) = (true, true),
-                }
-            }
-            if task.is_fresh {
-                // Then the next attempt may leave the reference out.
-                task.record.state = State::Correctable;
-                task.record = self.save(&task.record)?;
-            }
-            let reason = "an older server does not know client_reference";
-            return Err(Inconclusive {
-                problem: error.problem().cloned().map(Box::new),
-                ..Inconclusive::new(reason, None)
-            }
-            .into());
         }
         let mut record = task.record.clone();
         match &error {

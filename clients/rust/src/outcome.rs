@@ -16,9 +16,8 @@ use crate::{Error, IntentRecord, Problem, Retry, SavedAnswer};
 /// read them.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// An older server finds an id only in lower case.
 pub(crate) fn reservation_path(id: &str) -> String {
-    format!("/reservations/{}", utf8_percent_encode(id, RESERVED)).to_ascii_lowercase()
+    format!("/reservations/{}", utf8_percent_encode(id, RESERVED))
 }
 
 pub(crate) fn list_path(reference: &str) -> String {

@@ -53,8 +53,8 @@ pub(crate) fn is_same(intent: &str, one: &SavedRequest, other: &SavedRequest) ->
     one.if_match == other.if_match && ours.len() == theirs.len() && has(&ours, &theirs)
 }
 
-/// Takes the times from an equal request, but keeps those in RFC 3339: an older server refuses
-/// every other spelling.
+/// Takes the times from an equal request, but keeps those in RFC 3339: the server may refuse
+/// another spelling. All helpers share their records, so they follow the same rule.
 pub(crate) fn respell(request: &mut SavedRequest, same: &SavedRequest) {
     for name in TIMES {
         if let (Some(old), Some(new)) = (request.body.get_mut(name), same.body.get(name))
@@ -65,7 +65,7 @@ pub(crate) fn respell(request: &mut SavedRequest, same: &SavedRequest) {
     }
 }
 
-/// chrono also accepts a space for the `T`, which an older server refuses.
+/// chrono also accepts a space for the `T`, which the other helpers do not count as RFC 3339.
 fn is_rfc_3339(value: &Value) -> bool {
     value
         .as_str()

@@ -25,7 +25,7 @@ pub(crate) struct Facts {
     pub now_ms: u64,
     /// The server may forget a key after this time. `None` if the server does not say it.
     retention_ms: Option<u64>,
-    /// Whether reservations may have a `client_reference`.
+    /// Whether the policy offers `client_reference`. False if it could not be read.
     pub has_references: bool,
     /// When we asked, by our wall clock and by our steady clock.
     asked_at: (SystemTime, Instant),

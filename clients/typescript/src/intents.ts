@@ -114,7 +114,7 @@ export class Intents {
     const task = { call, record, wanted, ready: options.ready, isFresh: options.ready !== undefined || record.state === "correctable" };
     const outgoing: Outgoing<Reservation> = {
       method: record.method,
-      path: record.path.toLowerCase(), // an earlier release stored the id as typed
+      path: record.path.toLowerCase(), // one request, however the id was typed
       headers: options.respondAsync ? { Prefer: "respond-async" } : {},
       success: record.method === "POST" ? 201 : 200,
       isExpected: isReservation,
@@ -192,9 +192,7 @@ export class Intents {
     }
     const opened = { ...record, state: "open" as const, ...(await this.#identity()) };
     if (isUnsent(record)) return { ...opened, request: withReference(intent, wanted, facts), created_at_ms: Math.floor(facts.now) };
-    // The server may have gone back to a release that does not know the reference.
-    const isUnknown = !facts.hasReferences && referenceOf(request) === intent;
-    if (!isUnknown && isSame(intent, request, wanted)) return { ...opened, request: respelled(request, wanted) };
+    if (isSame(intent, request, wanted)) return { ...opened, request: respelled(request, wanted) };
     return { ...opened, request: withReference(intent, wanted, facts), replaced: [...replaced, request] };
   }
 
@@ -220,17 +218,6 @@ export class Intents {
     const { call, record } = task;
     const current = await this.#current(task);
     if (current.answer !== null) return this.#finishStored(task, current, error);
-    if (Object.keys(error.fields).join() === "client_reference" && referenceOf(record.request) === record.intent) {
-      if (!task.isFresh) {
-        // An earlier attempt may have booked, but this server cannot take its request again.
-        const key = await askForKey(call, record);
-        if (key?.state === "completed") return this.#conclude(task, await readOutcome(call, record, key), true);
-        if (key === undefined) [task.record, task.isFresh] = [{ ...record, lost: true }, true];
-      }
-      // If nothing can have been accepted, the next attempt may leave the reference out.
-      if (task.isFresh) task.record = await this.#save({ ...task.record, state: "correctable" });
-      throw new Inconclusive("an older server does not know client_reference", { problem: error.problem });
-    }
     if (error.code === "answer-erased") {
       // The erased response was a success or a refusal. The reservation shows which.
       const answer = await findOutcome(call, record, await this.#server.ask(call));

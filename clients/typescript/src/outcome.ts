@@ -16,9 +16,8 @@ const REJECTED: Problem = {
   retry: "never",
 };
 
-/** An older server finds an id only in lower case. */
 export function reservationPath(id: string): string {
-  return "/reservations/" + encodeURIComponent(id).toLowerCase();
+  return "/reservations/" + encodeURIComponent(id);
 }
 
 /** The path that shows what was booked for an intent. */

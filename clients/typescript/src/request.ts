@@ -40,7 +40,7 @@ function meaning(intent: string, request: SavedRequest): string {
 }
 
 /**
- * Takes the times from an equal request, but keeps those in RFC 3339: an older server refuses every other spelling.
+ * Takes the times from an equal request, but keeps those in RFC 3339: the server may refuse another spelling, such as `T24:00Z`.
  * Returns `request` itself if nothing changes.
  */
 export function respelled(request: SavedRequest, same: SavedRequest): SavedRequest {

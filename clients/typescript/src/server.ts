@@ -14,7 +14,7 @@ export interface ServerFacts {
   now: number;
   /** Milliseconds after which the server may forget a key. */
   retention: number;
-  /** Whether reservations may have a `client_reference`. */
+  /** Whether the policy offers `client_reference`. False if it could not be read. */
   hasReferences: boolean;
   /** When we asked, by our wall clock and by our steady clock. */
   askedAt: readonly [number, number];

@@ -33,7 +33,7 @@ class Server:
     now_ms: int
     #: Age at which a key is old: the server may have forgotten it.
     keep_ms: float
-    #: Whether reservations can have a ``client_reference``.
+    #: Whether the policy offers ``client_reference``. False if it could not be read.
     references: bool
     #: When we asked, by our wall clock and by our steady clock.
     asked: tuple[float, float]

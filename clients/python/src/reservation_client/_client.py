@@ -253,5 +253,4 @@ class _Operations:
 
 
 def _path(reservation_id: str) -> str:
-    """An older server finds an id only in lower case."""
-    return "/reservations/" + quote(reservation_id, safe="").lower()
+    return "/reservations/" + quote(reservation_id, safe="")

@@ -173,7 +173,7 @@ class Intents:
                 headers["If-Match"] = record["request"]["if_match"]
             success = 201 if record["method"] == "POST" else 200
             try:
-                path, body = record["path"].lower(), record["request"]["body"]  # an earlier release stored the id as typed
+                path, body = record["path"].lower(), record["request"]["body"]  # one request, however the id was typed
                 done = await call.send(record["method"], path, success, headers=headers, body=body, may_send=server.is_recent)
             except Inconclusive as inconclusive:
                 is_refused = False
@@ -181,16 +181,6 @@ class Intents:
                     prefer = {"Prefer": f"wait={int(max(1.0, min(10.0, self._settings.attempt_timeout / 2)))}"}
                 raise
             except ReservationError as error:
-                if error.fields.keys() == {"client_reference"} and record["request"]["body"].get("client_reference") == record["intent"]:
-                    if not is_refused:  # an earlier attempt may have booked, but this server cannot take its request again
-                        found = await find_out(call, record, server, self._settings.token)
-                        if isinstance(found, dict):
-                            return await self._conclude(call, record, given, found)
-                        if found is None:
-                            record, is_refused = record | {"lost": True}, True
-                    if is_refused:  # then the next attempt may leave the reference out
-                        record = await self._save(record | {"state": "correctable"})
-                    raise Inconclusive("an older server does not know client_reference", problem=error.problem) from error
                 return await self._refuse(call, record, given, error, is_refused)
             answer = SavedAnswer(status=done.status, etag=done.etag, body=done.body)
             return await self._conclude(call, record, given, answer, done.replayed)
@@ -210,10 +200,8 @@ class Intents:
         if record["state"] == "open":
             return {**record, "request": respelled(record["request"], given)}
         intent, request, replaced, is_new = record["intent"], record["request"], record["replaced"], not record["created_at_ms"]
-        # The server may have gone back to a release that does not know the reference.
-        is_unknown = not server.references and request["body"].get("client_reference") == intent
-        # Otherwise a request that was sent keeps its body, because the server may have accepted it after all.
-        if is_new or is_unknown or not is_same(intent, request, given):
+        # A request that was sent keeps its body, because the server may have accepted it after all.
+        if is_new or not is_same(intent, request, given):
             replaced = replaced if is_new else [*replaced, request]
             request = with_reference(intent, given, server.references)
         else:

@@ -19,7 +19,7 @@ class NewReservation(TypedDict):
     starts_at: NotRequired[str | None]
     ends_at: NotRequired[str | None]
     note: NotRequired[str | None]
-    #: Your own reference, such as an order number. The client fills in the intent if the server supports it.
+    #: Your own reference, such as an order number. The client fills in the intent if you set none.
     client_reference: NotRequired[str | None]
     contact: NotRequired[Contact | None]
     #: Up to 50 pairs of your own.

@@ -98,7 +98,7 @@ def with_reference(intent: str, request: SavedRequest, is_known: bool) -> SavedR
 
 
 def respelled(request: SavedRequest, same: SavedRequest) -> SavedRequest:
-    """Takes the times from an equal request, but keeps those in RFC 3339: an older server refuses every other spelling."""
+    """Takes the times from an equal request, but keeps those in RFC 3339: the server may refuse another spelling, such as ``+09``."""
     body = request["body"]
     times = {name: new for name, new in same["body"].items() if name in _TIMES and not _is_rfc_3339(body[name])}
     return SavedRequest(if_match=request["if_match"], body=body | times)
