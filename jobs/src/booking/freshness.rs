@@ -125,8 +125,8 @@ impl LookupStamp {
         self.is_uncached()
     }
 
-    /// Whether a "not found" may be returned through the public adapter interface. That interface
-    /// has no stamp, so the result must not be cached.
+    /// Whether a "not found" may go to a caller that gets no stamp. That caller cannot judge its
+    /// age, so the result must not be cached.
     pub(super) fn may_report_absence_unstamped(self) -> bool {
         self.is_from_after(self.began_ms)
     }
