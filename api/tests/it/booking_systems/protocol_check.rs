@@ -175,7 +175,7 @@ async fn the_verdict_says_what_each_setting_leaves_open(case: &Case) {
 }
 
 async fn a_404_without_json_names_both_causes(case: &Case) {
-    let causes = ["status 404", "/bookings/{reference} is wrong", "BOOKING_LOOKUP=false"];
+    let causes = ["status 404", "the route /bookings/{reference}", "BOOKING_LOOKUP=false"];
     let (upstream, service) = case.start_service().await;
     upstream.on_lookup([vec![Page(404)]]);
     expect_failure(&check(case.jobs(&upstream)).await, &causes);
