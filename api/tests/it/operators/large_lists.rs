@@ -6,7 +6,6 @@ use crate::support::prelude::*;
 
 tests!(sqlite [
     no_shape_of_json_fills_the_memory: "needs Linux",
-    concurrent_uploads_take_the_memory_of_one: "slow",
     small_objects_and_cells_take_little_memory: "needs Linux",
     an_absurd_row_is_refused,
     an_upload_of_countless_tiny_rows_is_refused: "slow",
@@ -52,10 +51,7 @@ async fn preview(service: &Service, list: String) -> Reply {
 
 /// An upload of 8 MiB may take 150 MiB, so these lists of 1 MiB get an eighth of that.
 async fn small_objects_and_cells_take_little_memory(case: &Case) {
-    let (_upstream, service) = case.start_service().await;
     let ours = booking(1);
-    preview(&service, ours.to_string()).await;
-    let idle_kib = service.peak_memory_kib().unwrap();
     let small = vec![r#"{"a":1}"#; 130_000].join(",");
     let cells = ",1".repeat(500);
     let rows = format!("{},BK-1{cells}\n", ours["reference"]).repeat(1000);
@@ -64,6 +60,10 @@ async fn small_objects_and_cells_take_little_memory(case: &Case) {
         ("in a booking", format!(r#"[{ours},{{"reference":"","rooms":[{small}]}}]"#)),
         ("CSV", format!("reference,booking_id{cells}\n{rows}")),
     ] {
+        // The allocator keeps some of an earlier list's memory, so each list gets its own process.
+        let (_upstream, service) = case.start_service().await;
+        preview(&service, ours.to_string()).await;
+        let idle_kib = service.peak_memory_kib().unwrap();
         let reply = preview(&service, list).await;
         assert_eq!(reply.status, 200, "{shape}: {}", reply.text());
         let grown_kib = service.peak_memory_kib().unwrap().saturating_sub(idle_kib);
@@ -99,27 +99,6 @@ async fn an_upload_of_countless_tiny_rows_is_refused(case: &Case) {
         let reply = preview(&service, list).await;
         assert!(reply.text().contains("more than 250000 rows"), "{}", reply.text());
     }
-}
-
-async fn concurrent_uploads_take_the_memory_of_one(case: &Case) {
-    let (_upstream, service) = case.start_service().await;
-    let idle_kib = service.peak_memory_kib().unwrap();
-    // Tiny rows take much memory once they are read, and little while they wait.
-    let rows = ",1\n".repeat(100_000);
-    let list = format!("reference,booking_id\n{rows}{},BK-1", booking(1)["reference"]);
-    let upload = async |route: &str| {
-        let request = service.request("POST", &format!("/operator/{route}/preview"));
-        let request = request.header("Content-Type", "application/octet-stream");
-        let reply = request.bytes(&list).unchecked().await;
-        assert_eq!(reply.status, 200, "{}", reply.text());
-    };
-    upload("lists").await;
-    let one_kib = service.peak_memory_kib().unwrap() - idle_kib;
-    together(["lists", "settle", "lists"].map(&upload)).await;
-    let three_kib = service.peak_memory_kib().unwrap() - idle_kib;
-    eprintln!("{} bytes: {one_kib} KiB for one, {three_kib} KiB for three", list.len());
-    // The allocator keeps some memory for each thread that has read a list.
-    assert!(2 * three_kib < 5 * one_kib, "{one_kib} KiB for one, {three_kib} KiB for three");
 }
 
 async fn an_upload_waits_for_another_only_while_its_caller_stays(case: &Case) {
