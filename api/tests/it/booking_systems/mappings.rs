@@ -814,7 +814,10 @@ async fn the_check_names_a_wrong_url(case: &Case) {
     // json-server answers every path with a bare 404.
     let wrong_path = format!("http://127.0.0.1:{}/wrong", server.gateway.port);
     let exit = check(&wrong_path).await;
-    assert!(exit.status == Some(1) && exit.stderr.contains("BOOKING_URL or the route"), "{exit:?}");
+    assert!(
+        exit.status == Some(1) && exit.stderr.contains("that BOOKING_URL is right"),
+        "{exit:?}"
+    );
     let closed = format!("http://127.0.0.1:{}", free_port());
     let exit = check(&closed).await;
     assert!(exit.stderr.contains(&format!("{closed}: Connection refused")), "{exit:?}");
