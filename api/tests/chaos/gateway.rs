@@ -1,11 +1,11 @@
 //! A gateway before the booking system of `accepted.rs`. It has outages, serves cancellations, and
 //! knows whose bookings are active.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::common::booking_system::System;
@@ -34,6 +34,8 @@ struct State {
     last_passed: Option<Instant>,
     /// The guest of each booking that is active, by its reference.
     guests: HashMap<String, String>,
+    /// The system behind the gateway would still show these bookings.
+    deleted: HashSet<String>,
 }
 
 impl Gateway {
@@ -89,9 +91,18 @@ impl Gateway {
     }
 
     async fn forward(&self, request: &Message) -> Vec<u8> {
-        if let Some(rest) = request.start_line.strip_prefix("DELETE /bookings/") {
-            self.state().guests.remove(rest.split(' ').next().unwrap_or_default());
-            return response(204, "application/json", &[], b"");
+        if let Some((method, rest)) = request.start_line.split_once(" /bookings/") {
+            let reference = rest.split(' ').next().unwrap_or_default();
+            let mut state = self.state();
+            if method == "DELETE" {
+                state.guests.remove(reference);
+                state.deleted.insert(reference.to_owned());
+                return response(204, "application/json", &[], b"");
+            }
+            if state.deleted.contains(reference) {
+                let absent = json!({"reference": reference}).to_string();
+                return response(404, "application/json", &[], absent.as_bytes());
+            }
         }
         let answer = self.system.answer(request).await;
         // That system books whatever it is sent.
