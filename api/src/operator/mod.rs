@@ -351,7 +351,7 @@ impl OperatorApi {
         let operator = &service.operator;
         let evidence =
             with_list(&service, list.0, format, complete_at.is_some(), |export| async move {
-                operator.evidence(&export, complete_at).await.map_err(problem)
+                operator.evidence(export, complete_at).await.map_err(problem)
             })
             .await?;
         let keys = service.keys.clone();

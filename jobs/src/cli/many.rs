@@ -130,10 +130,10 @@ pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<Strin
         settle.complete,
     )
     .await?;
-    let evidence = operator.evidence(&export, settle.listed_at).await?;
+    let mut text = format_parse_summary(&export);
+    let evidence = operator.evidence(export, settle.listed_at).await?;
     let name = operator_name();
     let by = settle.reason.as_deref().filter(|_| settle.apply).map(|reason| (reason, &*name));
-    let mut text = format_parse_summary(&export);
     let mut filter = unknown_outcome_filter(settle.account.as_ref(), settle.older_than);
     let mut settled = 0;
     let mut left = 0;

@@ -4,14 +4,13 @@
 //! cancel the other guest. The check takes no lock, so it misses an id that is stored after its
 //! scan.
 
-use std::collections::{BTreeSet, HashMap};
-
 use entity::database::{Database, StoreError};
 use entity::key::{Operation, Record};
 use entity::tables::reservation;
 use tokio::sync::OnceCell;
 
 use super::bookings::with_lowercase_uuid;
+use super::multimap::Multimap;
 use super::{Cause, CauseCode, Finding, OperatorError};
 
 /// An operator or a list says that this reservation has this booking.
@@ -33,7 +32,7 @@ impl<'a> Assignment<'a> {
 }
 
 /// The ids of reservations, by booking id.
-type Owners = HashMap<String, BTreeSet<String>>;
+type Owners = Multimap;
 
 /// The reservations that have each entered booking id, or would get it.
 #[derive(Debug, Default)]
@@ -44,13 +43,11 @@ pub(super) struct BookingOwners {
 }
 
 impl BookingOwners {
-    pub(super) fn of(assignments: &[Assignment<'_>]) -> Self {
-        let mut assigned = Owners::new();
-        for assignment in assignments {
-            let owners = assigned.entry(normalize_booking_id(assignment.booking_id)).or_default();
-            owners.insert(assignment.reservation_id.to_owned());
-        }
-        Self { assigned, confirmed: OnceCell::new() }
+    pub(super) fn of<'a>(assignments: impl IntoIterator<Item = Assignment<'a>>) -> Self {
+        let assigned = assignments.into_iter().map(|Assignment { reservation_id, booking_id }| {
+            (normalize_booking_id(booking_id), reservation_id.to_owned())
+        });
+        Self { assigned: assigned.collect(), confirmed: OnceCell::new() }
     }
 
     /// Refuses a finding whose booking id belongs to another reservation.
@@ -66,7 +63,7 @@ impl BookingOwners {
         let confirmed = self.confirmed.get_or_try_init(|| self.read_confirmed(db)).await?;
         let booking_id = normalize_booking_id(booking_id);
         let other_in = |owners: &Owners| {
-            owners.get(&booking_id)?.iter().find(|id| *id != reservation_id).cloned()
+            owners.get(&booking_id).find(|id| *id != reservation_id).map(str::to_owned)
         };
         let cause = if let Some(other) = other_in(confirmed) {
             let text = format!("the confirmed reservation {other} has this booking id already");
@@ -81,15 +78,15 @@ impl BookingOwners {
     }
 
     async fn read_confirmed(&self, db: &Database) -> Result<Owners, StoreError> {
-        let mut confirmed = Owners::new();
+        let mut confirmed = Vec::new();
         reservation::for_each_confirmed(db, |id, booking_id| {
             let booking_id = normalize_booking_id(&booking_id);
-            if self.assigned.contains_key(&booking_id) {
-                confirmed.entry(booking_id).or_default().insert(id);
+            if self.assigned.get(&booking_id).next().is_some() {
+                confirmed.push((booking_id, id));
             }
         })
         .await?;
-        Ok(confirmed)
+        Ok(Owners::from_iter(confirmed))
     }
 }
 

@@ -15,6 +15,7 @@ use futures_util::{StreamExt as _, stream};
 
 use super::booking_list::{Export, PARTLY_CANCELLED};
 use super::booking_owners::{Assignment, BookingOwners};
+use super::multimap::Multimap;
 use super::{Cause, CauseCode, Finding, Operator, OperatorError};
 
 /// What an operator wants for a key.
@@ -41,7 +42,8 @@ const PAGE_SIZE: u64 = 500;
 /// What a list says about the keys.
 #[derive(Debug)]
 pub struct ListEvidence {
-    bookings: BTreeMap<String, BTreeSet<String>>,
+    /// The booking ids, by reference.
+    bookings: Multimap,
     cancelled: BTreeSet<String>,
     unconfirmed: BTreeMap<String, String>,
     /// See [`Export::unread`].
@@ -63,13 +65,12 @@ impl ListEvidence {
     /// # Errors
     /// Why this list cannot tell.
     fn finding(&self, key: &Record, settles_after_ms: i64) -> Result<Finding, Cause> {
-        let listed = self.bookings.get(&key.reservation_id);
-        let ids = listed.into_iter().flatten().map(String::as_str).collect::<Vec<_>>();
+        let ids = Vec::from_iter(self.bookings.get(&key.reservation_id));
         let arrives_until_ms =
             key.last_possible_send_ms().unwrap_or(key.created_at_ms) + settles_after_ms;
         let is_late = self.complete_at_ms.is_some_and(|at| at >= arrives_until_ms);
         let begins_earlier =
-            self.bookings.keys().next().is_some_and(|oldest| *oldest < key.reservation_id);
+            self.bookings.first_key().is_some_and(|oldest| oldest < key.reservation_id.as_str());
         let is_cancelled = self.cancelled.contains(&key.reservation_id);
         match (key.operation, ids.as_slice()) {
             (Operation::Change, _) => Err(Cause::new(
@@ -138,7 +139,7 @@ impl Operator {
     /// The list lacks a booking that we know, or shows its id as a spreadsheet alters it.
     pub async fn evidence(
         &self,
-        export: &Export,
+        export: Export,
         complete_at: Option<Timestamp>,
     ) -> Result<ListEvidence, OperatorError> {
         let Export { list, skipped, unread, .. } = export;
@@ -192,22 +193,16 @@ impl Operator {
                 }
             }
         }
-        let mut bookings = BTreeMap::<_, BTreeSet<_>>::new();
-        for listed in &list.ours {
-            bookings.entry(listed.reference.clone()).or_default().insert(listed.booking_id.clone());
-        }
-        let cancelled = list.cancelled.clone();
-        let unconfirmed = list.unconfirmed.clone();
-        let assignments = Vec::from_iter(list.ours.iter().map(|listed| Assignment {
+        let owners = BookingOwners::of(list.ours.iter().map(|listed| Assignment {
             reservation_id: &listed.reference,
             booking_id: &listed.booking_id,
         }));
         Ok(ListEvidence {
-            owners: BookingOwners::of(&assignments),
-            bookings,
-            cancelled,
-            unconfirmed,
-            unread: unread.clone(),
+            owners,
+            bookings: list.ours.into_iter().map(|it| (it.reference, it.booking_id)).collect(),
+            cancelled: list.cancelled,
+            unconfirmed: list.unconfirmed,
+            unread,
             gap,
             complete_at_ms,
         })
@@ -271,9 +266,8 @@ impl Operator {
         decisions: Vec<(Record, Decision)>,
         by: Option<(&str, &str)>,
     ) -> Vec<(Record, Result<KeyState, OperatorError>)> {
-        let assignments =
-            Vec::from_iter(decisions.iter().filter_map(|(key, decision)| decision.assignment(key)));
-        let owners = &BookingOwners::of(&assignments);
+        let owners =
+            &BookingOwners::of(decisions.iter().filter_map(|(key, it)| it.assignment(key)));
         let decide = |(key, decision): (Record, Decision)| async move {
             let done = self.apply_with_owners(&key, &decision, by, owners).await;
             (key, done)

@@ -16,6 +16,7 @@ pub(crate) mod comparison;
 mod find;
 mod interrupted;
 pub mod many;
+mod multimap;
 pub(crate) mod name_clash;
 pub(crate) mod orphans;
 pub mod person;

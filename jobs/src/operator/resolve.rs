@@ -261,7 +261,7 @@ impl Operator {
         action: Option<&OperatorAction>,
         force: bool,
     ) -> Result<KeyState, OperatorError> {
-        let owners = BookingOwners::of(Assignment::of(seen, finding).as_slice());
+        let owners = BookingOwners::of(Assignment::of(seen, finding));
         self.settle_with_owners(seen, finding, action, force, &owners).await
     }
 

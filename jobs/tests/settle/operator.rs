@@ -100,7 +100,7 @@ async fn a_list_with_a_hold_that_was_never_confirmed_does_not_say_booked() {
         let list = format!("reference,booking_id,status\n{},BK-1,{status}\n", seen.reference);
         let (format, forms) = (ExportFormat::default(), ReferenceForms::default());
         let export = booking_list::examine(list.as_bytes(), &format, true, &forms).unwrap();
-        let evidence = operator.evidence(&export, None).await.unwrap();
+        let evidence = operator.evidence(export, None).await.unwrap();
         let (_, finding) = operator.settle_by(&evidence, vec![seen.clone()], None).await.remove(0);
         assert_eq!(finding.is_ok(), is_booked, "{status}: {finding:?}");
     }

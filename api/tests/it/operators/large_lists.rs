@@ -7,6 +7,7 @@ use crate::support::prelude::*;
 tests!(sqlite [
     no_shape_of_json_fills_the_memory: "needs Linux",
     small_objects_and_cells_take_little_memory: "needs Linux",
+    a_list_that_settles_keys_takes_little_memory: "needs Linux",
     an_absurd_row_is_refused,
     an_upload_of_countless_tiny_rows_is_refused: "slow",
     a_command_refuses_a_huge_file_before_reading_it,
@@ -69,6 +70,23 @@ async fn small_objects_and_cells_take_little_memory(case: &Case) {
         let grown_kib = service.peak_memory_kib().unwrap().saturating_sub(idle_kib);
         assert!(grown_kib < 150 * 1024 / 8, "{shape}: {grown_kib} KiB");
     }
+}
+
+/// This list has 2 MiB, so it gets a quarter of the 150 MiB.
+async fn a_list_that_settles_keys_takes_little_memory(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let settle = async |rows: usize| {
+        let row = |number| format!("017f22e2-79b0-7cc3-98c4-{number:012},BK-{number}\n");
+        let list = format!("reference,booking_id\n{}", String::from_iter((0..rows).map(row)));
+        let request = service.request("POST", "/operator/settle/preview");
+        let request = request.header("Content-Type", "application/octet-stream");
+        let reply = request.bytes(list).unchecked().await;
+        assert_eq!(reply.status, 200, "{}", reply.text());
+        service.peak_memory_kib().unwrap()
+    };
+    let idle_kib = settle(1).await;
+    let grown_kib = settle(45_000).await.saturating_sub(idle_kib);
+    assert!(grown_kib < 150 * 1024 / 4, "{grown_kib} KiB");
 }
 
 async fn an_absurd_row_is_refused(case: &Case) {
