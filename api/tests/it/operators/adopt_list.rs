@@ -11,6 +11,7 @@ tests!(
     ]
     sqlite [
         a_wrong_row_is_refused_and_the_next_is_adopted,
+        an_erased_guest_is_adopted_only_without_the_name,
         a_changed_booking_is_followed_and_its_order_still_gets_200,
         other_uses_of_a_number_are_warnings,
         a_failed_lookup_is_no_answer_and_ten_end_the_run,
@@ -192,6 +193,21 @@ async fn a_wrong_row_is_refused_and_the_next_is_adopted(case: &Case) {
     expect(&adopt(case, &upstream, &rows).await, 1, &causes);
     assert_eq!(stored(case).await, 3);
     assert_eq!(service.reservation(right).await.json()["reserved_by"], "hanako");
+}
+
+async fn an_erased_guest_is_adopted_only_without_the_name(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let order = order(case, "17");
+    let id = ensure(&service, &order).await.id();
+    forget_all(case).await;
+    upstream.edit(&id, |booking| booking.details["reserved_by"] = json!("anonymous"));
+    let named = adopt(case, &upstream, &format!(",reserved_by\n{id},17,hanako")).await;
+    expect(&named, 1, &["shows another reserved_by"]);
+    adopt(case, &upstream, &format!(",reserved_by\n{id},17,")).await.expect_success();
+    assert_eq!(case.database.rows_with("hanako").await, 0);
+    let problem = ensure(&service, &order).await.expect_problem(422, "reference-reused").text();
+    assert!(problem.contains(&id), "{problem}");
+    assert_eq!(upstream.bookings().len(), 1);
 }
 
 async fn a_changed_booking_is_followed_and_its_order_still_gets_200(case: &Case) {
