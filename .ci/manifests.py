@@ -72,6 +72,8 @@ def kubernetes():
     values = {"API_TOKENS": f"shop:{TOKEN}", "DATABASE_URL": database("kubernetes"), "BOOKING_URL": f"http://{ADDRESS}:8001", "BOOKING_TOKEN": "t"}
     secret = {name: values[name] for name in re.findall(r"--from-literal=(\w+)=", text)}
     run("sandbox", ["api", "sandbox"], {"SANDBOX_LISTEN": f"{ADDRESS}:8001"})
+    expect_refusal("api", {"api": {"environment": secret}}, "has no token")
+    shell(re.search(r"kubectl exec .*", text)[0], {"kubectl exec deploy/reservation-jobs --": in_container(secret)})
     probed = []
     for document in yaml.safe_load_all(text):
         if document["kind"] != "Deployment":
@@ -228,6 +230,17 @@ def compose_goes_live() -> None:
     psql("postgres", "DROP DATABASE reservation WITH (FORCE)")
     psql("postgres", "CREATE DATABASE reservation OWNER reservation")
     psql("postgres", "ALTER ROLE reservation SUPERUSER")  # as in the image of PostgreSQL
+    host, port = DATABASE.split("@")[1].split(":")
+    prefix = r"(live|docker compose --env-file \S+) (exec|run --rm) -T"
+    containers = {
+        r"(?m)^(live\(\).*|live build|live up.*|live stop api jobs &&|([\d*]+ +){5})|\\(?=%)": "",
+        f"{prefix} jobs": in_container(live["jobs"]["environment"]),
+        f"{prefix} database": in_container({"PGHOST": host, "PGPORT": port, "PGPASSWORD": PASSWORD}),
+    }
+    expect_refusal("api", live, "has no token")
+    going_live = block("containers.md", "live()")
+    assert going_live.index("live build") < going_live.index("token create") < going_live.index("live up")
+    assert shell(going_live, containers).startswith("rsv_")
     run_service("api", live)
     probe("api", 8000, "/health/ready")
     book()
@@ -236,19 +249,12 @@ def compose_goes_live() -> None:
     for name in "api", "jobs":
         expect_refusal(name, compose_services({}), "BOOKING_URL leads to the sandbox")
 
-    host, port = DATABASE.split("@")[1].split(":")
-    prefix = r"(live|docker compose --env-file \S+) (exec|run --rm) -T"
-    containers = {
-        r"(?m)^(live\(\).*|live up.*|live stop api jobs &&|([\d*]+ +){5})|\\(?=%)": "",
-        f"{prefix} jobs": in_container(live["jobs"]["environment"]),
-        f"{prefix} database": in_container({"PGHOST": host, "PGPORT": port, "PGPASSWORD": PASSWORD}),
-    }
     shell(block("backups.md", "live exec -T database pg_dump"), containers)
-    assert shell(block("containers.md", "live()"), containers).startswith("rsv_")
+    shell("live run --rm -T jobs reservation-ctl token create --account after-the-backup", containers)
     shell(block("backups.md", "live stop").replace("monday", "mistyped").strip() + " || true", containers)
-    assert psql("reservation", "SELECT count(*) FROM api_token") == "2", "a failed restore changes nothing"
+    assert psql("reservation", "SELECT count(*) FROM api_token") == "3", "a failed restore changes nothing"
     shell(block("backups.md", "live stop"), containers)
-    assert [psql(name, "SELECT count(*) FROM api_token") for name in ("replaced", "reservation")] == ["2", "1"]
+    assert [psql(name, "SELECT count(*) FROM api_token") for name in ("replaced", "reservation")] == ["3", "2"]
     assert "1 same" in shell(block("containers.md", "refresh.lock"), containers)
     shell(block("backups.md", "docker compose").splitlines()[-1] + "; pg_restore --list $dump", containers)
     end("real", 10)

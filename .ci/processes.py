@@ -26,6 +26,17 @@ def start(name, *command, **settings):
     running[name] = subprocess.Popen([str(part) for part in command], stdout=log, stderr=log, cwd=folder, env=env, start_new_session=True, **as_owner)
 
 
+def create_first_token(database_url: str, programs: pathlib.Path = TARGET) -> None:
+    """A first installation needs this once, also with API_TOKENS."""
+
+    def is_created() -> bool:
+        start("first-token", programs / "api", "token", "create", "--account", "installer", DATABASE_URL=database_url)
+        return running.pop("first-token").wait() == 0
+
+    # A proxy may not have found the database yet.
+    wait("the first token is created", is_created)
+
+
 def stop(name, how=signal.SIGTERM):
     process = running.pop(name)
     process.send_signal(how)

@@ -58,12 +58,15 @@ class Service:
         }
         self._environment |= settings
         self.log = self.folder / "server.log"
+        self._binary = os.environ.get("API", str(target(ROOT) / "debug/api"))
+        if "API_TOKENS" in settings and "BOOKING_URL" in settings:
+            first_token = [self._binary, "token", "create", "--account", "installer"]
+            subprocess.run(first_token, env=self._environment, check=True, capture_output=True)
         self._start()
 
     def _start(self) -> None:
-        binary = os.environ.get("API", str(target(ROOT) / "debug/api"))
         with self.log.open("a") as log:
-            self._process = subprocess.Popen([binary], env=self._environment, stdout=log, stderr=subprocess.STDOUT)
+            self._process = subprocess.Popen([self._binary], env=self._environment, stdout=log, stderr=subprocess.STDOUT)
 
     def kill(self, down_for: float, meanwhile: Callable[[], None] = lambda: None) -> None:
         """Kills the server, its booking system too, and starts both again after these seconds."""

@@ -4,6 +4,11 @@
 #     --from-literal=DATABASE_URL='...' --from-literal=BOOKING_URL='...' --from-literal=BOOKING_TOKEN='...'
 #   kubectl apply -f reservation-api.yaml
 #
+# The servers refuse a database without a token, because it may be the wrong one. So run this once in a first installation.
+# Never put it into an init container or a Job that runs at each rollout, or retries book again on a wrong database.
+#
+#   kubectl exec deploy/reservation-jobs -- reservation-ctl token create --account staff --role operator
+#
 # Put your registry before both images, and give each build a tag of its own: only a new tag replaces the pods.
 # The first new pod migrates the schema, and the others wait for it.
 apiVersion: apps/v1

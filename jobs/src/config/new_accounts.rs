@@ -32,8 +32,8 @@ pub async fn check(
     if strands_local && (has_real_system(booking) || is_real_database(db, booking).await?) {
         return Err("the first token must be for the account `local`, because the keys and \
              reservations of this database belong to it, and a retry under another account books \
-             again. Run `reservation-ctl token create --account local`, or add local:TOKEN to \
-             API_TOKENS, and give that token to the callers that have booked so far"
+             again. Run `reservation-ctl token create --account local`, and give that token to the \
+             callers that have booked so far"
             .into());
     }
     Ok(strands_local.then_some(LOCAL_HAS_DATA))

@@ -9,6 +9,7 @@ use sha2::{Digest, Sha256};
 
 tests!(both [
     a_real_system_is_served_only_with_a_token,
+    a_list_of_tokens_does_not_start_on_a_database_without_a_token,
     the_first_token_of_an_open_server_is_for_local,
     a_replaced_token_ends_with_its_list,
     only_a_list_ends_the_tokens_that_came_from_it,
@@ -74,6 +75,30 @@ async fn require_a_token(case: &Case, database_url: &str) {
     service.post(&case.key(), &case.body()).token(&token).await.expect_created();
 }
 
+async fn a_list_of_tokens_does_not_start_on_a_database_without_a_token(case: &Case) {
+    let upstream = case.upstream().await;
+    let api = || case.api(&upstream).set("API_TOKENS", "shop:s3cret").unset("ALLOW_ANONYMOUS");
+    // A supervisor starts a refused server again and again.
+    for setup in [api(), api(), api().set("ALLOW_ANONYMOUS", true)] {
+        let said = refusal(setup).await;
+        let advice = said.split_once(NO_TOKEN).expect(&said).1;
+        assert!(advice.contains("first installation") && advice.contains("token create"), "{said}");
+        assert!(!said.contains("s3cret"), "{said}");
+    }
+    assert_eq!(count_tokens(case).await, 0);
+
+    new_token(api(), "any-account").await;
+    let (key, body) = (case.key(), case.body());
+    let first = api().start().await.post(&key, &body).await;
+    first.expect_created();
+
+    // Another file, or another `search_path`.
+    let elsewhere = case.database.sibling_url("elsewhere").await;
+    assert!(refusal(api().set("DATABASE_URL", &elsewhere)).await.contains(NO_TOKEN));
+    api().start().await.post(&key, &body).await.expect_replay_of(&first);
+    assert_eq!(upstream.bookings_of(&body).len(), 1);
+}
+
 async fn anonymous_callers_are_allowed_only_on_loopback_and_until_the_first_token(case: &Case) {
     let upstream = case.upstream().await;
     let api = || case.api(&upstream).set("ALLOW_ANONYMOUS", true);
@@ -90,12 +115,13 @@ async fn the_first_token_of_an_open_server_is_for_local(case: &Case) {
     let first = open.post(&key, &body).await;
     first.expect_created();
     let listing = |tokens| case.api(&upstream).set("API_TOKENS", tokens);
-    for setup in [create(case.program("reservation-ctl"), "shop"), listing("shop:of-the-shop")] {
-        let said = refusal(setup).await;
-        assert!(said.contains(LOCAL_FIRST), "{said}");
-    }
+    let said = refusal(create(case.program("reservation-ctl"), "shop")).await;
+    assert!(said.contains(LOCAL_FIRST), "{said}");
+    let said = refusal(listing("shop:of-the-shop")).await;
+    assert!(said.contains("token create --account local"), "{said}");
     assert_eq!(count_tokens(case).await, 0);
 
+    new_token(case.program("reservation-ctl"), "local").await;
     let closed = listing("shop:of-the-shop,local:of-local").start().await;
     closed.post(&key, &body).token("of-local").await.expect_replay_of(&first);
     new_token(case.program("reservation-ctl"), "web").await;

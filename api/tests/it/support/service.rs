@@ -127,6 +127,7 @@ impl Setup {
 
     /// Starts the server and waits until it is ready.
     pub async fn start(self) -> Service {
+        self.create_first_token_if_needed().await;
         let service = self.spawn();
         service.wait_until_ready().await;
         if DOCUMENT.get().is_none() {
@@ -134,6 +135,26 @@ impl Setup {
             let _ = DOCUMENT.set(document.json());
         }
         service
+    }
+
+    /// With a real booking system, `API_TOKENS` needs a database that has a token. So this does what
+    /// a first installation does. Its token is for `local`, which every database allows.
+    async fn create_first_token_if_needed(&self) {
+        let setting = |name: &str| self.program.settings.get(name);
+        let url = setting("BOOKING_URL");
+        if setting("API_TOKENS").is_none() || url.is_none() || url == setting("BOOKING_SANDBOX_URL")
+        {
+            return;
+        }
+        let token = |words: &'static str| {
+            let command = Self::new("reservation-ctl", &self.program.folder, &self.ledger);
+            let database = setting("DATABASE_URL").expect("a real system needs a database");
+            command.set("DATABASE_URL", database).arguments(words.split(' ')).run()
+        };
+        // The first line of the list is its heading.
+        if token("token list").await.stdout.lines().count() < 2 {
+            token("token create --account local").await.expect_success();
+        }
     }
 
     /// Starts the process without waiting until it is ready.
