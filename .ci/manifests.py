@@ -133,7 +133,7 @@ def compose_starts_in_order():
     services = yaml.safe_load(text)["services"]
     assert text.splitlines()[0].endswith(" up --build"), "Compose would pull the image of api, or start an old one"
     for name, service in services.items():
-        if service["image"] == "reservation-api" and "build" not in service:
+        if service["image"].startswith("reservation-api") and "build" not in service:
             assert service.get("pull_policy") == "never", f"Compose would ask Docker Hub for the image of {name}"
     restore = block("backups.md", "live stop")
     assert "live up --wait database &&" in restore.split("live exec")[0], "after a lost disk, no database runs"
@@ -157,7 +157,7 @@ def compose_services(settings: dict[str, str]) -> dict[str, dict]:
     given = {"POSTGRES_PASSWORD": PASSWORD, "TOKEN": TOKEN, **settings}
     text = re.sub(r"\$\{(\w+)(?::\?|:-([^}]*))\}", lambda found: given.get(found[1], found[2]), (DEPLOYMENT / "compose.yaml").read_text())
     text = text.replace("@database/", f"@{DATABASE.split('@')[1]}/").replace("http://sandbox:", f"http://{ADDRESS}:")
-    services = {name: service for name, service in yaml.safe_load(text)["services"].items() if service["image"] == "reservation-api"}
+    services = {name: service for name, service in yaml.safe_load(text)["services"].items() if service["image"].startswith("reservation-api")}
     assert all(service["restart"] == "unless-stopped" for service in services.values())
     for service in services.values():
         # A variable without a value is that of the shell, if the shell has it.
@@ -176,6 +176,8 @@ def run_service(name: str, services: dict[str, dict]) -> None:
 def compose(settings):
     psql("postgres", "CREATE DATABASE reservation OWNER reservation")
     services = compose_services(settings)
+    if "BOOKING_URL" in settings:
+        shell(f"{in_container(services['jobs']['environment'])} reservation-ctl token create --account shop", {})
     for name in services:
         run_service(name, services)
     probe("api", 8000, "/health/ready")
@@ -187,9 +189,10 @@ def compose(settings):
 
 
 def compose_with_a_mapping():
-    """The mapping books in the sandbox, and does not start without its secret."""
+    """The mapping books in the sandbox, and does not start without its secret. Compose takes `localhost` for another system."""
     (processes.folder / "own.toml").write_text(MAPPING)
-    compose({"MAPPINGS": str(processes.folder), "BOOKING_PROTOCOL": "rest", "BOOKING_MAPPING": "/mappings/own.toml", "BOOKING_TOKEN": "t"})
+    mapping = {"MAPPINGS": str(processes.folder), "BOOKING_PROTOCOL": "rest", "BOOKING_MAPPING": "/mappings/own.toml"}
+    compose({**mapping, "BOOKING_URL": "http://localhost:8001", "BOOKING_TOKEN": "t"})
     assert psql("reservation", "SELECT count(mapping) FROM booking_system") == "1", "the mapping is not used"
     psql("postgres", "DROP DATABASE reservation WITH (FORCE)")
 
@@ -224,6 +227,10 @@ def compose_goes_live() -> None:
     """Follows the sections on Compose in containers.md and backups.md, beginning with the database of a trial."""
     settings = dict(line.split("=") for line in shlex.split(block("containers.md", "COMPOSE_PROJECT_NAME")))
     live = compose_services({**settings, "POSTGRES_PASSWORD": PASSWORD, "TOKEN": TOKEN, "BOOKING_URL": f"http://{ADDRESS}:8002", "BOOKING_IDEMPOTENT": "true"})
+    live_images, trial_images = ({service["image"] for service in project.values()} for project in (live, compose_services({})))
+    assert len(live_images) == 1 and live_images.isdisjoint(trial_images), "a trial's version would migrate the live database"
+    misspelt = {name.replace("BOOKING_URL", "BOOKING_ULR"): value for name, value in settings.items()}
+    expect_refusal("api", compose_services(misspelt), "BOOKING_TOKEN is set")
     run("real", ["api", "sandbox"], {"SANDBOX_LISTEN": f"{ADDRESS}:8002", "DATABASE_URL": "sqlite://real.db"})
     wait("the real system listens", lambda: processes.get(8002, "/bookings")[0])
     expect_refusal("api", live, "new project name")

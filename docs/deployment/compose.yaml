@@ -11,7 +11,8 @@ x-always: &always
 services:
   api:
     <<: *always
-    image: reservation-api
+    # Each project has its own tag, or a trial's version would migrate the live database.
+    image: &image reservation-api:${COMPOSE_PROJECT_NAME:-trial}
     build: { context: ../.., dockerfile: docs/deployment/Dockerfile }
     environment: &settings
       DATABASE_URL: postgres://reservation@database/reservation
@@ -103,7 +104,7 @@ services:
     depends_on: { database: { condition: service_healthy } }
   jobs:
     <<: *always
-    image: reservation-api
+    image: *image
     # `api` builds the image. Without this line, the first start asks Docker Hub for one of that name.
     pull_policy: never
     command: [jobs]
@@ -115,7 +116,7 @@ services:
     depends_on: { database: { condition: service_healthy } }
   sandbox:
     <<: *always
-    image: reservation-api
+    image: *image
     pull_policy: never
     command: [api, sandbox]
     environment: { SANDBOX_LISTEN: "0.0.0.0:8001" }

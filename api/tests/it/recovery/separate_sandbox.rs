@@ -10,7 +10,11 @@ tests!(both [
     a_trial_keeps_working_but_does_not_go_live,
     a_real_database_returns_after_five_fake_bookings,
     a_refused_list_stores_none_of_its_tokens,
-] sqlite [the_recorded_origin_alone_makes_a_database_real, a_refused_token_records_no_origin]);
+] sqlite [
+    the_recorded_origin_alone_makes_a_database_real,
+    a_refused_token_records_no_origin,
+    a_booking_token_refuses_the_sandbox,
+]);
 
 struct Compose {
     sandbox: Supplier,
@@ -87,6 +91,15 @@ async fn a_real_database_refuses_the_sandbox(case: &Case) {
     start(compose.live(case, "api")).await.delete(&id).await.expect_no_content();
     let cancelled = Vec::from_iter(compose.real.bookings().iter().map(|it| it.cancelled));
     assert_eq!(cancelled, [true, false, false]);
+}
+
+/// Compose drops a misspelt `BOOKING_URL`, and a new database has nothing that refuses the sandbox.
+async fn a_booking_token_refuses_the_sandbox(case: &Case) {
+    let compose = Compose::start(case).await;
+    let said = refusal(compose.on_sandbox(case, "api").set("BOOKING_TOKEN", "s3cret")).await;
+    assert!(said.contains("BOOKING_TOKEN is set, but BOOKING_URL is missing"), "{said}");
+    assert!(!said.contains("s3cret"), "{said}");
+    book(case, &start(compose.live(case, "api").set("BOOKING_TOKEN", "s3cret")).await).await;
 }
 
 async fn the_recorded_origin_alone_makes_a_database_real(case: &Case) {
