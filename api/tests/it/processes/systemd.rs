@@ -11,7 +11,8 @@ tests!(
         the_journal_learns_the_severity_of_each_line: "needs Linux",
         a_slow_start_is_a_warning_in_the_journal: "needs Linux",
         sighup_ends_a_program_and_its_unit_asks_for_a_restart: "needs Linux",
-        a_person_runs_commands_as_the_service
+        a_person_runs_commands_as_the_service,
+        the_package_sends_the_live_token_to_no_other_url,
     ]
 );
 
@@ -94,28 +95,62 @@ async fn a_slow_start_is_a_warning_in_the_journal(case: &Case) {
     service.wait_until_ready().await;
 }
 
-/// The service's user may not read the person's files, and the audit log must name the person. The
-/// journal must name no guest.
-async fn a_person_runs_commands_as_the_service(case: &Case) {
+/// Runs the package's `reservation-ctl`. Its `systemd-run` prints the arguments and the input. The
+/// only setting of the service is `BOOKING_URL`.
+fn run_wrapper(case: &Case, arguments: &str) -> std::process::Output {
+    const SYSTEMD_RUN: &str = r#"#!/bin/sh
+case $* in
+    *"printenv BOOKING_URL"*) echo https://live.example ;;
+    *printenv*) ;;
+    *) echo "$*"; cat ;;
+esac
+"#;
     let script = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../docs/deployment/debian/reservation-ctl");
     let shown = case.folder().join("systemd-run");
-    std::fs::write(&shown, "#!/bin/sh\necho \"$*\"\ncat\n").unwrap();
-    std::fs::set_permissions(&shown, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+    if !shown.exists() {
+        std::fs::write(&shown, SYSTEMD_RUN).unwrap();
+        let executable = std::os::unix::fs::PermissionsExt::from_mode(0o755);
+        std::fs::set_permissions(&shown, executable).unwrap();
+    }
+    let path = format!("{}:{}", case.folder().display(), std::env::var("PATH").unwrap());
+    let mut command = command_without_settings("sh");
+    command
+        .arg(&script)
+        .args(arguments.split(' '))
+        .current_dir(case.folder())
+        .env("PATH", path)
+        .env("SUDO_USER", "kim");
+    command.stdin(std::process::Stdio::null()).output().unwrap()
+}
+
+async fn the_package_sends_the_live_token_to_no_other_url(case: &Case) {
+    for arguments in [
+        "booking check --booking-url https://s3cret@test.example",
+        "--booking-url=https://s3cret@test.example keys lookup ID",
+        "jobs --once --booking-url https://live.example.test.example",
+        "api --booking-url https://live.example --booking-proxy http://s3cret@test.example",
+    ] {
+        let ended = run_wrapper(case, arguments);
+        let said = String::from_utf8_lossy(&ended.stderr);
+        assert!(ended.status.code() == Some(2) && ended.stdout.is_empty(), "{ended:?}");
+        assert!(said.contains("nothing was done") && !said.contains("s3cret"), "{said}");
+    }
+    for arguments in [
+        "booking check --booking-url https://live.example",
+        "keys park --reason=--booking-url=https://test.example",
+    ] {
+        let passed = String::from_utf8(run_wrapper(case, arguments).stdout).unwrap();
+        assert!(passed.ends_with(&format!(" {arguments}\n")), "{passed}");
+    }
+}
+
+/// The service's user may not read the person's files, and the audit log must name the person. The
+/// journal must name no guest.
+async fn a_person_runs_commands_as_the_service(case: &Case) {
     std::fs::write(case.folder().join("list.csv"), "their list").unwrap();
     std::fs::write(case.folder().join("r"), "a file that has the name of a reason").unwrap();
-    let run = |arguments: &str| {
-        let path = format!("{}:{}", case.folder().display(), std::env::var("PATH").unwrap());
-        let mut command = command_without_settings("sh");
-        command
-            .arg(&script)
-            .args(arguments.split(' '))
-            .current_dir(case.folder())
-            .env("PATH", path)
-            .env("SUDO_USER", "kim");
-        String::from_utf8(command.stdin(std::process::Stdio::null()).output().unwrap().stdout)
-            .unwrap()
-    };
+    let run = |arguments: &str| String::from_utf8(run_wrapper(case, arguments).stdout).unwrap();
     for (arguments, passed, list) in [
         (
             "jobs bookings compare --complete list.csv",
