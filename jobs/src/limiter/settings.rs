@@ -20,6 +20,17 @@ pub enum Concurrency {
     Off,
 }
 
+impl Concurrency {
+    /// Applies the limit of a mapping. A setting may lower it, but never raise it.
+    pub(crate) fn at_most(self, limit: Option<NonZeroUsize>) -> Self {
+        match (self, limit) {
+            (_, None) => self,
+            (Self::Fixed(own), Some(limit)) => Self::Fixed(own.min(limit)),
+            (Self::Auto | Self::Off, Some(limit)) => Self::Fixed(limit),
+        }
+    }
+}
+
 impl FromStr for Concurrency {
     type Err = &'static str;
 

@@ -664,6 +664,11 @@ fn an_error_in_the_file_names_its_line() {
             "",
             "line 28: `change.members` has `note`, which [booking] does not read",
         ),
+        (
+            "[items.A]",
+            "concurrency = 0\n[items.A]",
+            "line 7: `concurrency` must be a number from 1",
+        ),
         ("[cancel]", "[cancle]", "line 34: `cancle` is unknown"),
     ] {
         let error = Mapping::parse(&edited(&[(old, new)]))

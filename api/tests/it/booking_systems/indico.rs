@@ -16,7 +16,6 @@ fn program(case: &Case, program: &'static str) -> Setup {
     mapped(case, program, "indico", &[])
         .set("BOOKING_URL", format!("http://127.0.0.1:{}", setting("INDICO_PORT")))
         .set("BOOKING_TOKEN", setting("INDICO_TOKEN"))
-        .set("BOOKING_CONCURRENCY", 1)
         .set("BOOKING_TIMEOUT", "10s")
 }
 
@@ -105,14 +104,13 @@ fn both_rooms_pass_the_check() {
 
 #[test]
 #[ignore = "needs Indico: run `make test-indico`"]
-fn one_caller_gets_a_slot() {
+fn one_of_ten_callers_gets_a_slot() {
     run(Engine::Sqlite, "slot", async |case| {
         let (service, day) = (program(case, "api").start().await, "2090-01-10");
         let book = async |hour| service.settle(&case.key(), &request("ROOM-101", day, hour)).await;
-        let replies = <[Reply; 4]>::from(tokio::join!(book(10), book(10), book(10), book(10)));
-        let mut statuses = replies.map(|reply| reply.status);
-        statuses.sort_unstable();
-        assert_eq!((statuses, standing(1, day).await.len()), ([201, 422, 422, 422], 1));
+        let replies = together([10; 10].map(&book)).await;
+        let count = |status| replies.iter().filter(|reply| reply.status == status).count();
+        assert_eq!((count(201), count(422), standing(1, day).await.len()), (1, 9, 1));
 
         let id = book(11).await.expect_reserved().id();
         let overnight = json!({"ends_at": "2090-01-11T09:00:00Z"});

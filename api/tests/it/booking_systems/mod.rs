@@ -10,6 +10,7 @@ mod django;
 mod expressions;
 mod ignored_times;
 mod indico;
+mod mapping_concurrency;
 mod mappings;
 mod octo;
 mod other_side;
