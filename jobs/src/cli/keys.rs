@@ -163,7 +163,13 @@ pub(crate) async fn run(
             Ok(format_key_table(&keys))
         }
         KeysCommand::Show(name) => {
-            let found = named_key::for_read(operator, &name.into()).await?;
+            let database = operator.keys.db().location();
+            let found = match named_key::for_read(operator, &name.into()).await {
+                Err(error @ OperatorError::NotFound) => {
+                    return Err(format!("{error} in the database {database}").into());
+                }
+                found => found?,
+            };
             let reservation = match &found {
                 KeyTrace::Key(key) => {
                     reservation::find_any(operator.keys.db(), &key.reservation_id).await?
@@ -191,6 +197,7 @@ pub(crate) async fn run(
             {
                 text += "parked            after a restore or a move\n";
             }
+            let _ = writeln!(text, "database          {}", printable(&database));
             let id = if let KeyTrace::Key(key) = &found {
                 &key.reservation_id
             } else {

@@ -9,8 +9,8 @@ use entity::timestamp::Timestamp;
 use crate::config::new_accounts;
 use crate::config::{BookingArgs, account};
 
-const FIRST_TOKEN: &str = "This is the first token. After its next start, the server is no longer \
-     open: every request needs a token.";
+const FIRST_TOKEN: &str = "This is its first token. If a server already runs on it without \
+     tokens, restart that server, so that every request needs one.";
 
 #[derive(Debug, Subcommand)]
 pub enum TokenCommand {
@@ -70,10 +70,11 @@ pub(crate) async fn run(
             let new_account = new_accounts::warning(db, account).await?;
             let token = new_token();
             api_token::add(db, &token, account, *role, Source::Command).await?;
-            let notes = [first.then_some(FIRST_TOKEN), stranded, new_account.as_deref()];
+            let stored = format!("The token is for the database {}.", db.location());
+            let notes =
+                [Some(&*stored), first.then_some(FIRST_TOKEN), stranded, new_account.as_deref()];
             let notes = Vec::from_iter(notes.into_iter().flatten());
-            let note = (!notes.is_empty()).then(|| notes.join(" "));
-            Ok((format!("{token}\n"), note))
+            Ok((format!("{token}\n"), Some(notes.join(" "))))
         }
         TokenCommand::List => {
             let mut text = String::from(

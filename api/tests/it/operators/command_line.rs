@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 
 tests!(both [
     a_command_creates_no_tables_in_an_empty_database,
+    token_create_and_keys_show_name_their_database,
     a_single_cleanup_deletes_all_and_says_so: "needs Linux",
 ] sqlite [
     one_tool_has_every_command_and_the_earlier_spellings_work,
@@ -216,6 +217,29 @@ async fn the_first_token_may_create_the_database(case: &Case) {
             "{ended:?}"
         );
     }
+}
+
+async fn token_create_and_keys_show_name_their_database(case: &Case) {
+    let database = migration::database_location(&case.database.url());
+    let mut token = String::new();
+    for is_first in [true, false] {
+        let created = ctl(case, "token create --account acme").run().await;
+        let said = &created.expect_success().stderr;
+        assert!(said.contains(&format!("for the database {database}.")), "{said}");
+        // No server has run here, so none was open.
+        assert!(!said.contains("no longer open"), "{said}");
+        assert_eq!(said.contains("If a server already runs"), is_first, "{said}");
+        token = created.stdout;
+    }
+    let ((_upstream, service), key) = (case.start_service().await, case.key());
+    let show = || ctl(case, &format!("keys show {key}")).run();
+    let missing = show().await;
+    let expected = format!("no such key in the database {database}");
+    assert!(missing.expect_refusal().stderr.contains(&expected), "{missing:?}");
+    service.post(&key, &case.body()).token(token.trim()).await.expect_created();
+    let shown = show().await;
+    let expected = format!("\ndatabase          {database}\n");
+    assert!(shown.expect_success().stdout.contains(&expected), "{shown:?}");
 }
 
 async fn a_single_cleanup_deletes_all_and_says_so(case: &Case) {
