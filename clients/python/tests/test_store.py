@@ -178,6 +178,32 @@ def test_a_role_without_the_right_to_create_tables_may_use_the_table() -> None:
             owner.execute("DROP ROLE clerk")
 
 
+@pytest.mark.parametrize("exists", [False, True])
+def test_the_roles_of_a_hosts_rest_api_cannot_read_the_guests(exists: bool) -> None:
+    with new_database() as url, psycopg.connect(url, autocommit=True) as owner:
+        for role in "anon", "authenticated":
+            # Roles belong to the server, which other tests share.
+            with suppress(psycopg.errors.DuplicateObject, psycopg.errors.UniqueViolation):
+                owner.execute(f"CREATE ROLE {role}")
+        owner.execute("ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO anon, authenticated, pg_monitor")
+        if exists:
+            owner.execute(_tables._TABLE)
+        with ThreadPoolExecutor(8) as pool:
+            list(pool.map(lambda _: PostgresStore(url).close(), range(8)))
+        may_use = "SELECT has_table_privilege(%s, 'reservation_intents', 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE')"
+        for role, expected in ("anon", False), ("authenticated", False), ("pg_monitor", True):
+            assert owner.execute(may_use, [role]).fetchone() == (expected,), role
+
+
+@pytest.mark.parametrize(("default", "used"), [("off", "on"), ("local", "on"), ("remote_apply", "remote_apply")])
+def test_a_commit_waits_for_the_disk_and_the_standby(default: str, used: str) -> None:
+    with new_database() as url, psycopg.connect(url, autocommit=True) as observer:
+        with closing(PostgresStore(psycopg.conninfo.make_conninfo(url, options=f"-c synchronous_commit={default}"))) as store:
+            observer.execute("ALTER TABLE reservation_intents ADD used TEXT DEFAULT current_setting('synchronous_commit')")
+            store.begin("a", record("a", "1"))
+        assert observer.execute("SELECT used FROM reservation_intents").fetchall() == [(used,)]
+
+
 # Python warns because the pool has threads. The child uses none of them.
 @pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 def test_a_forked_process_has_connections_of_its_own() -> None:

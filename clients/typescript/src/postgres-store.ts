@@ -7,11 +7,16 @@ import { BEGIN, CREATE, FIND, recordOf, SAVE, UNFINISHED } from "./table.js";
 
 const LONGEST_WAIT = 30_000;
 // If the network drops the connection, the database must let go of the row, too.
-// The defaults of a database may be weaker: reads that miss a concurrent `begin`, or a commit that a crash can undo.
+// The defaults of a database may be weaker: reads that miss a concurrent `begin`, or a commit that a crash or a failover can undo.
 const START = `
   BEGIN ISOLATION LEVEL READ COMMITTED;
   SET LOCAL idle_in_transaction_session_timeout = ${LONGEST_WAIT};
-  SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`;
+  SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') IN ('off', 'local')`;
+const LOCK = "SELECT pg_advisory_xact_lock(hashtext('reservation_intents'))";
+// Hosts such as Supabase grant each new table to these roles of their public REST API. Anybody could then read the guests.
+const REST_API_ROLES = `
+  SELECT DISTINCT rolname FROM pg_class, aclexplode(relacl) JOIN pg_roles ON pg_roles.oid = grantee
+  WHERE pg_class.oid = 'reservation_intents'::regclass AND rolname IN ('anon', 'authenticated') AND grantee <> relowner`;
 
 type Query = (statement: string, ...values: string[]) => Promise<pg.QueryResult>;
 
@@ -87,7 +92,12 @@ export class PostgresStore implements Store {
 async function create(query: Query): Promise<void> {
   // Not even `IF NOT EXISTS` is allowed to a role that may not create tables.
   const { rows } = await query("SELECT to_regclass('reservation_intents') AS found");
-  if (rows[0].found !== null) return;
-  await query("SELECT pg_advisory_xact_lock(hashtext('reservation_intents'))"); // two programs may start at once
-  for (const statement of CREATE.split(";")) await query(statement);
+  if (rows[0].found === null) {
+    await query(LOCK); // two programs may start at once
+    for (const statement of CREATE.split(";")) await query(statement);
+  }
+  for (const { rolname } of (await query(REST_API_ROLES)).rows) {
+    await query(LOCK); // one of two concurrent revokes would fail
+    await query(`REVOKE ALL ON reservation_intents FROM ${rolname} CASCADE`);
+  }
 }

@@ -6,7 +6,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { join } from "node:path";
 import { chdir, cwd, env, umask } from "node:process";
-import { after, test } from "node:test";
+import { after, test, type TestContext } from "node:test";
 
 import Database from "better-sqlite3";
 import pg from "pg";
@@ -15,6 +15,7 @@ import { FileStore } from "../src/file-store.js";
 import { Client, DamagedRecord, MemoryStore, type ClientOptions, type IntentRecord, type Store } from "../src/index.js";
 import { PostgresStore } from "../src/postgres-store.js";
 import { SqliteStore } from "../src/sqlite-store.js";
+import { CREATE } from "../src/table.js";
 import { FakeServer, MADE, newFolder, ROOM } from "./support.js";
 
 const OPEN: IntentRecord = {
@@ -75,6 +76,53 @@ for (const [name, open] of Object.entries(await openers())) {
     assert.deepEqual(await open().unfinished?.(), ["first"]);
   });
 }
+
+/** Returns the URL of a new database, and a connection to it. */
+async function newDatabase(t: TestContext, server: string): Promise<[URL, pg.Client]> {
+  const url = new URL(server);
+  url.pathname = `store_${crypto.randomUUID().replaceAll("-", "")}`;
+  const [admin, owner] = [new pg.Client(server), new pg.Client(url.href)];
+  await admin.connect();
+  await admin.query(`CREATE DATABASE ${url.pathname.slice(1)}`);
+  await owner.connect();
+  t.after(async () => {
+    await owner.end();
+    await admin.query(`DROP DATABASE ${url.pathname.slice(1)} WITH (FORCE)`);
+    await admin.end();
+  });
+  return [url, owner];
+}
+
+for (const table of ["a new", "an existing"]) {
+  test(`PostgresStore: the roles of a host's REST API cannot read the guests in ${table} table`, async (t) => {
+    if (env["TEST_DATABASE_URL"] === undefined) return t.skip();
+    const [url, owner] = await newDatabase(t, env["TEST_DATABASE_URL"]);
+    for (const role of ["anon", "authenticated"]) {
+      // Roles belong to the server, which other tests share.
+      await owner.query(`DO $$ BEGIN CREATE ROLE ${role}; EXCEPTION WHEN duplicate_object OR unique_violation THEN END $$`);
+    }
+    await owner.query("ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO anon, authenticated, pg_monitor");
+    if (table === "an existing") await owner.query(CREATE);
+    const stores = Array.from({ length: 8 }, () => new PostgresStore(url.href));
+    await Promise.all(stores.map((store) => store.begin("order", OPEN).finally(() => store.close())));
+    const mayUse = "SELECT has_table_privilege($1, 'reservation_intents', 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE') AS may";
+    for (const [role, may] of Object.entries({ anon: false, authenticated: false, pg_monitor: true })) {
+      assert.deepEqual((await owner.query(mayUse, [role])).rows, [{ may }], role);
+    }
+  });
+}
+
+test("PostgresStore: a commit waits for the disk and the standby", async (t) => {
+  if (env["TEST_DATABASE_URL"] === undefined) return t.skip();
+  const [url, observer] = await newDatabase(t, env["TEST_DATABASE_URL"]);
+  await observer.query(`${CREATE}; ALTER TABLE reservation_intents ADD used TEXT DEFAULT current_setting('synchronous_commit')`);
+  for (const [setting, used] of Object.entries({ off: "on", local: "on", remote_apply: "remote_apply" })) {
+    url.searchParams.set("options", `-c synchronous_commit=${setting}`);
+    const store = new PostgresStore(url.href);
+    await store.begin(setting, { ...OPEN, intent: setting }).finally(() => store.close());
+    assert.deepEqual((await observer.query("SELECT used FROM reservation_intents WHERE intent = $1", [setting])).rows, [{ used }]);
+  }
+});
 
 test("PostgresStore: a connection that breaks in a transaction does not end the program", async (t) => {
   if (env["TEST_DATABASE_URL"] === undefined) return t.skip();

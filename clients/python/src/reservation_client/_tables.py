@@ -30,6 +30,15 @@ _SAVE = f"""
     {_INSERT} DO UPDATE SET state = excluded.state, record = excluded.record
     WHERE reservation_intents.state <> 'final'
 """
+_LOCK = "SELECT pg_advisory_xact_lock(hashtext('reservation_intents'))"
+# Hosts such as Supabase grant each new table to these roles of their public REST API. Anybody could then read the guests.
+_REST_API_ROLES = """
+    SELECT DISTINCT rolname FROM pg_class, aclexplode(relacl) JOIN pg_roles ON pg_roles.oid = grantee
+    WHERE pg_class.oid = 'reservation_intents'::regclass AND rolname IN ('anon', 'authenticated') AND grantee <> relowner
+"""
+_WAIT_FOR_STANDBY = """
+    SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') IN ('off', 'local')
+"""
 
 
 class _TableStore(ABC):
@@ -125,9 +134,12 @@ class PostgresStore(_TableStore):
         with self._transaction() as connection:
             # Not even `IF NOT EXISTS` is allowed to a role that may not create tables.
             if self._run(connection, "SELECT to_regclass('reservation_intents')").fetchone()[0] is None:
-                connection.execute("SELECT pg_advisory_xact_lock(hashtext('reservation_intents'))")
+                connection.execute(_LOCK)
                 connection.execute(_TABLE)
                 connection.execute(_INDEX)
+            for (role,) in connection.execute(_REST_API_ROLES).fetchall():
+                connection.execute(_LOCK)  # one of two concurrent revokes would fail
+                connection.execute(f"REVOKE ALL ON reservation_intents FROM {role} CASCADE")
 
     def close(self) -> None:
         self._pool().close()
@@ -150,9 +162,9 @@ class PostgresStore(_TableStore):
         pool = self._pool()
         pool.open()
         with pool.connection() as connection, _time_limit(connection):
-            # The defaults of a database may be weaker: a commit that a crash can undo, or reads that miss a concurrent `begin`.
+            # The defaults of a database may be weaker: a crash or a failover undoes a commit, or reads miss a concurrent `begin`.
             connection.execute("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
-            connection.execute("SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'")
+            connection.execute(_WAIT_FOR_STANDBY)
             # If the network drops the connection, the database must let go of the row, too.
             connection.execute(f"SET LOCAL idle_in_transaction_session_timeout = '{_LONGEST_WAIT}s'")
             yield connection
