@@ -14,14 +14,15 @@ const ZSTD_WINDOW_LOG: u32 = 23;
 /// Characters of an unknown coding's name that go into the log and the call log.
 const NAME_LIMIT: usize = 40;
 
-/// `Accept-Encoding` of our requests.
-pub(super) const ACCEPTED: &str = "gzip, deflate, br, zstd";
+/// `Accept-Encoding` of our requests. It leaves out `deflate`, because servers such as Ktor send that
+/// without zlib's header (RFC 9110, section 8.4.1.2).
+pub(super) const ACCEPTED: &str = "gzip, br, zstd";
 
 /// Returns the decoded body. Decoding stops at the first byte beyond `limit`, so a body that
 /// decodes to gigabytes costs no memory.
 ///
 /// # Errors
-/// [`Fault::ContentCoding`] for a coding that is not in [`ACCEPTED`]. [`Fault::Unreadable`] for
+/// [`Fault::ContentCoding`] for an unknown coding. [`Fault::Unreadable`] for
 /// a damaged body, or one that decodes to more than `limit` bytes.
 pub(super) fn decode(headers: &HeaderMap, body: Vec<u8>, limit: usize) -> Result<Vec<u8>, Fault> {
     let codings = codings(headers);

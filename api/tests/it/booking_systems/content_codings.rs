@@ -51,7 +51,7 @@ async fn a_compressed_response_is_read_for_every_operation(case: &Case) {
         let accepts_all = upstream
             .requests(method)
             .iter()
-            .all(|r| r.head.header("accept-encoding") == Some("gzip, deflate, br, zstd"));
+            .all(|r| r.head.header("accept-encoding") == Some("gzip, br, zstd"));
         assert!(accepts_all, "{method}");
     }
 }
