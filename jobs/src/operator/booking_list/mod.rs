@@ -267,11 +267,17 @@ fn decode(bytes: &[u8], encoding: &'static Encoding) -> Result<String, ListError
         "" => Err(ListError::Empty),
         text if text.contains('\0') => Err(ListError::Nul),
         page if page.starts_with('<') => Err(ListError::NoText("HTML or XML")),
-        // The checks for open quotation marks and overlooked references count lines by LF.
-        text if text.contains('\r') && !text.contains('\n') => {
-            Err(ListError::NoText("a Macintosh file, whose lines end with CR alone"))
-        }
         // White space at the ends stays: a tab there is an empty field, and a line counts.
-        _ => Ok(text),
+        _ => Ok(with_line_feeds(text)),
+    }
+}
+
+/// FileMaker ends its lines with CR alone. The CSV reader takes that too, but it numbers lines by
+/// LF, and so does our limit on their length.
+fn with_line_feeds(text: String) -> String {
+    let first_end = text.find(['\r', '\n']).map(|at| text[at..].trim_start_matches('\r'));
+    match first_end {
+        Some(rest) if !rest.starts_with('\n') => text.replace("\r\n", "\n").replace('\r', "\n"),
+        _ => text,
     }
 }

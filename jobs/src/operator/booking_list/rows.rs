@@ -36,7 +36,7 @@ pub(super) fn read(text: &str, format: &ExportFormat, form: CellForm) -> Result<
     lines.retain(|(_, cells)| Some(cells) != names.as_ref());
     // An unclosed quotation mark hides the rows up to the next mark, or to the end.
     let hides_a_row = |(_, cells): &&Line| {
-        let later_lines = cells.iter().flat_map(|cell| cell.split('\n').skip(1));
+        let later_lines = cells.iter().flat_map(|cell| cell.split(['\r', '\n']).skip(1));
         later_lines
             .filter(|line| line.contains([',', ';', '\t', '|']))
             .any(|line| !extract_references(line).is_empty())

@@ -26,6 +26,9 @@ fn usual_exports_are_read() {
         "\"@\" , \"BK 1\"",
         "=\"@\",=\"BK 1\"",
         "\u{feff}@,BK 1",
+        "reference,booking_id\r@,BK 1\r",
+        "\"ORDER-17\",\"BK-2\",\"\"\r\"@\",\"BK 1\",\"late\u{b}arrival\"\r",
+        "reference,booking_id,note\r@,BK 1,\"late\narrival\"\r",
         "reference,booking_id\r\n\r\n@,BK 1\r\n,,\r\n",
         "sep=;\nBooking ID;Guest;Reference\nBK 1;\"Sato; Hanako\";@\n;;\n",
         "Bookings in May\n\nreference\tstatus\tbooking_id\n@\tconfirmed\tBK 1",
@@ -172,10 +175,8 @@ fn a_list_that_says_nothing_is_an_error() {
         ),
         ("PK\u{3}\u{4}...", ListError::NoText("a workbook or a compressed file")),
         ("<table><tr><td>@<td>BK-1</table>", ListError::NoText("HTML or XML")),
-        (
-            "reference,booking_id\r@,BK 1\r",
-            ListError::NoText("a Macintosh file, whose lines end with CR alone"),
-        ),
+        ("reference,booking_id,note\r@,BK-1,\"to the\r@,BK-2,sea\r", ListError::Quote { line: 2 }),
+        ("reference,booking_id,note\n@,BK-1,\"to the\r@,BK-2,sea\r", ListError::Quote { line: 2 }),
         ("reference,booking_id,note\n@,BK-1,\"to the\n@,BK-2,sea\n", ListError::Quote { line: 2 }),
         // The next such mark ends the text, and the row between them would be overlooked.
         (
@@ -228,6 +229,7 @@ fn a_row_that_cannot_be_read_is_skipped_and_named() {
     let fields = |line, found| (RowPosition::Line(line), RowError::Fields { found, expected: 3 });
     for (text, skipped) in [
         ("booking_id,guest,reference\nBK-2,Sato, Hanako,@", vec![fields(2, 4)]),
+        ("booking_id,guest,reference\r\rBK-2,Sato, Hanako,@\r", vec![fields(3, 4)]),
         ("\r\nreference,guest,booking_id\r\n\r\n@,Sato, Hanako,\r\n", vec![fields(4, 4)]),
         ("booking_id\tnote\treference\nBK-2\tlate\narrival\t@", vec![fields(2, 2), fields(3, 2)]),
         ("reference,booking_id,status\n@,BK-2,confirmed\n@,BK-2", vec![fields(3, 2)]),
