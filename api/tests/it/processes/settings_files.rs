@@ -9,7 +9,7 @@ tests!(sqlite [
     a_file_above_the_limit_is_refused,
     a_certificate_of_the_database_above_the_limit_is_refused,
     a_file_at_the_limit_and_a_pipe_are_read,
-    a_full_width_space_gets_the_parsers_error,
+    an_unusual_space_is_shown_in_its_line,
     a_full_width_space_may_stand_in_a_string_or_a_comment,
 ]);
 
@@ -94,17 +94,21 @@ async fn a_file_at_the_limit_and_a_pipe_are_read(case: &Case) {
     rooms.program(case, "api").set("BOOKING_MAPPING", pipe_of(case, "rooms.toml")).start().await;
 }
 
-async fn a_full_width_space_gets_the_parsers_error(case: &Case) {
+async fn an_unusual_space_is_shown_in_its_line(case: &Case) {
     let rooms = Rooms::start().await;
     let api = || rooms.program(case, "api");
-    for (program, text, error) in [
-        (api(), MAPPING.replace("\"10m\"", "\"10m\"\u{3000}"), "line 5: unexpected key or value"),
-        (api(), MAPPING.replace("= quantity", "=\u{3000}quantity"), "unexpected character"),
-        (with_items(api(), "rooms.toml"), "[items.A]\u{3000}".into(), "line 1: unexpected key"),
+    let items = || with_items(api(), "rooms.toml");
+    let in_mapping = |old: &str, new: &str| MAPPING.replace(old, new);
+    for (program, text, shown) in [
+        (api(), in_mapping("\"10m\"", "\"10m\"\u{3000}# 十分"), r#""10m"\u{3000}# 十分"#),
+        (api(), in_mapping("format = 1", "format = 1\u{a0}# one"), r"format = 1\u{a0}# one"),
+        (api(), in_mapping("= quantity", "=\u{3000}quantity"), r"=\u{3000}quantity"),
+        (items(), "[items.A]\u{3000}".into(), r"[items.A]\u{3000}"),
+        (items(), "[items.A]\r\n\u{200b}unit = 'u'".into(), r"\u{200b}unit = 'u'"),
     ] {
         std::fs::write(case.folder().join("rooms.toml"), text).unwrap();
         let said = refusal(program).await;
-        assert!(said.contains(error), "{said}");
+        assert!(said.contains(shown), "{said}");
     }
 }
 

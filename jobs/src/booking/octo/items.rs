@@ -109,12 +109,12 @@ impl Items {
     pub fn parse(text: &str) -> Result<Self, String> {
         let File { items } = toml::from_str(text).map_err(|error| {
             let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-            let line = before.matches('\n').count();
+            let line = 1 + before.matches('\n').count();
             let message = match code_with_dot(text) {
                 Some(code) => format!("the dot in {code} needs quotes: [items.\"{code}\"]"),
                 None => error.message().replace('\n', " "),
             };
-            format!("line {}: {message}", line + 1)
+            format!("line {line}: {message}{}", text_file::show_hidden_characters(text, line))
         })?;
         if items.is_empty() {
             return Err("there is no [items.ITEM_CODE]".into());
