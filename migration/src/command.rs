@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use program::StopSignal;
+use sea_orm_migration::MigratorTrait as _;
 
 use crate::locks::LockWait;
 use crate::session::Sessions;
 use crate::start::Start;
-use crate::{PendingMigrations, connect};
+use crate::{Migrator, PendingMigrations, connect};
 
 #[derive(Debug, Subcommand)]
 pub enum MigrationCommand {
@@ -42,8 +43,11 @@ impl MigrationCommand {
         if matches!(self, Self::Up) {
             let due = async { Ok::<_, Infallible>(PendingMigrations::of(&db, sessions).await) };
             let due = start.step("the database", due).await?;
-            start.step(due.wait_description(), crate::up(&db, sessions)).await?;
+            let up = crate::retry_up(&db, sessions, wait);
+            let applied = start.step(due.wait_description(), up).await?;
+            let indexes = start.step("its indexes", crate::late_indexes::missing(&db)).await?;
             start.step("the build of an index", crate::late_indexes::build(&db, sessions)).await?;
+            return Ok(describe_run(&applied, &indexes));
         }
         let migrations =
             start.step("its schema", wait.run_with_timeout(crate::status(&db, sessions))).await?;
@@ -59,5 +63,17 @@ impl MigrationCommand {
             text.extend(missing.iter().map(|name| format!("pending index {name}\n")));
         }
         Ok(text)
+    }
+}
+
+fn describe_run(applied: &[String], indexes: &[&str]) -> String {
+    if applied.len() == Migrator::migrations().len() {
+        return "created the schema in a new database\n".into();
+    }
+    let applied = applied.iter().map(|name| format!("applied {name}\n"));
+    let built = indexes.iter().map(|name| format!("built index {name}\n"));
+    match String::from_iter(applied.chain(built)) {
+        done if done.is_empty() => "the schema was up to date already\n".into(),
+        done => done + "upgraded the existing schema\n",
     }
 }

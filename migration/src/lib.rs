@@ -30,6 +30,7 @@ mod migrations;
 pub mod move_to_postgres;
 pub mod other_writers;
 mod own_tables;
+pub mod pem_file;
 pub mod postgres_advice;
 mod postgres_environment;
 mod postgres_url;
@@ -106,7 +107,7 @@ pub enum MigrateError {
 /// # Errors
 /// [`MigrateError`]; the schema is unchanged.
 pub async fn up(db: &DatabaseConnection, sessions: Sessions) -> Result<(), MigrateError> {
-    retry_up(db, sessions, LockWait::Unlimited).await
+    retry_up(db, sessions, LockWait::Unlimited).await.map(drop)
 }
 
 /// Like [`up`], but it begins no further try once `wait` is over. A migration that has got its
@@ -119,17 +120,18 @@ pub async fn up_within(
     sessions: Sessions,
     wait: LockWait,
 ) -> Result<(), Box<dyn Error>> {
-    retry_up(db, sessions, wait).await.map_err(|error| match is_lock_conflict(&error) {
+    retry_up(db, sessions, wait).await.map(drop).map_err(|error| match is_lock_conflict(&error) {
         true => LockWaitTimeout { holder: None }.into(),
         false => error.into(),
     })
 }
 
+/// Returns the names of the migrations that this process has applied.
 async fn retry_up(
     db: &DatabaseConnection,
     sessions: Sessions,
     wait: LockWait,
-) -> Result<(), MigrateError> {
+) -> Result<Vec<String>, MigrateError> {
     let began = Instant::now();
     let goes_on = |error: &MigrateError| is_lock_conflict(error) && !wait.has_elapsed(began);
     (|| try_up(db, sessions, wait)).retry(LOCK_RETRY_BACKOFF).when(goes_on).await
@@ -146,9 +148,9 @@ async fn try_up(
     db: &DatabaseConnection,
     sessions: Sessions,
     wait: LockWait,
-) -> Result<(), MigrateError> {
+) -> Result<Vec<String>, MigrateError> {
     if with_check_timeout(db, check_and_repair_schema(db, sessions)).await? {
-        Ok(())
+        Ok(Vec::new())
     } else {
         apply(db, sessions, None, wait).await.map_err(|error| classify_ddl_error(db, error))
     }
@@ -207,7 +209,7 @@ async fn check_and_repair_schema(
 /// # Errors
 /// The error of the database; the schema is unchanged.
 pub async fn up_to(db: &DatabaseConnection, steps: u32) -> Result<(), DbErr> {
-    apply(db, Sessions::Own, Some(steps), LockWait::Unlimited).await
+    apply(db, Sessions::Own, Some(steps), LockWait::Unlimited).await.map(drop)
 }
 
 /// Whether a statement failed only for lack of a lock: it exceeded `lock_timeout` or
@@ -223,7 +225,7 @@ async fn apply(
     sessions: Sessions,
     steps: Option<u32>,
     wait: LockWait,
-) -> Result<(), DbErr> {
+) -> Result<Vec<String>, DbErr> {
     let tx = sessions.begin(db).await?;
     if db.get_database_backend() == DatabaseBackend::Postgres {
         // A machine may vanish in the middle of this. Then the locks are free again after a minute.
@@ -245,13 +247,15 @@ async fn apply(
         }
     }
     refuse_other_application(&tx).await?;
+    let before = applied_migrations(&tx).await?;
     Migrator::up(&tx, steps).await?;
+    let applied = applied_migrations(&tx).await?.difference(&before).cloned().collect();
     if steps.is_none() {
         event_trigger::repair(&tx).await?;
         rest_api_roles::revoke_rights(&tx).await?;
     }
     check_writable(&tx, "UPDATE seaql_migrations SET version = version WHERE false").await?;
-    tx.commit().await
+    tx.commit().await.map(|()| applied)
 }
 
 /// Every SeaORM application calls its table `seaql_migrations`. The library would report the other

@@ -37,7 +37,7 @@ fn advice(url: &str, reason: &str) -> Option<&'static str> {
     } else if let Some(advice) = tls_advice::for_error(reason) {
         Some(advice)
     } else if tls_advice::is_missing_ca(reason) {
-        Some("sslrootcert must name the CA's PEM file, without a byte order mark")
+        Some("sslrootcert must name the CA's PEM file")
     } else if ["user", "password", "dbname"].iter().any(has_plus) {
         Some("a + in a parameter of DATABASE_URL means a space, so write a plus sign as %2B")
     } else {

@@ -11,7 +11,7 @@ use crate::connect::{ConnectError, is_socket};
 use crate::postgres_url::{
     ROOT_CERTIFICATE, SSL_MODE, decode, has_password, non_empty_env_var, parameter,
 };
-use crate::server;
+use crate::{pem_file, server};
 
 /// sqlx takes an unreadable `PGSSLMODE` for `prefer`, which checks no certificate. This refuses a
 /// value that asks for that check. Others only get a warning, because deployments work with them.
@@ -35,7 +35,8 @@ pub(crate) fn check_ssl_mode(url: &str, options: &PgConnectOptions) -> Result<()
     Ok(())
 }
 
-/// Refuses a certificate or a key that would fill the memory, if sqlx may read it in this mode.
+/// Refuses a certificate or a key that would fill the memory or be read only in part, if sqlx may
+/// read it in this mode.
 pub(crate) fn check_tls_files(url: &str, options: &PgConnectOptions) -> Result<(), ConnectError> {
     let mode = options.get_ssl_mode();
     let uses_tls = !matches!(mode, PgSslMode::Disable | PgSslMode::Allow);
@@ -51,17 +52,16 @@ pub(crate) fn check_tls_files(url: &str, options: &PgConnectOptions) -> Result<(
             Some(file) => (names[0], Some(decode(file))),
             None => (variable, non_empty_env_var(variable)),
         };
-        if is_used
-            && file != machine_roots
-            && let Some(file) = file
-        {
-            program::settings_file::check_size(file).map_err(|error| {
-                ConnectError::Unreachable {
-                    place: server::address(options),
-                    reason: format!("{setting}: {error}"),
-                }
-            })?;
+        let is_of_machine = file == machine_roots;
+        let Some(file) = file.filter(|_| is_used) else { continue };
+        let refuse = |error: String| ConnectError::Unreachable {
+            place: server::address(options),
+            reason: format!("{}: {error}", if is_of_machine { "SSL_CERT_FILE" } else { setting }),
+        };
+        if !is_of_machine {
+            program::settings_file::check_size(&file).map_err(|error| refuse(error.to_string()))?;
         }
+        pem_file::check_path(file.as_ref()).map_err(refuse)?;
     }
     Ok(())
 }

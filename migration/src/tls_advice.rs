@@ -22,9 +22,9 @@ pub fn is_missing_ca(error: &str) -> bool {
     error.contains("UnknownIssuer") || error.contains("No CA certificates")
 }
 
-/// rustls skips a file or a block that it cannot read, so the advice also names the format.
+/// rustls skips a file that is not PEM, so the advice also names the format.
 pub const MISSING_CA: &str = "no trusted CA has signed the certificate; SSL_CERT_FILE must name \
-                              your CA's PEM file, without a byte order mark";
+                              your CA's PEM file";
 
 /// Returns the text of an error of an HTTP client, followed by what to do about it.
 pub fn with_advice(error: &str) -> String {

@@ -181,6 +181,9 @@ impl Command {
                 stop.unless("the database", tokens::run(&db, settings.booking, command)).await?
             }
             Self::Webhook(command) => {
+                if matches!(command, WebhookCommand::Test { .. }) {
+                    migration::pem_file::check_trusted_cas()?;
+                }
                 let db = match command {
                     WebhookCommand::Create { .. } => open_or_create(database, stop).await?,
                     _ => config::open_existing(database, stop).await?,
@@ -204,6 +207,7 @@ impl Command {
                 (booking::check(settings.booking, settings.keys, command, stop).await?, None)
             }
             Self::Octo(OctoCommand::Check) => {
+                migration::pem_file::check_trusted_cas()?;
                 (stop.unless("the supplier", octo::check(settings.booking)).await?, None)
             }
         };

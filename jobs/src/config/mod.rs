@@ -25,11 +25,12 @@ pub use real_system::{has_real_system, require_named_database};
 
 pub use crate::process::values::{duration, duration_or_zero, months_warning, retention_warning};
 
-/// Checks settings that depend on each other.
+/// Checks settings that depend on each other, and the files of the trusted CAs.
 ///
 /// # Errors
 /// One line for the user.
 pub fn check(booking: &BookingArgs, keys: &KeyArgs) -> Result<(), String> {
+    migration::pem_file::check_trusted_cas()?;
     let shown = humantime::format_duration;
     if booking.answer_within < booking.booking_timeout {
         return Err(format!(

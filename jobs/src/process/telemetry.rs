@@ -246,6 +246,7 @@ fn build_tracer_provider(program: &'static str) -> Result<Option<SdkTracerProvid
         // Spans still get their ids, so the caller's `traceparent` reaches the booking system.
         return Ok(Some(SdkTracerProvider::builder().build()));
     }
+    migration::pem_file::check_trusted_cas()?;
     // The exporter's HTTP client needs it. Fails if it is installed already, which is fine.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let exporter = opentelemetry_otlp::SpanExporter::builder().with_http().build();

@@ -23,7 +23,7 @@ tests!(sqlite [
     an_alert_on_a_connection_that_may_be_old_proves_nothing: "needs openssl",
     a_converted_file_is_read_and_a_damaged_one_is_refused: "needs openssl",
     a_certificate_that_only_openssl_accepts_is_explained: "needs openssl",
-    a_byte_order_mark_in_the_ca_file_is_named: "needs openssl",
+    a_certificate_that_would_be_skipped_stops_the_start: "needs openssl",
     a_failed_handshake_of_tls_1_2_suggests_a_client_certificate: "needs openssl",
     a_certificate_of_an_older_ca_with_the_same_name_is_named: "needs openssl",
     a_response_that_we_cannot_decrypt_leaves_the_outcome_unknown: "needs openssl",
@@ -214,28 +214,45 @@ async fn a_certificate_that_only_openssl_accepts_is_explained(case: &Case) {
     }
 }
 
-async fn a_byte_order_mark_in_the_ca_file_is_named(case: &Case) {
-    const SAYS: &str = "SSL_CERT_FILE must name your CA's PEM file, without a byte order mark";
+async fn a_certificate_that_would_be_skipped_stops_the_start(case: &Case) {
     make_certificates(case);
     set_ours(case, &read(case, "good.crt"));
     let upstream = case.upstream().await;
     let front = TlsProxy::start(case, &upstream, "good.crt").await;
-    let run = |words: &str| front.before(case.jobs(&upstream)).arguments(words.split(' ')).run();
+    let ctl = |words: &str| front.before(case.jobs(&upstream)).arguments(words.split(' '));
+    let api = || front.before(case.api(&upstream));
     let url = format!("https://127.0.0.1:{}", front.port);
-    run(&format!("webhook create --account shop {url}")).await.expect_success();
-    let marked = format!("\u{feff}{}", read(case, "ca.crt"));
-    let joined = read(case, "expired.crt") + &marked;
-    let utf_16 = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    for content in [marked.into_bytes(), joined.into_bytes(), utf_16] {
-        std::fs::write(case.folder().join("ca.crt"), content).unwrap();
-        for words in ["booking check", "webhook test 1"] {
-            let ended = run(words).await;
-            assert!(ended.expect_refusal().stderr.contains(SAYS), "{words}: {ended:?}");
+    ctl(&format!("webhook create --account shop {url}")).run().await.expect_success();
+    std::fs::create_dir(case.folder().join("cas")).unwrap();
+    let (first, second) = (read(case, "good.crt"), read(case, "ca.crt"));
+    let utf_16 = format!("\u{feff}{second}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for (content, cause) in [
+        (format!("{}{second}", first.trim_end()).into_bytes(), "joins two blocks"),
+        (format!("{first}\u{feff}{second}").into_bytes(), "begins with a byte order mark"),
+        (utf_16, "is UTF-16"),
+    ] {
+        const FILE: &str = "cas/both.pem";
+        let with_key = [content, read(case, "all.key").into_bytes()].concat();
+        std::fs::write(case.folder().join(FILE), with_key).unwrap();
+        let traced = ctl("token list").set("OTEL_EXPORTER_OTLP_ENDPOINT", &url);
+        for (program, setting, value) in [
+            (api(), SETTING, FILE),
+            (api(), "SSL_CERT_FILE", FILE),
+            (api(), "SSL_CERT_DIR", "cas"),
+            (ctl("--once"), "SSL_CERT_FILE", FILE),
+            (ctl("booking check"), "SSL_CERT_FILE", FILE),
+            (ctl("octo check"), "SSL_CERT_FILE", FILE),
+            (ctl("webhook test 1"), "SSL_CERT_FILE", FILE),
+            (traced, "SSL_CERT_FILE", FILE),
+        ] {
+            let ended = program.set(setting, value).run().await;
+            let said = &ended.expect_refusal().stderr;
+            assert!([setting, FILE, cause].iter().all(|part| said.contains(part)), "{ended:?}");
         }
     }
-    let traced = front.before(case.jobs(&upstream)).set("OTEL_EXPORTER_OTLP_ENDPOINT", url);
-    let ended = traced.arguments(["token", "list"]).run().await;
-    assert!(ended.expect_refusal().stderr.contains("SSL_CERT_FILE"), "{ended:?}");
+    std::fs::write(case.folder().join("cas/both.pem"), first + &second).unwrap();
+    let check = ctl("booking check").unset("SSL_CERT_FILE").set("SSL_CERT_DIR", "cas");
+    check.run().await.expect_success();
 }
 
 /// Starts OpenSSL's server with TLS 1.2. It demands a client certificate. Returns its URL.

@@ -118,7 +118,11 @@ async fn the_index_is_built_and_repaired_behind_a_pooler(case: &Case) {
     let valid = format!("SELECT count(*) AS n FROM pg_index WHERE {index} AND indisvalid");
     migration().run().await.expect_success();
     case.database.execute("DROP INDEX reservation_start_idx").await;
-    migration().run().await.expect_success();
+    let built = migration().run().await;
+    assert!(
+        built.expect_success().stdout.contains("built index reservation_start_idx"),
+        "{built:?}"
+    );
     assert_eq!(case.database.number(&valid).await, 1, "the command waits for the build");
 
     case.database.execute(&format!("UPDATE pg_index SET indisvalid = false WHERE {index}")).await;

@@ -13,7 +13,7 @@ use crate::support::prelude::*;
 tests!(postgres [
     renewed_certificates_need_no_restart,
     no_request_fails_after_the_network_forgets_encrypted_connections,
-    a_byte_order_mark_before_the_ca_is_named,
+    a_certificate_that_would_be_skipped_is_named,
 ]);
 
 const CLIENT: &str = "sslmode=verify-full&sslcert=client.crt&sslkey=client.key";
@@ -83,18 +83,20 @@ async fn no_request_fails_after_the_network_forgets_encrypted_connections(case: 
     service.settle(&case.key(), &case.body()).await.expect_reserved();
 }
 
-async fn a_byte_order_mark_before_the_ca_is_named(case: &Case) {
+async fn a_certificate_that_would_be_skipped_is_named(case: &Case) {
     let (server, _folder) = start_server(case).await;
     let ca = std::fs::read_to_string(case.folder().join("server.crt")).unwrap();
-    std::fs::write(case.folder().join("our ca.crt"), format!("\u{feff}{ca}")).unwrap();
+    std::fs::write(case.folder().join("our ca.crt"), format!("{ca}\u{feff}{ca}")).unwrap();
     let url = format!("postgres://postgres@{}/postgres?{CLIENT}", server.address());
     for (setting, value) in [
         ("SSL_CERT_FILE", "our ca.crt"),
         ("PGSSLROOTCERT", "our ca.crt"),
         ("DATABASE_URL", &format!("{url}&sslrootcert=our%20ca.crt")),
+        ("DATABASE_URL", &format!("{url}&sslrootcert=server.crt&sslcert=our%20ca.crt")),
     ] {
         let setup = case.program("migration").set("DATABASE_URL", &url).set(setting, value);
         let ended = setup.arguments(["status"]).run().await;
-        assert!(ended.expect_refusal().stderr.contains("without a byte order mark"), "{ended:?}");
+        let said = &ended.expect_refusal().stderr;
+        assert!(said.contains("our ca.crt: line") && said.contains("byte order mark"), "{said}");
     }
 }

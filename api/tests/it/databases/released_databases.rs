@@ -73,7 +73,7 @@ releases! {
     release_0_17: "0.17.0" => opens_with_closed_orders_and_a_202,
 }
 
-tests!(sqlite[the_default_file_of_an_open_server_upgrades_by_the_printed_steps]);
+tests!(both [migration_up_says_what_it_did] sqlite [the_default_file_of_an_open_server_upgrades_by_the_printed_steps]);
 
 /// The token of the account `acme` in each of these databases.
 const TOKEN: &str = "Bearer sample-token-of-acme-0123456789abcdef";
@@ -298,4 +298,22 @@ async fn opens_whole(case: &Case) -> (Upstream, Service) {
     assert_eq!(service.get("/reservations").await.status, 401);
     assert_eq!(upstream.request_count(), 0);
     (upstream, service)
+}
+
+async fn migration_up_says_what_it_did(case: &Case) {
+    let up = async |url: &str| {
+        let ended =
+            case.program("migration").set("DATABASE_URL", url).arguments(["up"]).run().await;
+        ended.expect_success().stdout.clone()
+    };
+    load(case, "0.17.0").await;
+    let count = async || case.database.number("SELECT count(*) AS n FROM seaql_migrations").await;
+    let before = count().await;
+    let said = up(&case.database.url()).await;
+    assert_eq!(said.matches("applied m2").count() as i64, count().await - before, "{said}");
+    assert!(said.ends_with("\nupgraded the existing schema\n"), "{said}");
+
+    let new = case.database.sibling_url("new").await;
+    assert_eq!(up(&new).await, "created the schema in a new database\n");
+    assert_eq!(up(&new).await, "the schema was up to date already\n");
 }
