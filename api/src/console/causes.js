@@ -181,6 +181,7 @@ export const CAUSES = {
   // A request had no effect.
   no_connection: ["there was no connection to the booking system", "予約システムに接続できませんでした"],
   not_sent: ["the request waited too long for the booking system, and was not sent", "予約システムへの順番が回ってこなかったため、リクエストは送信されていません"],
+  not_sent_after_lookup: ["the request was not sent, because a lookup before it failed", "直前の照会に失敗したため、リクエストは送信していません"],
   booking_system_busy: ["the booking system was too busy", "予約システムが混雑していました"],
   call_not_accepted: ["the booking system did not accept our call (status {value})", "予約システムが呼び出しを受け付けませんでした（ステータス {value}）"],
 

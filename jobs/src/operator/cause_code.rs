@@ -104,6 +104,7 @@ pub enum CauseCode {
     // A request had no effect.
     NoConnection,
     NotSent,
+    NotSentAfterLookup,
     BookingSystemBusy,
     CallNotAccepted,
 

@@ -90,12 +90,18 @@ impl History {
             entry.attempt == end.attempt && entry.what != EntryKind::Attempt.as_str()
         });
         // A lookup follows a write that was turned down, and does not say why.
-        let Some(call) = calls.max_by_key(|entry| entry.what != EntryKind::LookUp.as_str()) else {
+        let call = calls.max_by_key(|entry| entry.what != EntryKind::LookUp.as_str());
+        let not_sent = "nothing was done: the request was not sent to the booking system";
+        let is_unknown = |call: &attempt_journal::Model| call.result.starts_with("unknown");
+        let call = match call {
+            Some(write) if write.what != EntryKind::LookUp.as_str() => write,
+            // In an outage, a lookup goes first.
+            Some(lookup) if is_unknown(lookup) => {
+                let text = format!("{not_sent}, because a lookup before it failed");
+                return Some(Cause::new(CauseCode::NotSentAfterLookup, text));
+            }
             // It got no slot from the concurrency limiter in time.
-            return Some(Cause::new(
-                CauseCode::NotSent,
-                "nothing was done: the request was not sent to the booking system",
-            ));
+            _ => return Some(Cause::new(CauseCode::NotSent, not_sent)),
         };
         let done = match call.what.parse() {
             Ok(EntryKind::Change) => "changed",
@@ -117,7 +123,11 @@ impl History {
                 &status,
                 said(&format!("the booking system did not accept our call (status {status})")),
             ),
-            Err(_) => Cause::new(CauseCode::Other, said(&call.result)),
+            Err(_) => {
+                // The other results are labels of the call log, which explain nothing here.
+                let why = call.result.strip_prefix("not sent: ");
+                Cause::new(CauseCode::Other, said(why.unwrap_or("our call had no effect")))
+            }
         })
     }
 }
@@ -391,14 +401,13 @@ fn all_of(keys: &[KeyDigests]) -> Vec<KeyDigest> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_request_that_was_never_sent_does_not_count_as_expired() {
-        let end = attempt_journal::Model {
+    fn why_after(calls: &[(&str, &str)]) -> Option<Cause> {
+        let entry = |(what, result): &(&str, &str)| attempt_journal::Model {
             id: 1,
             reference: "r".into(),
             attempt: 1,
-            what: "attempt".into(),
-            result: "unclaimed".into(),
+            what: (*what).into(),
+            result: (*result).into(),
             status: None,
             duration_ms: 1,
             at_ms: 1,
@@ -406,11 +415,27 @@ mod tests {
             request_id: None,
             unclaimed: None,
         };
-        assert_eq!(
-            History { journal: vec![end], actions: Vec::new() }
-                .why_nothing_was_done()
-                .map(|cause| cause.code),
-            Some(CauseCode::NotSent)
-        );
+        let journal = calls.iter().chain(&[("attempt", "unclaimed")]).map(entry).collect();
+        History { journal, actions: Vec::new() }.why_nothing_was_done()
+    }
+
+    #[test]
+    fn a_request_that_was_never_sent_does_not_count_as_expired() {
+        assert_eq!(why_after(&[]).map(|cause| cause.code), Some(CauseCode::NotSent));
+    }
+
+    #[test]
+    fn no_label_of_the_call_log_is_given_as_a_cause() {
+        for (call, end) in [
+            (("look up", "unknown"), "because a lookup before it failed"),
+            (("look up", "unknown: no response in time"), "because a lookup before it failed"),
+            (("look up", "not found"), "was not sent to the booking system"),
+            (("book", "hold expired"), "nothing was booked: our call had no effect"),
+            (("change", "asked first"), "nothing was changed: our call had no effect"),
+            (("book", "not sent: the lease ends too soon"), "booked: the lease ends too soon"),
+        ] {
+            let cause = why_after(&[call]);
+            assert!(cause.as_ref().is_some_and(|it| it.text.ends_with(end)), "{cause:?}");
+        }
     }
 }

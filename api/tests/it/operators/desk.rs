@@ -14,6 +14,7 @@ tests!(both [
     only_a_booking_that_is_gone_is_cancelled_here_only,
     the_desk_learns_that_an_order_is_closed,
     the_desk_learns_that_an_order_met_an_outage,
+    the_search_says_that_a_failed_lookup_held_an_order_back,
     the_desk_learns_that_an_order_got_no_slot,
     the_commands_list_show_and_cancel,
 ] sqlite [
@@ -435,4 +436,20 @@ async fn the_commands_list_show_and_cancel(case: &Case) {
     for words in ["cancelled", "090-1234-5678", "cancel requested  phoned; by "] {
         assert!(shown.contains(words), "{shown}");
     }
+}
+
+async fn the_search_says_that_a_failed_lookup_held_an_order_back(case: &Case) {
+    let (upstream, service) = case.start_without_scheduler().await;
+    upstream.close().await;
+    let order = || changed(&case.body(), json!({"client_reference": "WEB-7"}));
+    let search = ["reservations", "list", "--search", "WEB-7"];
+    eventually("a lookup probes the outage in the order's place", async || {
+        assert_eq!(service.post(&case.key(), &order()).await.status, 503);
+        sleep_ms(300).await;
+        let said = case.jobs(&upstream).arguments(search).run().await.stderr;
+        assert!(!said.contains("unknown"), "{said}");
+        said.contains("not sent to the booking system, because a lookup before it failed")
+            .then_some(())
+    })
+    .await;
 }
