@@ -66,6 +66,8 @@ pub struct ReleaseReport {
     pub unclaimed: u64,
     /// Keys whose outcome is still unknown.
     pub unknown: u64,
+    /// Those of the `unknown` keys that only wait for the end of the in-flight window.
+    pub awaiting_window: u64,
 }
 
 /// Limits each kind of work, so that none can use all of `RECOVERY_CALLS`.
@@ -133,7 +135,10 @@ impl ReleaseStaleLeases {
                 done = running.join_next() => match done {
                     None => break,
                     Some(Ok(FinishedTask::Settled(AttemptResult { is_waiting: true, .. }))) => {}
-                    Some(Ok(FinishedTask::Settled(ended))) => report.count(&ended.outcome),
+                    Some(Ok(FinishedTask::Settled(ended))) => {
+                        report.awaiting_window += u64::from(ended.awaits_window);
+                        report.count(&ended.outcome);
+                    }
                     Some(Ok(FinishedTask::Waited(ended))) => {
                         pause = Duration::ZERO;
                         if !ended.is_waiting {
@@ -408,20 +413,33 @@ impl ReleaseStaleLeases {
 impl ReleaseReport {
     /// Summarises the run for the log. Returns `None` if no key was due.
     pub(crate) fn sentence(&self) -> Option<String> {
-        let Self { taken_over, rechecked, final_checks, completed, released, unclaimed, unknown } =
-            self;
+        let Self {
+            taken_over,
+            rechecked,
+            final_checks,
+            completed,
+            released,
+            unclaimed,
+            unknown,
+            awaiting_window,
+        } = self;
+        let waiting = match awaiting_window {
+            0 => String::new(),
+            count => format!(" ({count} only waiting, because a call may still take effect)"),
+        };
         (*self != Self::default()).then(|| {
             format!(
                 "{taken_over} taken over, {rechecked} rechecked, {final_checks} final checks: \
                  {completed} completed, {released} released, {unclaimed} unclaimed, {unknown} \
-                 unknown"
+                 unknown{waiting}"
             )
         })
     }
 
-    /// Whether keys were due, and the outcome of each is as unknown as before.
+    /// Whether keys were due, and the outcome of each is as unknown as before. A key that only
+    /// waits was not due to be settled.
     pub(crate) fn settled_nothing(&self) -> bool {
-        self.unknown > 0 && self.completed + self.released + self.unclaimed == 0
+        self.unknown > self.awaiting_window && self.completed + self.released + self.unclaimed == 0
     }
 
     fn count(&mut self, outcome: &Outcome) {

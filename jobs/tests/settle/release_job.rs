@@ -54,6 +54,7 @@ async fn a_run_settles_all_due_keys_and_counts_them() {
         released: 1,
         unclaimed: 0,
         unknown: 1,
+        awaiting_window: 1,
     };
     assert_eq!(report, expected, "{:?}", world.booking.methods());
     assert!(matches!(world.state(&booked).await, State::Completed { .. }));

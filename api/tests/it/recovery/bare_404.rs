@@ -12,6 +12,7 @@ tests!(both [
     the_refusal_of_a_repeated_call_is_not_stored,
     the_check_fails_and_shows_the_right_body,
     the_server_warns_after_its_start_and_serves,
+    the_advice_does_not_repeat_and_fits_the_settings,
 ]);
 
 const ADVICE: [&str; 6] = [
@@ -137,4 +138,20 @@ async fn the_server_warns_after_its_start_and_serves(case: &Case) {
     for quiet in [correct, without_lookups] {
         assert!(!quiet.log().contains(ADVICE[0]), "{}", quiet.log());
     }
+}
+
+async fn the_advice_does_not_repeat_and_fits_the_settings(case: &Case) {
+    let upstream = case.upstream_with(true, false).await;
+    let service = case.api(&upstream).start().await;
+    let id = service.post(&case.key(), &case.body()).await.id();
+    upstream.on_change(std::iter::repeat_n(vec![Status(404)], 3).chain([vec![Answer]]));
+    assert_eq!(service.delete(&id).until_final().await.status, 204);
+    let log = service.log();
+    assert_eq!([ADVICE[0], ADVICE[1]].map(|text| log.matches(text).count()), [3, 1], "{log}");
+    let advice = log.lines().find(|line| line.contains(ADVICE[1])).unwrap();
+    assert!(!advice.contains("BOOKING_LOOKUP"), "{advice}");
+
+    upstream.on_change([vec![Status(404)]]);
+    let exit = case.jobs(&upstream).arguments(["booking", "check", "--book", "ROOM"]).run().await;
+    assert!(exit.stderr.contains(ADVICE[1]) && !exit.stderr.contains("BOOKING_LOOKUP"), "{exit:?}");
 }

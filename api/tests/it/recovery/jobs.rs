@@ -17,7 +17,8 @@ tests!(both [
     a_wall_clock_that_is_set_back_stops_no_job: "needs Linux",
 ] sqlite [
     a_separate_scheduler_serves_its_health_and_metrics,
-    a_run_fails_if_the_booking_system_does_not_answer
+    a_run_fails_if_the_booking_system_does_not_answer,
+    a_run_succeeds_while_a_key_only_waits,
 ]);
 
 /// Returns keys whose bookings exist but whose worker was killed.
@@ -59,6 +60,24 @@ async fn a_run_fails_if_the_booking_system_does_not_answer(case: &Case) {
         let (.., run) = key_without_an_answer(case, &upstream).await;
         assert_eq!(run.status, Some(status), "{run:?}");
     }
+}
+
+async fn a_run_succeeds_while_a_key_only_waits(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let setup = case.api(&upstream).set("SCHEDULER", "off").set("ABSENT_AFTER", "10m");
+    let service = setup.set("BOOKING_TIMEOUT", "1s").set("ANSWER_WITHIN", "1s").start().await;
+    let (key, body) = (case.key(), case.body());
+    upstream.on_post(&body, [vec![Status(500)]]);
+    service.post(&key, &body).await.expect_problem(503, "outcome-pending");
+    case.wait_for_workers().await;
+    let release = || case.jobs(&upstream).arguments(["--once", "--job", "release"]).run();
+    let run = release().await;
+    assert!(run.expect_success().stdout.contains("1 unknown (1 only waiting"), "{run:?}");
+
+    upstream.on_lookup([vec![Status(500)]]);
+    case.database.execute("UPDATE idempotency_key SET next_look_at_ms = 0").await;
+    let run = release().await;
+    assert!(run.status == Some(1) && run.stderr.contains("no key could be settled"), "{run:?}");
 }
 
 async fn cleanup_deletes_only_expired_keys(case: &Case) {

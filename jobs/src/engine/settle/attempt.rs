@@ -59,6 +59,8 @@ pub(super) struct Attempt<'a> {
     /// The last lookup failed. The release job then counts the key as unknown, even if it waits for
     /// approval.
     pub(super) lookup_failed: bool,
+    /// Whether the last call was a lookup that got an answer. `None` before the first call.
+    pub(super) ended_with_answered_lookup: Option<bool>,
     pub(super) pauses: u32,
 }
 
@@ -94,6 +96,7 @@ impl<'a> Attempt<'a> {
             marks: KeyMarks::default(),
             waiting: None,
             lookup_failed: false,
+            ended_with_answered_lookup: None,
             pauses: 0,
         }
     }
@@ -263,8 +266,11 @@ impl<'a> Attempt<'a> {
         let advice = match call {
             _ if !self.settler.raw_adapter().properties().has_own_protocol => None,
             EntryKind::Book => http_advice::for_creation(why),
-            _ => http_advice::for_booking_path(why),
+            _ => http_advice::for_booking_path(why, self.settings().capabilities.lookup),
         };
+        // Every call gets the same response until somebody repairs the system.
+        let logs = self.settler.no_effect_log_limiter();
+        let advice = advice.filter(|advice| logs.pass(advice, BootInstant::now()).is_some());
         tracing::warn!(
             reference = %self.record.reference,
             call = call.as_str(),

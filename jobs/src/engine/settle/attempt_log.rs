@@ -17,11 +17,12 @@ use crate::process::telemetry::REQUEST_ID;
 const LOG_TARGET: &str = "jobs::engine::settle::attempt";
 
 pub(super) fn record_call(
-    attempt: &Attempt<'_>,
+    attempt: &mut Attempt<'_>,
     kind: EntryKind,
     call: CallEntry,
     began: BootInstant,
 ) {
+    attempt.ended_with_answered_lookup = Some(kind == EntryKind::LookUp && !call.is_unknown());
     attempt.settler.metrics().call_ended(kind.as_str(), call.class, began.elapsed_ms());
     let entry = entry(&attempt.record, kind, call.result, began);
     attempt.settler.call_log().log(Entry { status: call.status, ..entry });

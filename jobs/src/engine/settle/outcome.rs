@@ -32,6 +32,8 @@ pub struct AttemptResult {
     pub outcome: Outcome,
     /// The outcome is pending only because the request waits for approval.
     pub is_waiting: bool,
+    /// The outcome is pending only because the in-flight window of an earlier call has not ended.
+    pub awaits_window: bool,
 }
 
 impl Outcome {

@@ -81,7 +81,8 @@ impl Settler {
             ))
             .await;
         }
-        AttemptResult { outcome, is_waiting }
+        let awaits_window = outcome == Outcome::Pending && only_awaits_window(&attempt);
+        AttemptResult { outcome, is_waiting, awaits_window }
     }
 
     /// Records a failed cancellation in the reservation's history, and returns `end` unchanged. A
@@ -98,6 +99,15 @@ impl Settler {
         }
         end
     }
+}
+
+/// Whether nothing failed, and the attempt began too early to believe that the call had no effect.
+fn only_awaits_window(attempt: &Attempt<'_>) -> bool {
+    let situation = attempt.situation();
+    let age_at_start_ms =
+        situation.unknown_send_age_ms.map(|age| age - attempt.started.elapsed_ms());
+    attempt.ended_with_answered_lookup.unwrap_or(!situation.capabilities.lookup)
+        && age_at_start_ms.is_some_and(|age| age < attempt.timing().in_flight_window_ms())
 }
 
 /// Reads what earlier attempts have stored, and does the work of the key's operation.

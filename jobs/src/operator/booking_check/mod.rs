@@ -194,7 +194,10 @@ impl BookingCheck<'_> {
 
     /// Explains a failed lookup, change or cancellation, as the end of a message.
     fn advice_for(&self, fault: Option<&Fault>) -> String {
-        self.advice_if_own_protocol(fault.and_then(http_advice::for_booking_path))
+        let has_lookups = self.settings.capabilities.lookup;
+        self.advice_if_own_protocol(
+            fault.and_then(|it| http_advice::for_booking_path(it, has_lookups)),
+        )
     }
 
     async fn run_read_only_checks(&self, items: &[Details]) -> Result<(), String> {
