@@ -8,14 +8,14 @@ import { text } from "node:stream/consumers";
  * A new booking gets the values of `adjusted`, whatever was asked for.
  */
 export async function startBookingSystem({ hasLookups }) {
-    const system = { bookings: [], fault: undefined, adjusted: {} };
+    const system = { bookings: [], fault: undefined, errorBody: {}, adjusted: {} };
     let lastId = 0;
     const server = createServer(async (request, response) => {
         const sent = JSON.parse((await text(request)) || "{}");
         const respond = (status, body) => response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(body));
         let booking = system.bookings.find(({ reference }) => request.url.endsWith(reference));
         if (request.method === "GET") return hasLookups && booking ? respond(200, booking) : respond(404, { reference: request.url.split("/").pop() });
-        if (typeof system.fault === "number") return respond(system.fault, {});
+        if (typeof system.fault === "number") return respond(system.fault, system.errorBody);
         if (system.fault === "before") return respond(500, {});
         if (request.method === "POST") system.bookings.push(booking = { ...sent, ...system.adjusted, booking_id: `BK-${lastId += 1}` });
         if (request.method === "PATCH") Object.assign(booking, sent);

@@ -131,6 +131,19 @@ test("a key shows the result of its request, the reason, and what a retry gets",
     assert.doesNotMatch(await page.locator("main").textContent(), /Late Guest|sold out/i);
 });
 
+test("a refusal of any shape shows its words as text, until the guest is erased", async (t) => {
+    const system = await startBookingSystem({ hasLookups: true });
+    t.after(system.stop);
+    const { service, send, open } = await startConsole(t, browser, system.settings);
+    Object.assign(system, { fault: 400, errorBody: { starts_at: ["This field may not be <b>null</b>."] } });
+    assert.equal((await send("POST", "/reservations", BODY)).status, 422);
+    const page = await open(DESK);
+    assert.match(await timelineOf(page, "booking refused"), /starts_at: This field may not be <b>null<\/b>\./);
+    service.run("person", "erase", "--reserved-by", BODY.reserved_by, "--reason", "asked");
+    await page.locator("#result", { hasText: "erased" }).waitFor();
+    assert.doesNotMatch(await page.locator("main").textContent(), /may not be/);
+});
+
 test("in an outage, what needs a person is on top, and an update keeps the focus and the selection", async (t) => {
     const system = await startBookingSystem({ hasLookups: false });
     t.after(system.stop);

@@ -207,7 +207,7 @@ impl Class {
     fn of<T: std::fmt::Debug>(reply: WriteReply<T>) -> Self {
         match reply {
             WriteReply::Done { status, .. } => Self::Done(status),
-            WriteReply::Refused(refusal) => Self::Refused(refusal),
+            WriteReply::Refused(refusal) => Self::Refused(Refusal { words: None, ..refusal }),
             WriteReply::NoEffect(why) => Self::NoEffect(why),
             WriteReply::Unknown(why) => Self::Unknown(why.into()),
             other => panic!("our protocol has no {other:?}"),

@@ -42,6 +42,8 @@ pub struct Record {
     pub created_at_ms: i64,
     /// The `traceparent` (W3C Trace Context) of the request that made the key, if it was traced.
     pub trace: Option<String>,
+    /// What the booking system said in its refusal beyond the stored response, for operators only.
+    pub refusal_words: Option<String>,
     pub state: State,
     pub now_ms: i64,
 }
@@ -169,6 +171,7 @@ impl Record {
             recheck_count: key.looks,
             created_at_ms: key.created_at_ms,
             trace: key.trace,
+            refusal_words: key.refusal_words,
             state,
             now_ms,
         })

@@ -109,8 +109,8 @@ statement!(
 statement!(
     ERASE_KEY = "erase key",
     "UPDATE idempotency_key SET request = $2, change_to = $3, answer_status = $4, \
-     answer_content_type = $5, answer_location = NULL, answer_etag = NULL, answer_body = $6 \
-     WHERE digest = $1 AND state = 'completed'"
+     answer_content_type = $5, answer_location = NULL, answer_etag = NULL, answer_body = $6, \
+     refusal_words = NULL WHERE digest = $1 AND state = 'completed'"
 );
 statement!(
     DELETE_KEY = "delete key",

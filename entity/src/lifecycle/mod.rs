@@ -26,6 +26,7 @@ mod outcomes;
 mod park;
 mod read;
 mod refresh;
+mod refusal_words;
 mod reported_gone;
 mod resolve;
 mod shared_write;

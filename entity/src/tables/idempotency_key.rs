@@ -78,6 +78,8 @@ pub struct Model {
     pub unchecked_refusal: Option<String>,
     /// What the lookups of a cancellation have shown of its booking, as JSON.
     pub found_booking: Option<String>,
+    /// What the booking system said in its refusal beyond the stored response. It may name a guest.
+    pub refusal_words: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]

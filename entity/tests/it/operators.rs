@@ -5,7 +5,7 @@ use crate::support::{
     COMPLETED, LONG_MS, TestDatabase, confirmed, details, entry, lease, new_key, record, response,
     unknown,
 };
-use entity::key::{KeyState, Record};
+use entity::key::{KeyState, Record, StoredResponse};
 use entity::lifecycle::{NewKey, Person, ReservationEffect, Transition};
 use entity::tables::attempt_journal::{self, BATCH};
 use entity::tables::booking_reference;
@@ -21,6 +21,7 @@ crate::on_both_databases![
     a_reservation_is_adopted_once,
     of_two_operators_only_one_adds_an_order_number,
     a_person_is_erased_only_from_settled_keys,
+    words_that_come_after_an_erasure_are_dropped,
 ];
 
 /// Logical replication copies the rows, but not how far PostgreSQL has counted their ids.
@@ -224,4 +225,20 @@ async fn of_two_operators_only_one_adds_an_order_number(fresh: TestDatabase) {
     }
     let stored = reservation::find_any(&fresh.db, &seen.id).await.unwrap().unwrap();
     assert_eq!((stored.details.client_reference.as_deref(), stored.version), (Some("17"), 2));
+}
+
+async fn words_that_come_after_an_erasure_are_dropped(fresh: TestDatabase) {
+    let keys = &fresh.keys;
+    let leased = lease(keys, &new_key("k")).await;
+    let with_status = |status| StoredResponse { status, ..(*response("x")).clone() };
+    let refusal = std::sync::Arc::new(with_status(StoredResponse::REFUSED));
+    keys.finalize(&leased.lease, &refusal, &ReservationEffect::Refused, LONG_MS).await.unwrap();
+    let store = async || {
+        keys.store_refusal_words(&leased.lease, "not for taro").await.unwrap();
+        record(&fresh, &leased.record).await.refusal_words
+    };
+    assert_eq!(store().await.as_deref(), Some("not for taro"));
+    let guest = Person::OfReservation(leased.record.reservation_id.clone());
+    keys.erase(&guest, &with_status(StoredResponse::ERASED), Some(&action())).await.unwrap();
+    assert_eq!(store().await, None);
 }

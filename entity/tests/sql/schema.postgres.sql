@@ -136,7 +136,8 @@ CREATE TABLE idempotency_key (
     obstacle text,
     was_pending bigint,
     unchecked_refusal text,
-    found_booking text
+    found_booking text,
+    refusal_words text
 );
 CREATE INDEX idempotency_key_expiry_idx ON idempotency_key USING btree (expires_at_ms) WHERE (expires_at_ms IS NOT NULL);
 CREATE INDEX idempotency_key_lease_idx ON idempotency_key USING btree (lease_until_ms) WHERE (state = 'in_progress'::text);

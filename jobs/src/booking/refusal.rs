@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::refusal_words;
+
 /// The longest text of a booking system that callers get, in characters.
 const TEXT_LIMIT: usize = 200;
 
@@ -29,6 +31,9 @@ pub struct Refusal {
     pub reason: Option<Reason>,
     /// The words of the booking system, made safe to show (`sanitize_text`).
     pub reason_text: Option<String>,
+    /// What else the response says. Only operators see it, because it may name another guest or the
+    /// system's internals. It must stay out of the log.
+    pub words: Option<String>,
 }
 
 impl Refusal {
@@ -36,12 +41,18 @@ impl Refusal {
     pub(crate) const WITHDRAWN_DETAIL: &str = "The reservation was cancelled before it was booked.";
 
     pub const fn with_status(status: u16) -> Self {
-        Self { status: Some(status), detail: None, reason: None, reason_text: None }
+        Self { status: Some(status), detail: None, reason: None, reason_text: None, words: None }
     }
 
     /// Nothing was sent that could book.
     pub const fn before_sending(reason: Reason, detail: String) -> Self {
-        Self { status: None, detail: Some(detail), reason: Some(reason), reason_text: None }
+        Self {
+            status: None,
+            detail: Some(detail),
+            reason: Some(reason),
+            reason_text: None,
+            words: None,
+        }
     }
 
     /// The booking system accepted a change, and still shows the old values after the time in which
@@ -58,12 +69,37 @@ impl Refusal {
 
     /// What the response of the booking system says about its refusal.
     pub fn said(status: u16, code: Option<&str>, text: Option<&str>) -> Self {
-        let reason_text = text.and_then(sanitize_text);
+        let reason_text = text.and_then(|text| sanitize_text(text, TEXT_LIMIT));
         let known =
             [code, reason_text.as_deref()].into_iter().flatten().find_map(Reason::from_keywords);
         let reason =
             known.or_else(|| (code.is_some() || reason_text.is_some()).then_some(Reason::Other));
-        Self { status: Some(status), detail: None, reason, reason_text }
+        Self { status: Some(status), detail: None, reason, reason_text, words: None }
+    }
+
+    /// Adds the words of the response, unless the reason and its text explain the refusal. Storing
+    /// them takes a commit, which a rush on a sold-out item should not need.
+    pub(super) fn with_words_of(self, body: &[u8]) -> Self {
+        let reason = self.reason.filter(|reason| *reason != Reason::Other);
+        if reason.is_some() && self.reason_text.is_some() {
+            return self;
+        }
+        let is_known = |text: &str| {
+            reason.is_some_and(|reason| text == reason.as_str())
+                || sanitize_text(text, TEXT_LIMIT) == self.reason_text
+        };
+        let words = refusal_words::of(&String::from_utf8_lossy(body), &is_known);
+        Self { words: sanitize_text(&words, refusal_words::LIMIT), ..self }
+    }
+
+    /// All that an operator can learn from the response.
+    pub(crate) fn text_for_operators(&self) -> Option<String> {
+        Self::join_texts(self.reason_text.as_deref(), self.words.as_deref())
+    }
+
+    pub(crate) fn join_texts(reason_text: Option<&str>, words: Option<&str>) -> Option<String> {
+        let parts = Vec::from_iter(reason_text.into_iter().chain(words));
+        (!parts.is_empty()).then(|| parts.join("; "))
     }
 }
 
@@ -97,10 +133,10 @@ impl Reason {
     }
 }
 
-/// A text of another system that callers may show to people: on one line, at most 200 characters,
+/// A text of another system that callers may show to people: on one line, at most `limit` characters,
 /// without characters that control a terminal or the direction of the text. `None` if nothing is
 /// left.
-fn sanitize_text(text: &str) -> Option<String> {
+fn sanitize_text(text: &str, limit: usize) -> Option<String> {
     let is_control = |c: char| {
         c.is_control()
             || matches!(
@@ -114,7 +150,7 @@ fn sanitize_text(text: &str) -> Option<String> {
         .filter(|c| !is_control(*c))
         .collect();
     let line = spaced.split_whitespace().collect::<Vec<_>>().join(" ");
-    let cut: String = line.chars().take(TEXT_LIMIT).collect();
+    let cut: String = line.chars().take(limit).collect();
     Some(cut.trim_end().to_owned()).filter(|text| !text.is_empty())
 }
 
@@ -145,6 +181,38 @@ mod tests {
         for reason in [Reason::SoldOut, Reason::NotAvailable, Reason::TooMany, Reason::Other] {
             assert_eq!(serde_json::json!(reason), reason.as_str());
         }
+    }
+
+    #[test]
+    fn a_body_of_any_shape_has_words() {
+        let words = |body: &str| Refusal::with_status(400).with_words_of(body.as_bytes()).words;
+        for (body, expected) in [
+            (r#"{"starts_at":["May not be null."]}"#, "starts_at: May not be null."),
+            (
+                r#"{"detail":[{"loc":["note"],"msg":"Too long","url":null}]}"#,
+                "detail.loc: note; detail.msg: Too long",
+            ),
+            (r#"{"error":{"code":17,"text":"\u6e80\u5ba4"}}"#, "error.code: 17; error.text: 満室"),
+            (r#"["No room"]"#, "No room"),
+            ("No\r\nroom\u{1b}", "No room"),
+            ("<!doctype html><style>p { top: 0 }</style><h1>No</h1><p>room", "No room"),
+        ] {
+            assert_eq!(words(body).as_deref(), Some(expected), "{body}");
+        }
+        assert_eq!(["", "{}", "null", r#"{"errors":[""]}"#].map(words), [None, None, None, None]);
+        let wide = format!(r#"{{"{}":[{}1]}}"#, "ü".repeat(200_000), "1,".repeat(200_000));
+        assert_eq!(words(&wide), Some("ü".repeat(refusal_words::LIMIT)));
+    }
+
+    #[test]
+    fn the_words_do_not_repeat_the_text() {
+        let body = br#"{"message":"Invalid data","errors":{"note":["Too long"]}}"#;
+        let refusal = Refusal::said(422, None, Some("Invalid data")).with_words_of(body);
+        assert_eq!(
+            refusal.text_for_operators().as_deref(),
+            Some("Invalid data; errors.note: Too long")
+        );
+        assert_eq!(Refusal::said(409, None, Some("Sold out")).with_words_of(body).words, None);
     }
 
     #[test]

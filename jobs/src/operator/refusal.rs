@@ -6,6 +6,8 @@ use entity::key::{Record, State, StoredResponse};
 use poem_openapi::Object;
 use serde_json::Value;
 
+use crate::booking::Refusal;
+
 /// Why a request was refused, according to its stored response.
 #[derive(Debug, Default, Object)]
 #[oai(rename = "Refusal")]
@@ -28,7 +30,9 @@ impl StoredRefusal {
         let field = |name: &str| problem[name].as_str().map(str::to_owned);
         // The later sentences of a `detail` advise the caller's program.
         let own_words = || Some(field("detail")?.split_inclusive(". ").next()?.trim().to_owned());
-        Some(Self { reason: field("reason"), text: field("reason_text").or_else(own_words) })
+        let said =
+            Refusal::join_texts(problem["reason_text"].as_str(), key.refusal_words.as_deref());
+        Some(Self { reason: field("reason"), text: said.or_else(own_words) })
     }
 }
 

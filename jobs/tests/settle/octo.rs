@@ -228,6 +228,7 @@ async fn a_refused_question_before_the_booking_sends_no_booking() {
         refusal,
         WriteReply::Refused(Refusal {
             status: None,
+            words: Some("error: INVALID_OPTION_ID".into()),
             ..Refusal::said(400, Some("INVALID_OPTION_ID"), None)
         })
     );

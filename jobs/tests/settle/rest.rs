@@ -471,6 +471,12 @@ async fn a_refusal_shows_no_secret_that_the_system_quotes() {
         refusal.reason_text.as_deref(),
         Some(r#"{"code":"full","key":"***","room":"Ak3y","sent":"***"}"#)
     );
+    let other = quoted.replace("full", "odd");
+    let WriteReply::Refused(refusal) = mapped.create(&json!({}), &[(400, &other)]).await else {
+        panic!()
+    };
+    assert_eq!(refusal.reason_text, None);
+    assert_eq!(refusal.words.as_deref(), Some("code: odd; key: ***; room: Ak3y; sent: ***"));
 }
 
 #[tokio::test]

@@ -28,5 +28,6 @@ mod operator_many;
 mod operator_restore;
 mod output;
 mod park;
+mod refusal_words;
 mod revoke_tokens;
 mod words;

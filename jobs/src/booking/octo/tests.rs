@@ -57,7 +57,10 @@ fn the_code_of_an_error_decides_before_its_status() {
         (
             400,
             r#"{"error":"INVALID_OPTION_ID"}"#,
-            WriteReply::Refused(Refusal::said(400, Some("INVALID_OPTION_ID"), None)),
+            WriteReply::Refused(Refusal {
+                words: Some("error: INVALID_OPTION_ID".into()),
+                ..Refusal::said(400, Some("INVALID_OPTION_ID"), None)
+            }),
         ),
         (
             400,

@@ -90,7 +90,7 @@ impl CancellationOutcome {
         let (cause, detail) = match self {
             Self::Done | Self::Pending => return None,
             Self::Refused(refusal) => {
-                (REFUSED, refusal.reason_text.clone().or_else(|| refusal.detail.clone()))
+                (REFUSED, refusal.text_for_operators().or_else(|| refusal.detail.clone()))
             }
             Self::Busy => ("reservation_busy", None),
             Self::NotSent(Fault::NoConnection(_)) => ("no_connection", None),

@@ -44,7 +44,23 @@ impl Attempt<'_> {
     pub(super) async fn reject(&mut self, refusal: &Refusal) -> Outcome {
         let response =
             representation::rejected_for_key(&self.record, &self.settings().public_base, refusal);
-        self.finalize(response, ReservationEffect::Refused).await
+        self.finalize_refusal(response, refusal).await
+    }
+
+    /// Stores the response, and then the words for operators. A crash in between loses only those.
+    pub(super) async fn finalize_refusal(
+        &mut self,
+        response: Arc<StoredResponse>,
+        refusal: &Refusal,
+    ) -> Outcome {
+        let outcome = self.finalize(response, ReservationEffect::Refused).await;
+        if let (Outcome::Completed(_), Some(words)) = (&outcome, &refusal.words)
+            // Box this future, so that it does not enlarge the future of every booking.
+            && let Err(error) = Box::pin(self.settler.keys().store_refusal_words(&self.lease, words)).await
+        {
+            tracing::warn!(%error, "cannot note the words of a refusal");
+        }
+        outcome
     }
 
     /// Deletes the key, because its call had no effect. It also returns `LeaseLost` if the

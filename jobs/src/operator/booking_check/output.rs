@@ -14,7 +14,7 @@ pub(super) fn describe_result<T>(result: &WriteReply<T>) -> String {
     match result {
         WriteReply::Done { status, .. } => format!("status {status}"),
         WriteReply::Refused(refusal) => {
-            match refusal.detail.as_ref().or(refusal.reason_text.as_ref()) {
+            match refusal.detail.clone().or_else(|| refusal.text_for_operators()) {
                 Some(text) => format!("a refusal: {text}"),
                 None => "a refusal".into(),
             }
