@@ -148,7 +148,7 @@ async fn a_booking_that_is_confirmed_first_is_cancelled_or_listed(case: &Case) {
         assert_eq!(case.database.number("SELECT count(*) AS n FROM withdrawal").await, 0);
     }
     assert_eq!(office.rooms.states(), ["cancelled", "booked"]);
-    assert_eq!(office.listed().await, ["cancellation_refused"]);
+    assert_eq!(office.listed().await, ["refused_because"]);
 }
 
 async fn a_refused_withdrawal_ends_a_delete_but_not_a_closing(case: &Case) {

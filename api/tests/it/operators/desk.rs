@@ -242,8 +242,9 @@ async fn a_cancellation_that_fails_says_why_and_an_unknown_one_is_finished(case:
     let (upstream, service) = case.start_service().await;
     let desk = OperatorClient::at(&service).await;
     let id = service.post(&case.key(), &case.body()).await.id();
-    for (status, cause) in [(422, "cancellation_refused"), (401, "call_not_accepted")] {
-        upstream.on_change([vec![Status(status)]]);
+    let wordless = Raw(422, "application/json", &[], "{}".into());
+    for (step, cause) in [(wordless, "cancellation_refused"), (Status(401), "call_not_accepted")] {
+        upstream.on_change([vec![step]]);
         assert_eq!(desk.refusal(&id, json!({})).await, cause);
     }
     let asked = "operator cancel requested";
