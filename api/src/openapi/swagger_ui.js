@@ -117,8 +117,9 @@ function prefilling({ React, fn: { execute } }) {
           if (name === field) refill();
         };
         const onResetClick = (pathMethod) => {
-          resetBody(form);
+          const value = resetBody(form);
           props.onResetClick(pathMethod);
+          if (value) props.oas3Actions.setRequestBodyValue({ value, pathMethod });
         };
         const note = remark && React.createElement('p', { className: 'earlier-reservation', role: 'status', lang: language }, remark);
         return React.createElement(FormContext.Provider, { value: form },
@@ -251,7 +252,7 @@ function renumberOrders(spec) {
   const fitting = JSON.parse(document.body.dataset.example);
   if (fitting) [CreateReservation.example, EnsureReservation.example] = [fitting, { ...fitting }];
   EnsureReservation.example.client_reference = order;
-  CancelOrder.example = { client_reference: order };
+  CancelOrder.example = { client_reference: '' };
 }
 
 // Swagger UI begins each form with its examples. A new key or order number would book a second time.

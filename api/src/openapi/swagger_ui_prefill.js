@@ -1,5 +1,6 @@
-// Decides what the page fills into the forms of Swagger UI. A wrong value can cancel another booking, so two rules hold:
-// what the user has edited stays, and a request that may need a retry stays as it was sent, also through a reload.
+// Decides what the page fills into the forms of Swagger UI. A wrong value can cancel another booking, so three rules hold:
+// what the user has edited stays, a request that may need a retry stays as it was sent, also through a reload, and a form
+// that cancels gets only what this page has seen booked or accepted.
 
 /** @typedef {Record<string, string | undefined>} Values By the name of the parameter, or `BODY`. */
 /**
@@ -17,7 +18,7 @@
  * @property {number} status
  * @property {string} text
  * @property {Values} headers
- * @property {{ id?: string, updated_at: string, client_reference?: string | null, reservation?: object }} [body]
+ * @property {{ id?: string, status?: string, updated_at: string, client_reference?: string | null, reservation?: object }} [body]
  */
 
 export const BODY = 'request body';
@@ -63,6 +64,14 @@ export function offer(values) {
 const CREATIONS = ['/reservations', '/reservations/ensure'];
 /** @type {Values | undefined} The values of the creation that was sent last. */
 let lastCreation;
+/** @type {Map<string, string | undefined>} The reservation that each creation has got, by its `identityOf`. */
+const accepted = new Map();
+
+/**
+ * Equal for a creation and its retries. A reload changes the spaces in the body.
+ * @param {Values} sent
+ */
+const identityOf = (sent) => JSON.stringify([sent['Idempotency-Key'], parseJson(sent[BODY]) ?? sent[BODY]]);
 
 /**
  * Whether this form names another reservation or order than a creation that has no final response.
@@ -71,11 +80,13 @@ let lastCreation;
 export function namesEarlier(form, field) {
   const unfinished = CREATIONS.map((path) => formOf(path, 'post').sent).filter((sent) => sent !== undefined);
   const shown = prefillOf(form, field);
-  return Boolean(shown) && unfinished.some((sent) => shown !== (field === BODY ? orderIn(sent[BODY]) : sent.id));
+  return Boolean(shown) && shown !== NO_ORDER && unfinished.some((sent) => shown !== (field === BODY ? orderIn(sent[BODY]) : sent.id));
 }
 
 /** @param {string} client_reference */
 const orderBody = (client_reference) => JSON.stringify({ client_reference }, null, 2);
+/** The service refuses this body. */
+const NO_ORDER = orderBody('');
 
 /** @type {(text?: string | null) => any} A user may type any text, and a gateway may send any. */
 export function parseJson(text) {
@@ -122,18 +133,26 @@ export function restoreUnfinished() {
     const [method, path] = name.split(' ');
     const offered = { id: sent.id, [BODY]: sent[BODY] };
     Object.assign(formOf(path, method), { sent, offered, isRestored: true });
-    if (CREATIONS.includes(path)) beginCreation(sent);
+    if (CREATIONS.includes(path)) {
+      accepted.set(identityOf(sent), sent.id);
+      offerCreation(sent);
+    }
     return { path, method, sent };
   });
 }
 
-/** @param {Values} sent */
-function beginCreation(sent) {
+/**
+ * Until the service accepts a creation, its number may be that of another guest's order. The order before it would be
+ * mistaken for this one, so the form that cancels is emptied.
+ * @param {Values} sent
+ */
+function offerCreation(sent) {
   lastCreation = sent;
+  const { id } = sent;
   const order = orderIn(sent[BODY]);
+  // The key comes from the request, so the user can read it before a response arrives.
   const key = sent['Idempotency-Key']?.replace(/^"([\w-]+)"$/, '$1');
-  // These come from the request, so the user can cancel its order or read its key before a response arrives.
-  offer({ ...(order && { [BODY]: order }), ...(key && { key }) });
+  offer({ ...(order && { [BODY]: id ? order : NO_ORDER }), ...(id && { id }), ...(key && { key }) });
 }
 
 /** @param {Form} form */
@@ -168,8 +187,9 @@ function remember({ ok, body, headers }, isOvertaken) {
   // A replay repeats the ETag of its first response, although the reservation may have changed since.
   const isOutdated = headers['idempotent-replayed'] === 'true' && known && updatedAt < known.updatedAt;
   if (!isOutdated) versions.set(id, { etag: headers.etag, updatedAt });
-  if (isOvertaken) return;
-  // The order of an unfinished creation stays in the form that cancels it.
+  // The number of a request that booked nothing may have gone to another guest since.
+  if (isOvertaken || ['rejected', 'released'].includes(body.status ?? '')) return;
+  // An earlier order must not take the place of an unfinished one in the form that cancels.
   const hasOpenOrder = CREATIONS.some((path) => orderIn(formOf(path, 'post').sent?.[BODY]));
   offer(client_reference && !hasOpenOrder ? { id, [BODY]: orderBody(client_reference) } : { id });
 }
@@ -195,12 +215,14 @@ function isFinal({ ok, status, text, body }, isRetry) {
 }
 
 /**
- * Lets the page fill in the body again. A request that may need a retry gets the body that it was sent with.
+ * Lets the page fill in the body again. A request that may need a retry gets the body that it was sent with, which is the
+ * result.
  * @param {Form} form
  */
 export function resetBody(form) {
   if (form.sent) form.offered[BODY] = form.sent[BODY];
   delete form.edited[BODY];
+  return form.sent?.[BODY];
 }
 
 /**
@@ -211,19 +233,26 @@ export function beginRequest(path, method, { headers, body }) {
   const form = formOf(path, method);
   const isCreation = method === 'post' && CREATIONS.includes(path);
   /** @type {Values} */
-  const sent = { id: isCreation ? undefined : idIn(form), 'If-Match': headers['If-Match'] ?? '', 'Idempotency-Key': headers['Idempotency-Key'], [BODY]: body };
+  const sent = { id: idIn(form), 'If-Match': headers['If-Match'] ?? '', 'Idempotency-Key': headers['Idempotency-Key'], [BODY]: body };
+  if (isCreation) sent.id = accepted.get(identityOf(sent));
   const earlier = form.sent;
   if (method !== 'get') Object.assign(form, { sent, isRestored: false });
-  if (isCreation) beginCreation(sent);
+  if (isCreation) offerCreation(sent);
   saveUnfinished();
   return (response) => {
     // The late response to an earlier click says nothing about the latest request.
-    if (form.sent === sent && isFinal(response, Boolean(earlier))) {
+    const isOver = form.sent === sent && isFinal(response, Boolean(earlier));
+    if (isOver) {
       // The key belongs to the earlier request, whose outcome is still open.
       if (earlier && problemCode(response.text) === 'key-reused') form.sent = earlier;
       else delete form.sent;
     }
-    if (isCreation && response.ok) sent.id = response.body?.id;
+    // A refusal takes an earlier 202 back.
+    if (isCreation && (response.ok ? response.body?.id : isOver)) {
+      sent.id = response.ok ? response.body?.id : undefined;
+      accepted.set(identityOf(sent), sent.id);
+      if (sent === lastCreation) offerCreation(sent);
+    }
     saveUnfinished();
     // The page shows this header too, and users copy it from there.
     response.headers.etag &&= withoutProxyMarks(response.headers.etag);
