@@ -73,3 +73,17 @@ test("the page of a 403 names a command that makes a token", async (t) => {
         assert.match(service.run(...page.match(/<code>reservation-ctl (.*?)<\/code>/)[1].split(" ")), /^rsv_/);
     }
 });
+
+test("the page of a 401 says how to make a token, and where Swagger UI takes it", async (t) => {
+    const service = await startService();
+    t.after(service.stop);
+    const page = await browser.newPage();
+    t.after(() => page.close());
+    for (const language of ["en", "ja"]) {
+        await page.goto(`${service.url}/problems/unauthenticated?lang=${language}`);
+        assert.match(await page.innerText("body"), /Swagger UI.*Authorize/);
+        const command = await page.locator("code", { hasText: "token create" }).textContent();
+        const token = service.run(...command.replace("NAME", "acme").split(" ").slice(1));
+        assert.ok((await fetch(`${service.url}/reservations`, { headers: { Authorization: `Bearer ${token}` } })).ok);
+    }
+});

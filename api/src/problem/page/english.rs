@@ -65,7 +65,10 @@ pub(super) fn text(code: Code) -> ProblemPageText {
         },
         Code::Unauthenticated => ProblemPageText {
             happened: "The token is missing, unknown or revoked. This attempt did nothing.",
-            to_do: "Send `Authorization: Bearer TOKEN` with a valid token.",
+            to_do: "Send `Authorization: Bearer TOKEN` with a valid token. In Swagger UI, press \
+                 Authorize and enter it. An operator makes a token with `reservation-ctl token \
+                 create --account NAME`. A retry needs a token of the same account, or it books \
+                 again.",
         },
         Code::Forbidden => ProblemPageText {
             happened: "The server runs without tokens, so it accepts only requests from its own \

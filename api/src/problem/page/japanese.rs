@@ -58,7 +58,9 @@ pub(super) fn text(code: Code) -> ProblemPageText {
         },
         Code::Unauthenticated => ProblemPageText {
             happened: "トークンがないか、登録されていないか、失効しています。今回の試行では何も行われていません。",
-            to_do: "有効なトークンを `Authorization: Bearer TOKEN` で送ってください。",
+            to_do: "有効なトークンを `Authorization: Bearer TOKEN` で送ってください。Swagger UI では、Authorize \
+                 を押して入力します。トークンは、運用担当者が `reservation-ctl token create --account NAME` \
+                 で作成します。再送には同じアカウントのトークンを使ってください。別のアカウントでは二重に予約されます。",
         },
         Code::Forbidden => ProblemPageText {
             happened: "サーバーがトークンなしで動作しているため、同じマシンからのリクエストにだけ応答します。このリクエストは、`localhost` \
