@@ -23,9 +23,8 @@ for (const path of ["", "/reservations"]) {
         const { id } = await (await send("POST", "/reservations", GUEST)).json();
         const page = await open({}, `${path}#${id}`);
         await page.locator("#facts, #name").getByText(GUEST.reserved_by).waitFor();
-        service.run("token", "revoke", createHash("sha256").update(service.operatorToken).digest("hex").slice(0, 8));
-        await eventually(async () => (await send("GET", "/operator/summary")).status === 401);
         if (path) await page.getByRole("button", { name: "Cancel…" }).click();
+        service.run("token", "revoke", createHash("sha256").update(service.operatorToken).digest("hex").slice(0, 8));
         await page.locator("#message:visible", { hasText: "no longer valid" }).waitFor();
         assert.equal(await page.locator("dialog").count(), 0);
         assert.ok(!(await page.content()).includes(GUEST.reserved_by));
@@ -36,6 +35,61 @@ for (const path of ["", "/reservations"]) {
         assert.ok(!(await page.content()).includes(GUEST.reserved_by));
     });
 }
+
+const erase = (service) => service.run("person", "erase", "--reserved-by", GUEST.reserved_by, "--reason", "asked");
+
+async function expectCleared(page) {
+    await page.locator("#message:visible", { hasText: "A guest on this page was erased" }).waitFor();
+    const typed = await page.evaluate(() => JSON.stringify([document.querySelector("#search input").value, globalThis.history.state]));
+    assert.doesNotMatch(await page.content() + typed, /Hanako/);
+}
+
+test("an erased guest leaves every page that nobody touches, and another guest's page stays", async (t) => {
+    const { service, send, open } = await startConsole(t, browser);
+    const { id } = await (await send("POST", "/reservations", GUEST)).json();
+    const refused = (await (await send("POST", "/reservations", { ...GUEST, item_code: "SOLD-OUT" })).json()).instance.split("/").pop();
+    await send("POST", "/reservations", { ...GUEST, reserved_by: "Taro Sato" });
+    const search = async (text, link = "") => {
+        const page = await open({}, `/reservations${link}`);
+        await page.locator("#search input:focus, #name:focus").waitFor();
+        await page.locator("#search input").fill(text);
+        await page.keyboard.press("Enter");
+        await page.locator("#list-title", { hasText: /\d match/ }).waitFor();
+        return page;
+    };
+    const [latest, matches, request, other] = [await open({}, "/reservations"), await search("Hanako"), await search(refused), await search("Taro")];
+    const [dialog, key] = [await open({}, `/reservations#${id}`), await open({}, `#${id}`)];
+    await dialog.getByRole("button", { name: "Cancel…" }).click();
+    await key.locator("#facts").getByText(GUEST.reserved_by).waitFor();
+    erase(service);
+    for (const page of [latest, matches, request, dialog]) await expectCleared(page);
+    await key.locator("#facts").getByText("(erased)").waitFor();
+    assert.doesNotMatch(await key.content(), /Hanako/);
+
+    await dialog.locator("#name", { hasText: "(erased)" }).waitFor();
+    for (const page of [other, dialog]) await page.evaluate(() => (globalThis.isSamePage = true));
+    await Promise.all([other, dialog].map(async (page) => {
+        for (let n = 0; n < 2; n += 1) await page.waitForResponse("**/operator/erased");
+        assert.ok(await page.evaluate(() => globalThis.isSamePage));
+    }));
+    assert.equal(await other.inputValue("#search input"), "Taro");
+});
+
+test("an erased guest leaves the dialog about a key that a colleague has settled", async (t) => {
+    const system = await startBookingSystem({ hasLookups: false });
+    t.after(system.stop);
+    const { service, send, open, get } = await startConsole(t, browser, system.settings);
+    system.fault = "after";
+    await send("POST", "/reservations", GUEST);
+    const { reference } = await eventually(async () => (await get("/operator/keys?state=outcome_unknown"))[0]);
+    const page = await open({}, `#${reference}`);
+    await page.fill("#settle [name=reason]", "checked");
+    await page.click("#settle-no");
+    await page.locator("dialog").getByText(GUEST.reserved_by).waitFor();
+    service.run("keys", "resolve", reference, "--booking-id", "BK-1", "--force", "--reason", "seen");
+    erase(service);
+    await expectCleared(page);
+});
 
 /** Sends a request as the page does. The result says whether the page still has a token after the reply. */
 const askInPage = (page, ...request) => page.evaluate(async ([path, body]) => {
@@ -108,19 +162,22 @@ test("a key gets neither the reason of the last one nor another guest's id, and 
     for (let n = 0; n < 2; n += 1) await send("POST", "/reservations", GUEST);
     const [one, other] = await eventually(() => get("/operator/keys?state=outcome_unknown").then((keys) => keys.length === 2 && keys));
     const page = await open({ locale: "ja-JP" }, `#${one.reference}`);
-    const settle = async () => {
+    const settle = async (id) => {
         await page.locator("#settle [name=reason]").fill("電話で確認");
-        await page.locator("#settle [name=booking]").fill("BK-1");
+        await page.locator("#settle [name=booking]").fill(id);
         await page.click("#settle-yes");
     };
-    await settle();
+    await settle("BK-1");
     await page.click("#yes");
     assert.match(await page.locator("#history li", { hasText: "電話で確認" }).textContent(), /予約ありとして登録、ID BK-1: 電話で確認/);
     await page.getByRole("button", { name: other.reference }).click();
     await page.locator("#name", { hasText: other.reference }).waitFor();
     assert.equal(await page.locator("#settle [name=reason]").inputValue(), "");
-    await settle();
-    await page.locator("dialog .refusal", { hasText: one.reference }).waitFor();
+    await settle("＃ｂｋ－０１");
+    const refusal = page.locator("dialog .refusal", { hasText: one.reference });
+    assert.match(await refusal.textContent(), /2 つのキーを取り違えた場合/);
+    await refusal.getByRole("link").click();
+    await page.locator("#facts .copied", { hasText: one.reference }).waitFor();
 });
 
 test("the message about a cancellation under way ends with it", async (t) => {

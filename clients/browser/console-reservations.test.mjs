@@ -491,6 +491,8 @@ test("a revoked token says that the action was not done, and a clerk can sign ou
     await page.getByRole("button", { name: "Cancel…" }).click();
     await page.getByLabel("Reason, for the audit").fill("called");
     await page.locator("#yes:enabled").waitFor();
+    // The page's own check would end the session before the click.
+    await page.route("**/operator/erased", (route) => route.abort());
     const fingerprint = createHash("sha256").update(operatorToken).digest("hex").slice(0, 8);
     service.run("token", "revoke", fingerprint);
     const headers = { Authorization: `Bearer ${operatorToken}` };

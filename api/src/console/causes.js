@@ -1,5 +1,5 @@
 // Says in the reader's language why something cannot be done. The server sends a code beside each of its sentences.
-import { capitalized, fill, t, time } from "./page.js";
+import { capitalized, element, fill, ROOT, t, time } from "./page.js";
 
 /** @typedef {{ code: string, subcode?: string, value?: string | null }} Cause */
 /** @typedef {{ cause?: Cause | null, sentence: string }} Reason */
@@ -35,8 +35,18 @@ export const CAUSES = {
     "the release job repeats this request too often to rule out a late call. First stop that job everywhere, and wait {value} s. Then check the booking system again, record the result, and start the job again",
     "解放ジョブの再送間隔が短いため、呼び出しが遅れて反映される可能性を否定できません。まずすべての解放ジョブを止め、{value} 秒待ってください。その後、予約システムをもう一度確認して結果を記録し、ジョブを再開してください",
   ],
-  booking_id_taken: ["the confirmed reservation {value} has this booking id already", "この「予約システムの ID」は、確定済みの予約 {value} ですでに使われています"],
-  booking_id_repeated: ["the list has this booking id for the reservation {value} too", "一覧では、予約 {value} にも同じ「予約システムの ID」が付いています"],
+  booking_id_taken: [
+    "the confirmed reservation {value} has this booking id already, or one that looks like it. Check the id. If you have mixed up two keys, swap the contents of their bookings in the booking system, and then enter the other booking's id",
+    "この「予約システムの ID」か、よく似た ID が、確定済みの予約 {value} ですでに使われています。ID を確認してください。2 つのキーを取り違えた場合は、予約システムで 2 件の予約の内容を入れ替えてから、もう一方の ID を入力してください",
+  ],
+  booking_id_cancelled: [
+    "the cancelled reservation {value} has this booking id already, or one that looks like it. Check the id, and that the booking is active. Only if the booking system has given the id out again, use the command “keys resolve --force”",
+    "この「予約システムの ID」か、よく似た ID が、キャンセル済みの予約 {value} ですでに使われています。ID と、予約が有効かどうかを確認してください。予約システムが ID を再利用した場合に限り、コマンド keys resolve --force で登録してください",
+  ],
+  booking_id_repeated: [
+    "the list has this booking id, or one that looks like it, for the reservation {value} too",
+    "一覧では、予約 {value} にも同じか、よく似た「予約システムの ID」が付いています",
+  ],
   no_booking_system: ["BOOKING_URL is not set, so the booking system cannot be asked", "BOOKING_URL が未設定のため、予約システムに照会できません"],
   nothing_to_ask: ["the booking system supports neither lookups nor deduplication", "予約システムが照会にも重複排除にも対応していません"],
 
@@ -210,6 +220,15 @@ export function explain(cause, sentence) {
   // A name that fits several unknown outcomes keeps these released codes, and adds the references.
   const isClash = value && ["several_accounts", "several_reservations"].includes(cause.code);
   return fill(isClash ? "several_unknown" : cause.code, { value }, CAUSES);
+}
+
+/**
+ * A link to the reservation that has an entered booking id, if that is the cause.
+ * @type {(cause?: Cause | null) => (HTMLElement | string)[]}
+ */
+export function linkToOwner(cause) {
+  if (!cause?.value || !["booking_id_taken", "booking_id_repeated"].includes(cause.code)) return [];
+  return [" ", element("a", t("showOther"), { href: `${ROOT}/console/reservations#${cause.value}` })];
 }
 
 /** @param {Warning} warning */

@@ -5,13 +5,13 @@ import { chartMetrics } from "./charts.js";
 import { decide, dropDecision, valueList } from "./decision.js";
 import { showFirstBooking } from "./first-booking.js";
 import { READ_WITHIN_MS, showHealth } from "./health.js";
-import { addKeyToAddress, onAddressChange, removeKeyFromAddress } from "./key-address.js";
+import { addKeyToAddress, keyInAddress, onAddressChange, removeKeyFromAddress } from "./key-address.js";
 import { closeKey, drawKey, drawUnreadKey, revealKey } from "./key-detail.js";
 import { showKeys } from "./key-table.js";
 import { ageInSeconds } from "./key.js";
 import { $, duration, element, fill, group, t, time } from "./page.js";
 import { CREATION, describeLookup } from "./question.js";
-import { ask, NoResponse, query, say, sayUnread, showSignedIn, start } from "./session.js";
+import { ask, NoResponse, query, say, sayUnread, sayWhyCleared, showSignedIn, start } from "./session.js";
 import { settleByList, settleOne, settleSelected, sharedWording } from "./settle.js";
 import { showSummary } from "./summary.js";
 import { TEXTS } from "./texts.js";
@@ -21,6 +21,7 @@ const EVERY_MS = 3000;
 
 let shownDetail = null; // what the detail section shows
 let openedAs = ""; // the text by which the operator has found it
+let askedAbout = []; // the guest that the last dialog has named, which no reading replaces
 
 /** For what the page reads again and again: without a limit, it would show the last values for as long as the server hangs. */
 const read = (path) => ask(path, undefined, AbortSignal.timeout(READ_WITHIN_MS));
@@ -195,7 +196,10 @@ function sendSince({ webhook, since }) {
   const [number, at] = [webhook.valueAsNumber, new Date(since.value)];
   const send = () => sendAgain("send-again", { webhook: number, since_s: Math.max(0, Math.ceil((Date.now() - at) / 1000)) });
   // The server has no dry run for this.
-  const check = async () => ({ send });
+  async function check() {
+    if (at > Date.now()) throw new Error(t("sinceFuture"));
+    return { send };
+  }
   decide({ title: t("sendSince"), subject: [valueList({ webhook: number, since: time(at) })], lines: [t("alsoDelivered")], action: t("sendAgain"), check });
 }
 
@@ -280,7 +284,9 @@ function settle(finding) {
   if (!$("settle").reportValidity()) return;
   if (!reason.value.trim()) { reason.focus(); return say(t("needReason")); }
   if (finding.booking_id === "") { booking.focus(); return say(t("needBooking")); }
-  const { reference } = shownDetail;
+  const { reference, key, reservation, request } = shownDetail;
+  const guest = (reservation ?? request)?.reserved_by;
+  askedAbout = guest ? [{ id: key.reservation_id, reserved_by: guest }] : [];
   // A key that is still loading must not appear behind the question about this one.
   const signal = chooseAnew();
   settleOne({ ...shownDetail, openedAs }, finding, reason.value, async (message, isDone, isGood) => {
@@ -363,7 +369,7 @@ $("settle-no").addEventListener("click", () => settle({ not_booked: true }));
 
 /** A link names a key. Whoever opens it may have to sign in first. */
 async function openLink() {
-  if (location.hash) await show(decodeURIComponent(location.hash.slice(1)));
+  if (location.hash) await show(keyInAddress());
 }
 onAddressChange(() => {
   dropDecision();
@@ -375,7 +381,8 @@ onAddressChange(() => {
 start(TEXTS, {
   signedIn: () => { refresh(); openLink(); },
   translated: () => { $("list-preview").replaceChildren(); refresh(); },
+  guests: () => askedAbout,
 });
 refresh();
-openLink();
+openLink().then(sayWhyCleared);
 setInterval(() => { if (!document.hidden) refresh(); }, EVERY_MS);

@@ -1,6 +1,7 @@
 // The modal of every decision. The click opens it, so the page cannot change under a preview that is
 // on its way. Each decision has a dialog of its own, and only the preview that this dialog shows can
 // send anything. A late reply therefore reaches no other decision.
+import { linkToOwner } from "./causes.js";
 import { $, element, group, t } from "./page.js";
 import { say } from "./session.js";
 
@@ -111,8 +112,9 @@ export function decide(decision) {
             show(preview, preview.send ? paragraphs(preview.warnings ?? [], "warning") : paragraphs([t("nothingToDo")], "refusal"));
         } catch (error) {
             if (signal.aborted) return;
-            refusal = /** @type {Error} */ (error).message;
-            show({}, paragraphs([refusal], "refusal"));
+            const { message, cause: problem } = /** @type {Error & { cause?: import("./causes.js").Reason }} */ (error);
+            refusal = message;
+            show({}, [group("p", "refusal", [refusal, ...linkToOwner(problem?.cause)])]);
         }
     }
 

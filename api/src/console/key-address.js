@@ -3,6 +3,16 @@
 /** Whether the page itself is going back. The operator may click the next key before the browser has arrived. */
 let isGoingBack = false;
 
+/** A link that was cut or typed may have a broken escape. It then stands for itself. */
+export function keyInAddress() {
+    const name = location.hash.slice(1);
+    try {
+        return decodeURIComponent(name);
+    } catch {
+        return name;
+    }
+}
+
 /**
  * All keys share one history entry, so one *Back* leads to the lists.
  * @param {string} reference

@@ -1,5 +1,5 @@
 // Shows how the booking system's list was read, and what a decision means for each of many keys.
-import { explain } from "./causes.js";
+import { explain, linkToOwner } from "./causes.js";
 import { element, fill, group, t, time } from "./page.js";
 
 /** @typedef {import("./causes.js").Cause} Cause */
@@ -73,9 +73,10 @@ export function listReading(reading) {
 export function keyList(rows) {
   /** @param {Row} row */
   const rank = ({ finding, warning }) => (warning ? 0 : finding ? 1 : 2);
-  const items = rows.toSorted((one, other) => rank(one) - rank(other)).map(({ key, verdict, finding, warning }) => {
+  const items = rows.toSorted((one, other) => rank(one) - rank(other)).map(({ key, verdict, finding, why, warning }) => {
     const about = [key.item_code ?? `${t("reservation")} ${key.reservation_id}`, key.client_reference, key.account].filter(Boolean).join(" · ");
     const said = element("span", warning ? fill("withWarning", { verdict }) : verdict);
+    said.append(...linkToOwner(why?.cause));
     return group("li", warning ? "warned" : finding ? "" : "unclear", [element("strong", about), " ", said, " ", element("code", key.reference)]);
   });
   return Object.assign(group("ul", "verdicts", items), { tabIndex: 0, ariaLabel: t("verdicts") });

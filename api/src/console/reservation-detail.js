@@ -68,6 +68,12 @@ let timer = 0;
 let readings = 0;
 let latestReading = Promise.resolve();
 
+/** @type {Reservation | undefined} The reservation that the last dialog has named. A reading does not change that text. */
+let identified;
+
+/** A closed reservation counts too, because it is only hidden. */
+export const openGuests = () => [lastRead?.reservation, identified].filter((one) => one !== undefined);
+
 /** @param {string} status */
 export const badge = (status) => element("span", word(status), { className: `badge ${status}` });
 
@@ -327,7 +333,9 @@ async function act(one, action, body, { show, describe }) {
 }
 
 /** @param {Reservation} one */
-function identify({ reserved_by, item_code, quantity, starts_at, client_reference, id }) {
+function identify(one) {
+    identified = one;
+    const { reserved_by, item_code, quantity, starts_at, client_reference, id } = one;
     const [item, start] = [`${quantity} × ${item_code}`, starts_at && time(starts_at)];
     return valueList({ reserved_by, item, starts_at: start, client_reference, reservation: id });
 }

@@ -5,10 +5,10 @@
 // entry has the search or the day, so *Back* and *Reload* show them again.
 import { $, element, saved } from "./page.js";
 import { saveCsv } from "./reservation-csv.js";
-import { drawDetail, showDetail } from "./reservation-detail.js";
+import { drawDetail, openGuests, showDetail } from "./reservation-detail.js";
 import { drawList, markOpenRow, rowOf } from "./reservation-list.js";
 import { readRetention, word, WORDS } from "./reservation-texts.js";
-import { ask, query, say, sayUnread, showSignedIn, start } from "./session.js";
+import { ask, query, say, sayUnread, sayWhyCleared, showSignedIn, start } from "./session.js";
 
 /** @typedef {import("./reservation-list.js").List} List */
 /**
@@ -103,6 +103,8 @@ function offer(id, values) {
     $(id).replaceChildren(...all.map((value) => element("option", undefined, { value })));
 }
 
+const listed = () => [...(list?.items ?? []), ...(list?.latest ?? [])];
+
 /** @param {List | undefined} found */
 function showList(found) {
     if ($("login").hidden) showSignedIn(true);
@@ -111,7 +113,7 @@ function showList(found) {
     $("to-arrivals").hidden = view.text === "";
     list = found;
     drawList(list);
-    const seen = [...(list?.items ?? []), ...(list?.latest ?? [])];
+    const seen = listed();
     offer("items", seen.map(({ reservation }) => reservation.item_code));
     offer("accounts", seen.map(({ account }) => account));
 }
@@ -275,6 +277,11 @@ async function begin() {
     field("search", "text").focus({ preventScroll: true });
     scrollTo(0, top);
     if (location.hash) openLink();
+    sayWhyCleared();
 }
-start(WORDS, { signedIn: begin, translated: () => [say(""), drawList(list), drawDetail()] });
+start(WORDS, {
+    signedIn: begin,
+    translated: () => [say(""), drawList(list), drawDetail()],
+    guests: () => [...listed().map(({ reservation }) => reservation), ...openGuests()],
+});
 begin();

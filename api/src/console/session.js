@@ -1,5 +1,6 @@
 // What both pages of the console do: sign in, call the operator API, and report.
 import { explainProblem } from "./causes.js";
+import { READ_WITHIN_MS } from "./health.js";
 import { $, element, language, ROOT, save, saved, switchLanguage, t } from "./page.js";
 
 let token = saved("token");
@@ -53,7 +54,6 @@ export function showSignedIn(yes) {
 
 /** Only a new page has nothing left of what was shown or typed. The history entries lose their searches. */
 function clearPage(address = location.href) {
-    save("token", "");
     save("signedOutAt", `${Date.now()}`);
     document.body.hidden = true;
     history.replaceState(null, "", address);
@@ -75,6 +75,9 @@ function endSession(status, isAction) {
     clearPage();
 }
 
+/** These paths take a body, but change nothing. */
+const READS = ["search", "erased"];
+
 /** The service did not respond: the request failed, or a gateway responded in its place. */
 export class NoResponse extends Error {}
 
@@ -90,7 +93,7 @@ export async function ask(path, body, signal) {
     if (body) headers.set("Content-Type", isFile ? "application/octet-stream" : "application/json");
     const post = body && { method: "POST", body: isFile ? body : JSON.stringify(body) };
     const request = fetch(`${ROOT}/operator/${path}`, { headers, signal, ...post });
-    const isWrite = body && !isFile && path !== "search" && !("dry_run" in body && body.dry_run);
+    const isWrite = body && !isFile && !READS.includes(path) && !("dry_run" in body && body.dry_run);
     const doubt = isWrite ? ` ${t("mayBeDone")}` : "";
     if (isWrite) writesUnderWay += 1;
     const response = await request.catch(() => Promise.reject(new NoResponse(t("away") + doubt))).finally(() => {
@@ -102,12 +105,13 @@ export async function ask(path, body, signal) {
     // A gateway's own 401 or 403 says nothing about the token.
     if ([401, 403].includes(response.status) && answer?.retry) {
         // A late refusal says nothing about the token that was entered since.
-        if (sentToken === token) endSession(response.status, Boolean(body) && path !== "search");
+        if (sentToken === token) endSession(response.status, Boolean(body) && !READS.includes(path));
         if (response.status === 401 || sentToken) throw new Error(t(endedBecause || "signInFirst"));
     }
+    if (isFile && response.status === 413) throw new Error(t("listTooLarge"));
     // A gateway's own JSON may have a `detail` too, but it has no `retry`.
     if (answer?.detail && answer.retry) {
-        const missing = path.startsWith("deliveries") ? "noEvent" : "notFound";
+        const missing = path === "deliveries/send-again" ? "noEventSince" : path.startsWith("deliveries") ? "noEvent" : "notFound";
         throw new Error(response.status === 404 ? t(missing) : explainProblem(answer), { cause: answer });
     }
     // A gateway's "Not Found" would read as if the key did not exist.
@@ -124,6 +128,38 @@ export function query(values) {
     return `${new URLSearchParams(given.map(([name, value]) => [name, `${value}`]))}`;
 }
 
+/** The operator API takes and lists at most so many rows in one request. */
+export const BATCH = 500;
+const CHECK_EVERY_MS = 10_000;
+const ERASED_NAME = "(erased)";
+
+/** @typedef {{ id: string, reserved_by?: unknown }} Guest A reservation, as the page shows it. */
+
+/**
+ * Clears a page that nobody touches, once its token is revoked or one of its guests is erased. A refusal of the token
+ * does so in `ask`, so the check also asks if there is no guest.
+ * @param {Guest[]} guests
+ */
+async function clearIfForbidden(guests) {
+    if (!hasData) return;
+    const ids = guests.filter(({ reserved_by }) => reserved_by !== ERASED_NAME).map(({ id }) => id);
+    do {
+        const erased = await ask("erased", { ids: ids.splice(0, BATCH) }, AbortSignal.timeout(READ_WITHIN_MS));
+        // The operator must first get the result of an action. The next check clears the page.
+        if (erased.ids.length > 0 && writesUnderWay === 0) {
+            save("clearedBecause", "guestErased");
+            return clearPage();
+        }
+    } while (ids.length > 0);
+}
+
+/** Explains a reload that the operator has not asked for. */
+export function sayWhyCleared() {
+    const why = saved("clearedBecause");
+    save("clearedBecause", "");
+    if (why) say(t(why));
+}
+
 /** @param {Record<string, string[]>} texts */
 function translate(texts) {
     document.documentElement.lang = language;
@@ -138,14 +174,23 @@ function translate(texts) {
 }
 
 /**
- * Fills in the texts of the page, and lets its sign-in and its language button work.
+ * Fills in the texts of the page, and lets its sign-in and its language button work. `guests` returns those that the page
+ * shows and does not read again by itself.
  * @param {Record<string, string[]>} texts
- * @param {{ signedIn: () => void, translated: () => void }} then
+ * @param {{ signedIn: () => void, translated: () => void, guests: () => Guest[] }} page
  */
-export function start(texts, { signedIn, translated }) {
+export function start(texts, { signedIn, translated, guests }) {
+    // The page's own readings report an outage.
+    const check = () => clearIfForbidden(guests()).catch(() => {});
+    setInterval(check, CHECK_EVERY_MS);
+    // A browser may stop the timers of a hidden tab.
+    document.addEventListener("visibilitychange", () => document.hidden || check());
     const signOut = element("button", undefined, { id: "sign-out", type: "button", hidden: true });
     signOut.dataset.text = "signOut";
-    signOut.addEventListener("click", () => clearPage(location.pathname));
+    signOut.addEventListener("click", () => {
+        save("token", "");
+        clearPage(location.pathname);
+    });
     $("language").after(signOut);
     // *Back* may bring a page from the browser's cache, with the token of before.
     addEventListener("pageshow", ({ persisted }) => {

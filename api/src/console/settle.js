@@ -5,7 +5,7 @@ import { decide, valueList } from "./decision.js";
 import { keyList, listReading, rowOfProposal } from "./list-preview.js";
 import { $, element, fill, t, time } from "./page.js";
 import { bookingValues, comparison, wording } from "./question.js";
-import { ask, query, say } from "./session.js";
+import { ask, BATCH, NoResponse, query, say } from "./session.js";
 
 /** @typedef {import("./causes.js").Warning} Warning */
 /** @typedef {import("./decision.js").Preview} Preview */
@@ -21,9 +21,6 @@ import { ask, query, say } from "./session.js";
  * @property {Warning} [warning]
  */
 /** @typedef {(references: string[]) => unknown} Sent Shows these keys anew, whatever the outcome. */
-
-/** The operator API takes and lists at most so many keys in one request. */
-const BATCH = 500;
 
 /** @param {Finding} finding */
 const answerOf = (finding) => (finding.booking_id ? "yes" : "no");
@@ -100,9 +97,11 @@ function summarize(rows, stage) {
         groups.set(operation + name, { operation, name, n: (groups.get(operation + name)?.n ?? 0) + 1 });
     }
     const recorded = [...groups.values()].map(({ operation, name, n }) => {
-        return (stage === "Done" ? `${t(operation)}: ` : "") + wording(operation, name, { n });
+        const text = wording(operation, name, { n });
+        return stage === "Done" ? fill("forEach", { n, operation: t(operation), text }) : text;
     });
-    return [...recorded, ...stays(rows.flatMap(({ why }) => why ?? []))];
+    const left = stays(rows.flatMap(({ why }) => why ?? []));
+    return [...recorded, ...(stage === "Done" ? left.map((text) => fill("sentence", { text })) : left)];
 }
 
 /** @param {Row[]} rows */
@@ -174,13 +173,24 @@ export function settleByList(sent) {
     const which = { ...format, account: `${filter.get("account")}`.trim(), older_than_s: `${filter.get("older")}`, complete_at: completeAt };
     const values = () => valueList({ list: file.name, completeSince: completeAt && time(completeAt), account: which.account, reasonGiven: reason });
 
+    /**
+     * A browser refuses to send a file that has changed since it was chosen, and reports that like an outage.
+     * @type {(path: string, signal: AbortSignal) => Promise<any>}
+     */
+    const upload = (path, signal) => ask(path, file, signal).catch(async (error) => {
+        const isStale = error instanceof NoResponse && await file.slice(0, 1).text().then(() => false, () => true);
+        if (!isStale || signal.aborted) throw error;
+        /** @type {HTMLFormElement} */ ($("by-list")).list.value = "";
+        throw new Error(t("listChanged"));
+    });
+
     /** @param {AbortSignal} signal */
     async function readProposals(signal) {
         /** @type {import("./list-preview.js").Proposal[]} */
         const proposals = [];
         for (let isFull = true; isFull;) {
             const after = proposals.at(-1)?.key.reference ?? "";
-            const page = await ask(`settle/preview?${query({ ...which, after, limit: BATCH })}`, file, signal);
+            const page = await upload(`settle/preview?${query({ ...which, after, limit: BATCH })}`, signal);
             proposals.push(...page);
             isFull = page.length === BATCH;
         }
@@ -194,7 +204,7 @@ export function settleByList(sent) {
         subject: [values()],
         action: t("settleAsListed"),
         async check(signal) {
-            const reading = await ask(`lists/preview?${query(format)}`, file, signal);
+            const reading = await upload(`lists/preview?${query(format)}`, signal);
             const rows = await postRows((await readProposals(signal)).map(rowOfProposal), reason, true, signal);
             signal.throwIfAborted();
             const shown = () => [...listReading(reading), ...(rows.length > 0 ? [keyList(rows)] : [])];

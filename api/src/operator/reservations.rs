@@ -1,6 +1,7 @@
 //! The reservations of all accounts, for a support desk.
 
 use entity::database::ScanQueue;
+use entity::tables::operator_action::erased_among;
 use entity::tables::reservation::{Cursor, ListSelection};
 use entity::timestamp::Timestamp;
 use jobs::engine::representation::ReservationBody;
@@ -44,6 +45,13 @@ struct SearchBody {
     /// it for all matches.
     #[oai(default)]
     exact_only: bool,
+}
+
+#[derive(Debug, Object)]
+#[oai(rename = "ReservationIds", deny_unknown_fields)]
+struct IdsBody {
+    /// At most 500.
+    ids: Vec<String>,
 }
 
 #[derive(Debug, Object)]
@@ -171,6 +179,25 @@ impl ReservationsApi {
             service.operator.search(&text).await
         };
         Ok(Json(found.map_err(problem)?))
+    }
+
+    /// Find out which of these reservations have an erased guest
+    ///
+    /// A page that stays open asks this about the guests that it shows. It changes nothing.
+    #[oai(path = "/erased", method = "post", operation_id = "findErased")]
+    async fn erased(&self, request: &Request, body: DerivedJson<IdsBody>) -> Result<Json<IdsBody>> {
+        let (service, _) = operator(request, &[])?;
+        let IdsBody { mut ids } = body.0;
+        if ids.len() as u64 > LIST_LIMIT {
+            return Err(
+                invalid_request(format!("`ids` has more than {LIST_LIMIT} members.")).into()
+            );
+        }
+        if !ids.is_empty() {
+            let db = service.db().clone();
+            ids = service.storage(async move { erased_among(&db, &ids).await }).await?;
+        }
+        Ok(Json(IdsBody { ids }))
     }
 
     /// Show a reservation as it is now, and its history

@@ -5,6 +5,7 @@
 //! would make each booking dearer, and a stored folded name would outlast an erasure by a process
 //! of an earlier version. Only ids and order numbers have indexes, which [`exact`] asks.
 
+mod booking_id;
 mod fold;
 mod kanji;
 mod query;
@@ -19,6 +20,7 @@ use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::extras::Extras;
 use crate::tables::reservation_list::ACCOUNTS;
+pub use booking_id::look_alike_form;
 use query::MatchQuality;
 pub use query::SearchQuery;
 

@@ -4,9 +4,12 @@
 use sea_orm::entity::prelude::*;
 use sea_orm::{QueryOrder as _, QueryTrait as _};
 
+use super::audit_word::AuditWord;
+use crate::database::batch::{BatchSql, ColumnType};
 use crate::database::sql::{ROW_ID, Sql, statement, tie_breaker};
 use crate::database::{Database, StoreError, Transaction};
 use crate::key::Record;
+use crate::lifecycle::ERASED_NAME;
 
 #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
 #[sea_orm(table_name = "operator_action")]
@@ -120,4 +123,22 @@ pub async fn of_reference(db: &Database, reference: &str) -> Result<Vec<Model>, 
         .order_by_asc(Column::Id)
         .into_query();
     db.select_as("list operator actions", &query).await
+}
+
+// The audit log also knows the erasure of a request that made no reservation.
+statement!(ERASED as BatchSql<1>, {
+    let select = format!(
+        " SELECT DISTINCT reference FROM operator_action \
+         WHERE reference IN (SELECT wanted FROM batch) AND said = '{}' \
+         AND coalesce((SELECT reserved_by FROM reservation WHERE id{{by_bytes}} = reference), \
+         '{ERASED_NAME}') = '{ERASED_NAME}'",
+        AuditWord::Erased.as_str()
+    );
+    BatchSql::new("find erasures", [("wanted", ColumnType::Text)], &select, &select)
+});
+
+/// Returns those of these reservation ids whose guest is erased.
+pub async fn erased_among(db: &Database, ids: &[String]) -> Result<Vec<String>, StoreError> {
+    let rows = db.read_batch(&ERASED, ids.iter().map(|id| [id.as_str().into()]).collect()).await?;
+    rows.iter().map(|row| Ok(row.try_get_by_index(0)?)).collect()
 }

@@ -424,21 +424,22 @@ pub async fn find_by_booking(
 }
 
 statement!(
-    CONFIRMED_BOOKINGS = "scan confirmed bookings",
-    "SELECT id, booking_id FROM reservation WHERE id{{by_bytes}} >= $1 AND id{{by_bytes}} < $2 \
-     AND status = 'confirmed'"
+    BOOKING_IDS = "scan booking ids",
+    "SELECT id, booking_id, status FROM reservation WHERE id{{by_bytes}} >= $1 \
+     AND id{{by_bytes}} < $2"
 );
 
-/// Calls `visit` with the id and the booking id of each confirmed reservation. It reads the whole
+/// Calls `visit` with the id, the booking id and the status of each reservation. It reads the whole
 /// table.
-pub async fn for_each_confirmed(
+pub async fn for_each_booking_id(
     db: &Database,
-    mut visit: impl FnMut(String, String),
+    mut visit: impl FnMut(String, &str, Status),
 ) -> Result<(), StoreError> {
-    let mut scan = TableScan::reservations(db, &CONFIRMED_BOOKINGS, Vec::new());
+    let mut scan = TableScan::reservations(db, &BOOKING_IDS, Vec::new());
     while let Some(rows) = scan.next().await? {
         for row in rows {
-            visit(row.try_get_by_index(0)?, row.try_get_by_index(1)?);
+            let (id, booking_id, status): (_, String, _) = row.try_get_many_by_index()?;
+            visit(id, &booking_id, status);
         }
     }
     Ok(())

@@ -1309,18 +1309,32 @@ INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, (extract(epoch FR
   ON CONFLICT (job) DO UPDATE
   SET last_success_ms = excluded.last_success_ms, worker = excluded.worker;
 
+-- entity::tables::operator_action::ERASED
+WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::text[]) AS item)
+  SELECT DISTINCT reference FROM operator_action
+  WHERE reference = ANY (ARRAY(SELECT wanted FROM batch))
+  AND said = 'erased'
+  AND coalesce((SELECT reserved_by FROM reservation
+  WHERE id COLLATE "C" = reference), '(erased)') = '(erased)';
+-- for one row
+WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::text)
+  SELECT DISTINCT reference FROM operator_action
+  WHERE reference IN (SELECT wanted FROM set_config('lock_timeout', '1s', true), batch)
+  AND said = 'erased'
+  AND coalesce((SELECT reserved_by FROM reservation
+  WHERE id COLLATE "C" = reference), '(erased)') = '(erased)';
+
 -- entity::tables::operator_action::WRITE
 INSERT INTO operator_action (id, at_ms, reference, account, attempt, said, reason, operator) OVERRIDING SYSTEM VALUE VALUES ((extract(epoch FROM statement_timestamp()) * 1000)::bigint * 1000000 + $1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $2, $3, $4, $5, $6, $7);
+
+-- entity::tables::reservation::BOOKING_IDS
+SELECT id, booking_id, status FROM reservation
+  WHERE id COLLATE "C" >= $1
+  AND id COLLATE "C" < $2;
 
 -- entity::tables::reservation::BOOKING_REFERENCES
 SELECT coalesce((SELECT booking_reference.reference FROM booking_reference
   WHERE booking_reference.reservation_id = reservation.id ORDER BY booking_reference.id DESC LIMIT 1), id), id, booking_id FROM reservation
-  WHERE id COLLATE "C" >= $1
-  AND id COLLATE "C" < $2
-  AND status = 'confirmed';
-
--- entity::tables::reservation::CONFIRMED_BOOKINGS
-SELECT id, booking_id FROM reservation
   WHERE id COLLATE "C" >= $1
   AND id COLLATE "C" < $2
   AND status = 'confirmed';

@@ -1228,18 +1228,26 @@ INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, CAST(round(unixep
   ON CONFLICT (job) DO UPDATE
   SET last_success_ms = excluded.last_success_ms, worker = excluded.worker;
 
+-- entity::tables::operator_action::ERASED
+WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
+  WHERE wanted IS NOT NULL)
+  SELECT DISTINCT reference FROM operator_action
+  WHERE reference IN (SELECT wanted FROM batch)
+  AND said = 'erased'
+  AND coalesce((SELECT reserved_by FROM reservation
+  WHERE id = reference), '(erased)') = '(erased)';
+
 -- entity::tables::operator_action::WRITE
 INSERT INTO operator_action (id, at_ms, reference, account, attempt, said, reason, operator)  VALUES (CAST(round(unixepoch('subsec') * 1000) AS INTEGER) * 1000000 + $1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), $2, $3, $4, $5, $6, $7);
+
+-- entity::tables::reservation::BOOKING_IDS
+SELECT id, booking_id, status FROM reservation
+  WHERE id >= $1
+  AND id < $2;
 
 -- entity::tables::reservation::BOOKING_REFERENCES
 SELECT coalesce((SELECT booking_reference.reference FROM booking_reference
   WHERE booking_reference.reservation_id = reservation.id ORDER BY booking_reference.id DESC LIMIT 1), id), id, booking_id FROM reservation
-  WHERE id >= $1
-  AND id < $2
-  AND status = 'confirmed';
-
--- entity::tables::reservation::CONFIRMED_BOOKINGS
-SELECT id, booking_id FROM reservation
   WHERE id >= $1
   AND id < $2
   AND status = 'confirmed';

@@ -284,7 +284,7 @@ async fn resolve(
             if matches!(why.code, CauseCode::BookingIdTaken | CauseCode::BookingIdRepeated) =>
         {
             let harm = "with a wrong id, --force lets a DELETE cancel another guest's booking";
-            return Err(format!("{why}; check the id; {harm}").into());
+            return Err(format!("{why}; {harm}").into());
         }
         Err(why) => return Err(why.into()),
     };

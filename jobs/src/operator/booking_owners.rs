@@ -1,15 +1,17 @@
-//! Notices a mistyped booking id that belongs to another reservation.
+//! Notices a mistyped booking id that belongs to another reservation, or only looks like such an id.
 //!
 //! Unless a lookup shows the id for this key, nothing else verifies it, and a later `DELETE` could
 //! cancel the other guest. The check takes no lock, so it misses an id that is stored after its
 //! scan.
 
+use std::collections::HashMap;
+
 use entity::database::{Database, StoreError};
 use entity::key::{Operation, Record};
-use entity::tables::reservation;
+use entity::search::look_alike_form;
+use entity::tables::reservation::{self, Status};
 use tokio::sync::OnceCell;
 
-use super::bookings::with_lowercase_uuid;
 use super::multimap::Multimap;
 use super::{Cause, CauseCode, Finding, OperatorError};
 
@@ -31,23 +33,48 @@ impl<'a> Assignment<'a> {
     }
 }
 
-/// The ids of reservations, by booking id.
-type Owners = Multimap;
+/// A reservation that has a booking id.
+#[derive(Debug)]
+struct Owner {
+    id: String,
+    status: Status,
+}
 
-/// The reservations that have each entered booking id, or would get it.
+impl Owner {
+    fn refusal(&self) -> Cause {
+        let Self { id, status } = self;
+        let cause = |text| Cause::with_value(CauseCode::BookingIdTaken, id, text);
+        match status {
+            Status::Confirmed => cause(format!(
+                "the confirmed reservation {id} has this booking id already, or one that looks \
+                 like it; check the id; if you have mixed up two keys, swap the contents of their \
+                 bookings in the booking system, and then enter the other booking's id"
+            )),
+            Status::Cancelled => cause(format!(
+                "the cancelled reservation {id} has this booking id already, or one that looks \
+                 like it; check the id, and that the booking is active; only if the booking system \
+                 has given the id out again, use `keys resolve --force`"
+            ))
+            .with_subcode(CauseCode::BookingIdCancelled),
+        }
+    }
+}
+
+/// The reservations that have each entered booking id, or would get it. Both maps have the
+/// [`look_alike_form`] of the id as their key.
 #[derive(Debug, Default)]
 pub(super) struct BookingOwners {
-    assigned: Owners,
+    assigned: Multimap,
     /// One scan reads them for all ids. It runs only if a lookup leaves an id unverified.
-    confirmed: OnceCell<Owners>,
+    stored: OnceCell<HashMap<String, Owner>>,
 }
 
 impl BookingOwners {
     pub(super) fn of<'a>(assignments: impl IntoIterator<Item = Assignment<'a>>) -> Self {
         let assigned = assignments.into_iter().map(|Assignment { reservation_id, booking_id }| {
-            (normalize_booking_id(booking_id), reservation_id.to_owned())
+            (look_alike_form(booking_id), reservation_id.to_owned())
         });
-        Self { assigned: assigned.collect(), confirmed: OnceCell::new() }
+        Self { assigned: assigned.collect(), stored: OnceCell::new() }
     }
 
     /// Refuses a finding whose booking id belongs to another reservation.
@@ -60,37 +87,34 @@ impl BookingOwners {
         let Some(Assignment { reservation_id, booking_id }) = Assignment::of(key, finding) else {
             return Ok(());
         };
-        let confirmed = self.confirmed.get_or_try_init(|| self.read_confirmed(db)).await?;
-        let booking_id = normalize_booking_id(booking_id);
-        let other_in = |owners: &Owners| {
-            owners.get(&booking_id).find(|id| *id != reservation_id).map(str::to_owned)
-        };
-        let cause = if let Some(other) = other_in(confirmed) {
-            let text = format!("the confirmed reservation {other} has this booking id already");
-            Cause::with_value(CauseCode::BookingIdTaken, &other, text)
-        } else if let Some(other) = other_in(&self.assigned) {
-            let text = format!("the list has this booking id for the reservation {other} too");
-            Cause::with_value(CauseCode::BookingIdRepeated, &other, text)
+        let stored = self.stored.get_or_try_init(|| self.read_stored(db)).await?;
+        let form = look_alike_form(booking_id);
+        let cause = if let Some(owner) = stored.get(&form).filter(|it| it.id != reservation_id) {
+            owner.refusal()
+        } else if let Some(other) = self.assigned.get(&form).find(|id| *id != reservation_id) {
+            let text = format!(
+                "the list has this booking id, or one that looks like it, for the reservation \
+                 {other} too"
+            );
+            Cause::with_value(CauseCode::BookingIdRepeated, other, text)
         } else {
             return Ok(());
         };
         Err(OperatorError::Declined(cause))
     }
 
-    async fn read_confirmed(&self, db: &Database) -> Result<Owners, StoreError> {
-        let mut confirmed = Vec::new();
-        reservation::for_each_confirmed(db, |id, booking_id| {
-            let booking_id = normalize_booking_id(&booking_id);
-            if self.assigned.get(&booking_id).next().is_some() {
-                confirmed.push((booking_id, id));
+    /// Keeps one owner per entered id, if possible a confirmed one. So the memory does not grow with
+    /// the table.
+    async fn read_stored(&self, db: &Database) -> Result<HashMap<String, Owner>, StoreError> {
+        let mut stored = HashMap::new();
+        reservation::for_each_booking_id(db, |id, booking_id, status| {
+            let form = look_alike_form(booking_id);
+            let is_entered = self.assigned.get(&form).next().is_some();
+            if is_entered && (status == Status::Confirmed || !stored.contains_key(&form)) {
+                stored.insert(form, Owner { id, status });
             }
         })
         .await?;
-        Ok(Owners::from_iter(confirmed))
+        Ok(stored)
     }
-}
-
-/// Also drops spaces around an id, because a system may read `37 ` as 37.
-fn normalize_booking_id(booking_id: &str) -> String {
-    with_lowercase_uuid(booking_id.trim()).into_owned()
 }

@@ -19,6 +19,7 @@ pub enum CauseCode {
     RepeatedReleaseLater,
     RepeatedStopJob,
     BookingIdTaken,
+    BookingIdCancelled,
     BookingIdRepeated,
     NoBookingSystem,
     NothingToAsk,

@@ -148,6 +148,9 @@ impl<'a> AgedService<'a> {
         ] {
             self.count_request(path, api, api.get(path).token(operator), 200).await;
         }
+        let shown = json!({"ids": [id(0), id(1)]});
+        let erased = api.request("POST", "/operator/erased").token(operator).json(&shown);
+        self.count_request("find erased guests", api, erased, 200).await;
         let order = json!({"client_reference": "cancelled"});
         let booking = api.post(&self.case.key(), &changed(&self.case.body(), order.clone()));
         assert_eq!(booking.unchecked().await.status, 201);

@@ -5,6 +5,7 @@ use crate::support::prelude::*;
 tests!(both [
     the_order_number_of_a_refused_post_finds_its_key,
     late_events_are_counted_and_a_halted_webhook_is_named,
+    an_open_page_learns_which_of_its_guests_are_erased,
 ] sqlite [
     only_a_lookup_lets_a_key_have_the_id_of_another_reservation,
 ]);
@@ -127,4 +128,32 @@ async fn only_a_lookup_lets_a_key_have_the_id_of_another_reservation(case: &Case
     assert!(refused.expect_refusal().stderr.contains(&guest.id()), "{refused:?}");
     resolve(&booked).await.expect_success();
     give_guest(guest.json()["booking_id"].as_str().unwrap()).await;
+}
+
+async fn an_open_page_learns_which_of_its_guests_are_erased(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let mut ids = Vec::new();
+    for is_refused in [false, true, false] {
+        let body = case.body();
+        if is_refused {
+            upstream.on_post(&body, [vec![Status(409)]]);
+        }
+        assert!(service.post(&case.key(), &body).await.is_final());
+        ids.push(last_reference(case).await);
+    }
+    let ask = async |ids: &[String]| {
+        service.request("POST", "/operator/erased").json(&json!({"ids": ids})).unchecked().await
+    };
+    for none in [&ids[..], &[]] {
+        assert_eq!(ask(none).await.json(), json!({"ids": []}));
+    }
+    for id in &ids[..2] {
+        let erase = ["person", "erase", "--reservation", id, "--reason", "asked"];
+        case.jobs(&upstream).arguments(erase).run().await.expect_success();
+        assert_eq!(ask(&[id.clone(), ids[2].clone()]).await.json(), json!({"ids": [id]}));
+    }
+    // The page would otherwise clear itself again and again.
+    case.database.execute("UPDATE reservation SET reserved_by = 'Named Again'").await;
+    assert_eq!(ask(&ids).await.json(), json!({"ids": [ids[1]]}));
+    assert_eq!(ask(&vec![ids[0].clone(); 501]).await.status, 400);
 }

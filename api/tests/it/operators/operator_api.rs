@@ -146,7 +146,7 @@ async fn every_operation_is_documented(case: &Case) {
     let (service, token) = start(case).await;
     let document = service.get("/operator/openapi.json").unchecked().await.json();
     let paths: Vec<_> = document["paths"].as_object().unwrap().keys().cloned().collect();
-    assert_eq!(paths.len(), 20, "{paths:?}");
+    assert_eq!(paths.len(), 21, "{paths:?}");
     for reference in
         document.to_string().split("\"$ref\":\"#").skip(1).filter_map(|rest| rest.split('"').next())
     {
@@ -218,6 +218,7 @@ async fn only_documented_query_parameters_are_accepted(case: &Case) {
                     })
                 }
                 "search" => json!({"text": "hanako"}),
+                "erased" => json!({"ids": []}),
                 "refresh" => json!({}),
                 "dismiss" => json!({"reason": "r"}),
                 "cancel" => json!({"reason": "r", "version": 1}),

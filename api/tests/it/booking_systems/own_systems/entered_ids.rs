@@ -4,9 +4,13 @@ use super::TutorialFile::{CancelById, Deduplication};
 use super::{OwnSystem, Trouble, expect_failure, request};
 use crate::support::prelude::*;
 
-tests!(both [the_id_of_a_confirmed_reservation_is_refused] sqlite [
+tests!(both [
+    the_id_of_a_confirmed_reservation_is_refused,
+    an_id_that_only_looks_like_another_is_refused_wherever_it_is_entered,
+    the_id_of_a_cancelled_reservation_passes_only_if_it_is_forced,
+] sqlite [
     a_list_settles_only_the_ids_that_have_one_owner,
-    an_id_passes_if_it_is_forced_or_cancelled,
+    after_the_advice_on_two_mixed_up_keys_each_guest_cancels_their_own_booking,
 ]);
 
 /// Confirms the booking 1, and leaves `unknown` further bookings to an operator. Returns the ids of
@@ -58,7 +62,7 @@ async fn a_list_settles_only_the_ids_that_have_one_owner(case: &Case) {
     let (service, ids) = book(&system, 4).await;
     let mut list = vec!["reference,booking_id".to_owned()];
     let mut keys = Vec::new();
-    for (id, booking_id) in ids[1..].iter().zip(["1", "3", "3", "5"]) {
+    for (id, booking_id) in ids[1..].iter().zip(["1", "3", "03", "5"]) {
         // An export may have several rows for one booking.
         list.extend(vec![format!("{id},{booking_id}"); 2]);
         let attempt = attempt(&service, id).await;
@@ -76,12 +80,64 @@ async fn a_list_settles_only_the_ids_that_have_one_owner(case: &Case) {
     assert_eq!(case.database.texts(stored).await, ["1", "5"]);
 }
 
-async fn an_id_passes_if_it_is_forced_or_cancelled(case: &Case) {
+async fn an_id_that_only_looks_like_another_is_refused_wherever_it_is_entered(case: &Case) {
+    let system = OwnSystem::start(case, CancelById).await;
+    let (service, ids) = book(&system, 2).await;
+    system
+        .run(&format!("keys resolve {} --booking-id BK-1001 --reason seen", ids[1]), &[])
+        .await
+        .expect_success();
+    let (key, attempt) = (&ids[2], attempt(&service, &ids[2]).await);
+    let numbers = ["１", "01", "1\u{200b}"].map(|entered| (entered, &ids[0]));
+    let texts = ["bk-1001", "#BK-1001", "BK-\u{200b}1001"].map(|entered| (entered, &ids[1]));
+    for (entered, owner) in numbers.into_iter().chain(texts) {
+        let command = format!("keys resolve {key} --booking-id {entered} --reason seen");
+        expect_failure(&system.run(&command, &[]).await, owner);
+
+        let list = format!("reference,booking_id\n{key},{entered}\n");
+        std::fs::write(case.folder().join("list.csv"), list).unwrap();
+        let listed = system.run("keys settle --bookings list.csv --apply --reason list", &[]).await;
+        assert!(listed.expect_success().stdout.contains(owner), "{entered}: {listed:?}");
+
+        let one = json!({"booking_id": entered, "attempt": attempt});
+        let alone = service.request("POST", &format!("/operator/keys/{key}/resolve"));
+        let alone = alone.json(&changed(&one, json!({"reason": "seen"}))).unchecked().await.json();
+        let many = json!({"keys": [changed(&one, json!({"reference": key}))], "reason": "seen"});
+        let many = service.request("POST", "/operator/settle").json(&many).unchecked().await.json();
+        let cause = json!({"code": "booking_id_taken", "value": owner});
+        assert_eq!([&alone["cause"], &many[0]["cause"]], [&cause; 2], "{entered}");
+    }
+    system.run(&resolve(key, 10), &[]).await.expect_success();
+}
+
+async fn after_the_advice_on_two_mixed_up_keys_each_guest_cancels_their_own_booking(case: &Case) {
+    let system = OwnSystem::start(case, CancelById).await;
+    let (service, ids) = book(&system, 2).await;
+    for (row, id) in system.state().rows.iter_mut().zip(&ids) {
+        row["guest"] = id.as_str().into();
+    }
+    system.run(&resolve(&ids[1], 3), &[]).await.expect_success();
+    expect_failure(&system.run(&resolve(&ids[2], 3), &[]).await, "swap the contents");
+    for (at, id) in [(1, &ids[2]), (2, &ids[1])] {
+        system.state().rows[at]["guest"] = id.as_str().into();
+    }
+    system.run(&resolve(&ids[2], 2), &[]).await.expect_success();
+    service.delete(&ids[1]).until_final().await.expect_no_content();
+    let guests = Vec::from_iter(system.state().rows.iter().map(|row| row["guest"].clone()));
+    assert_eq!(guests, [&*ids[0], &*ids[2]]);
+}
+
+async fn the_id_of_a_cancelled_reservation_passes_only_if_it_is_forced(case: &Case) {
     let system = OwnSystem::start(case, CancelById).await;
     let (service, ids) = book(&system, 2).await;
     service.delete(&ids[0]).until_final().await.expect_no_content();
-    system.run(&resolve(&ids[1], 1), &[]).await.expect_success();
-    system.run(&(resolve(&ids[2], 1) + " --force"), &[]).await.expect_success();
+    // Once a confirmed reservation has the id too, the refusal names that one.
+    for (owner, status) in [(0, "cancelled"), (1, "confirmed")] {
+        let command = resolve(&ids[owner + 1], 1);
+        let named = format!("the {status} reservation {}", ids[owner]);
+        expect_failure(&system.run(&command, &[]).await, &named);
+        system.run(&(command + " --force"), &[]).await.expect_success();
+    }
     service.kill_9();
 
     // This file does not say `reuses_ids = false`.
