@@ -3044,6 +3044,7 @@ components:
         - "cancelled"
         - "expired"
         - "rejected"
+        - "unknown"
       type: "string"
     CancelOrder:
       additionalProperties: false
@@ -3210,7 +3211,7 @@ components:
           type: "string"
         details:
           additionalProperties: {}
-          description: "Tickets, vouchers or links of a confirmed booking. The fields depend on the booking system."
+          description: "Tickets, vouchers or links, if `status` is `confirmed` or `unknown`. The fields depend on the\nbooking system."
           type: "object"
         ends_at:
           description: "The booked end."
@@ -3228,7 +3229,7 @@ components:
           allOf:
             -
               "$ref": "#/components/schemas/BookingStatus"
-          description: "The state in the booking system."
+          description: "The state in the booking system; `unknown` if the service does not know the system's word."
       required:
         - "booking_id"
         - "status"
@@ -3244,7 +3245,7 @@ components:
           nullable: true
           type: "string"
         note:
-          description: "True if the booking has kept its old note."
+          description: "True if the booking had another note after a change."
           type: "boolean"
         quantity:
           description: "Number of booked items."

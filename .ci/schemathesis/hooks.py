@@ -62,6 +62,10 @@ def before_call(context, case, kwargs):
             values["client_reference"] = CONTROL_CHARACTERS.sub("0", values["client_reference"])
     correct_filters(case.query or {})
     if isinstance(case.body, dict):
+        # The service refuses the time that Go writes for an unset one.
+        for name in ("starts_at", "ends_at"):
+            if str(case.body.get(name)).startswith(("0001-01-01", "0000-12-31")):
+                case.body[name] = "2030-01-02T10:00:00+09:00"
         # The service checks a changed start or end against the stored one.
         if case.body.get("starts_at") and (case.body.get("ends_at") or case.operation.label.startswith("PATCH")):
             case.body["ends_at"] = LAST

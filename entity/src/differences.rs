@@ -17,9 +17,13 @@ pub struct Differences {
     pub starts_at: Option<Option<Timestamp>>,
     #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     pub ends_at: Option<Option<Timestamp>>,
-    /// The booking kept its old note.
+    /// The booking had another note after a change.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub note: bool,
+    /// The system has shown a note of ours in another form, so a mapping must not send the shown
+    /// note back. Callers do not see this.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub rewrites_notes: bool,
 }
 
 /// Tells `null` from an absent field.
@@ -28,8 +32,9 @@ fn present<'de, D: Deserializer<'de>>(json: D) -> Result<Option<Option<Timestamp
 }
 
 impl Differences {
+    /// Whether callers see no difference.
     pub fn is_empty(&self) -> bool {
-        *self == Self::default()
+        Self { rewrites_notes: false, ..*self } == Self::default()
     }
 
     /// Forgets these fields.
@@ -39,11 +44,12 @@ impl Differences {
             starts_at: self.starts_at.filter(|_| !fields.contains(&"starts_at")),
             ends_at: self.ends_at.filter(|_| !fields.contains(&"ends_at")),
             note: self.note && !fields.contains(&"note"),
+            ..self
         }
     }
 
     /// The value of the column `differences`.
     pub(crate) fn stored(&self) -> Option<String> {
-        (!self.is_empty()).then(|| serde_json::json!(self).to_string())
+        (*self != Self::default()).then(|| serde_json::json!(self).to_string())
     }
 }

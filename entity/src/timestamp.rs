@@ -41,6 +41,13 @@ impl Timestamp {
         Self::from_micros(millis.saturating_mul(1000)).unwrap_or(Self(253_402_300_799_999_999))
     }
 
+    /// Whether this is `0001-01-01T00:00:00Z`, which Go writes for an unset time. In a local zone it
+    /// is up to a minute off, because RFC 3339 has no seconds in an offset.
+    pub const fn is_go_zero(self) -> bool {
+        const GO_ZERO: i64 = -62_135_596_800_000_000;
+        (self.0 - GO_ZERO).abs() < 60_000_000
+    }
+
     pub fn micros(self) -> i64 {
         self.0
     }

@@ -47,6 +47,7 @@ pub(crate) enum BookingStatus {
     Cancelled,
     Expired,
     Rejected,
+    Unknown,
 }
 
 /// A booking as the booking system shows it now. Fields that it does not show are omitted.
@@ -55,7 +56,7 @@ pub(crate) enum BookingStatus {
 pub(crate) struct BookingBody {
     /// The id in the booking system.
     booking_id: String,
-    /// The state in the booking system.
+    /// The state in the booking system; `unknown` if the service does not know the system's word.
     status: BookingStatus,
     /// The booked quantity.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -66,7 +67,8 @@ pub(crate) struct BookingBody {
     /// The booked end.
     #[serde(skip_serializing_if = "Option::is_none")]
     ends_at: Option<DateTime<Utc>>,
-    /// Tickets, vouchers or links of a confirmed booking. The fields depend on the booking system.
+    /// Tickets, vouchers or links, if `status` is `confirmed` or `unknown`. The fields depend on the
+    /// booking system.
     #[serde(skip_serializing_if = "Option::is_none")]
     details: Option<BTreeMap<String, Value>>,
 }
@@ -95,6 +97,7 @@ impl From<InspectedBooking> for BookingBody {
         Self {
             booking_id: found.booking_id,
             status: match found.state {
+                _ if found.shown.unknown_status().is_some() => BookingStatus::Unknown,
                 BookingState::Booked => BookingStatus::Confirmed,
                 BookingState::Pending => BookingStatus::Pending,
                 BookingState::Cancelled => BookingStatus::Cancelled,

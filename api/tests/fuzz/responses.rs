@@ -358,6 +358,9 @@ fn every_response_is_classified_as_documented() {
             }
             (200, None) => prop_assert_eq!(lookup_failure, Some(Unknown::Unreadable)),
             (404, _) if script.names_reference() => prop_assert_eq!(lookup, Lookup::NotFound),
+            (410, _) if script.names_reference() => {
+                prop_assert_eq!(lookup, Lookup::Refused(refused()))
+            }
             (404, _) if json => prop_assert_eq!(lookup_failure, Some(Unknown::Unreadable)),
             (status, _) => prop_assert_eq!(lookup_failure, Some(Unknown::Status(status))),
         }

@@ -185,7 +185,7 @@ pub(crate) fn is_reservation(body: &Value) -> bool {
 pub struct Booking {
     /// The id in the booking system.
     pub booking_id: String,
-    /// Its state there: `confirmed`, `pending`, `cancelled`, `expired` or `rejected`.
+    /// Its state there: `confirmed`, `pending`, `cancelled`, `expired`, `rejected` or `unknown`.
     pub status: String,
     /// The booked quantity, if the booking system shows it.
     pub quantity: Option<i64>,

@@ -25,8 +25,8 @@ statement!(
 );
 
 impl Keys {
-    /// Stores what the lookups of a cancellation have shown, so that a later worker can compare its
-    /// own lookup with it.
+    /// Stores what the lookups of a change or a cancellation have shown, so that a later worker can
+    /// compare its own lookup with it.
     pub async fn store_found_booking(
         &self,
         lease: &Lease,

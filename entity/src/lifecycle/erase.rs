@@ -110,7 +110,7 @@ statement!(
     ERASE_KEY = "erase key",
     "UPDATE idempotency_key SET request = $2, change_to = $3, answer_status = $4, \
      answer_content_type = $5, answer_location = NULL, answer_etag = NULL, answer_body = $6, \
-     refusal_words = NULL WHERE digest = $1 AND state = 'completed'"
+     refusal_words = NULL, found_booking = NULL WHERE digest = $1 AND state = 'completed'"
 );
 statement!(
     DELETE_KEY = "delete key",

@@ -5,6 +5,7 @@ use crate::database::{Database, StoreError};
 use crate::lifecycle::Lease;
 use crate::tables::audit_word::AuditWord;
 use crate::tables::operator_action;
+use crate::tables::reservation::Details;
 
 /// The fields that a `PATCH` can change. Each has the bit of its position in the column
 /// `changed_members`.
@@ -40,11 +41,22 @@ pub struct ChangeHistory {
     /// When the last `PATCH` was stored that may have reached the booking system, or 0. A refresh
     /// does not count: it stores what the search has shown.
     pub changed_at_ms: i64,
-    /// When a `PATCH` last stored another note.
-    pub note_changed_at_ms: Option<i64>,
     pub now_ms: i64,
     /// An operator made the reservation from its booking.
     pub is_adopted: bool,
+}
+
+impl Details {
+    /// The fields of [`CHANGEABLE`] in which `after` has another value.
+    pub fn changed_fields(&self, after: &Self) -> Vec<&'static str> {
+        let differs = [
+            self.quantity != after.quantity,
+            self.starts_at != after.starts_at,
+            self.ends_at != after.ends_at,
+            self.note != after.note,
+        ];
+        CHANGEABLE.into_iter().zip(differs).filter(|it| it.1).map(|it| it.0).collect()
+    }
 }
 
 impl ChangeHistory {
@@ -69,7 +81,7 @@ statement!(
     READ = "read past",
     "SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), {{now}}, \
      updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms \
-     FROM idempotency_key WHERE reference{{by_bytes}} = $1), 0), note_changed_at_ms \
+     FROM idempotency_key WHERE reference{{by_bytes}} = $1), 0) \
      FROM reservation WHERE id{{by_bytes}} = $1"
 );
 
@@ -84,7 +96,6 @@ pub async fn of(db: &Database, reservation_id: &str) -> Result<ChangeHistory, St
         changed_fields: number(1)?,
         now_ms: number(2)?,
         changed_at_ms: number(4)?,
-        note_changed_at_ms: row.try_get_by_index(6)?,
         stored_at_ms: number(3)?.max(number(4)?).max(number(5)?),
         is_adopted: actions.iter().any(|action| AuditWord::Adopted.matches(&action.said)),
     })

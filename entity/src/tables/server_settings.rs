@@ -23,6 +23,9 @@ pub struct Model {
     pub booking_key_retention_ms: i64,
     /// `None` until a server of 0.8.0 or later has started.
     pub retry_accepted_for_ms: Option<i64>,
+    /// `None` until a server of 0.19.0 or later has started, as the next.
+    pub booking_partial_patch: Option<i64>,
+    pub booking_statuses: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]

@@ -113,6 +113,7 @@ fn direct_lookup(code: &str) -> Option<&'static str> {
     // These have the same names, but are no methods of an adapter.
     let others = [
         "attempt.look_up(",
+        "self.look_up(slot",
         "operator.look_up(",
         "self.look_up()",
         "self.look_up(&key.reservation_id)",

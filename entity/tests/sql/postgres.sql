@@ -207,7 +207,7 @@ DELETE FROM idempotency_key
 
 -- entity::lifecycle::erase::ERASE_KEY
 UPDATE idempotency_key
-  SET request = $2, change_to = $3, answer_status = $4, answer_content_type = $5, answer_location = NULL, answer_etag = NULL, answer_body = $6, refusal_words = NULL
+  SET request = $2, change_to = $3, answer_status = $4, answer_content_type = $5, answer_location = NULL, answer_etag = NULL, answer_body = $6, refusal_words = NULL, found_booking = NULL
   WHERE digest = $1
   AND state = 'completed';
 
@@ -1265,7 +1265,7 @@ UPDATE reservation
 
 -- entity::tables::change_history::READ
 SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), (extract(epoch FROM statement_timestamp()) * 1000)::bigint, updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms FROM idempotency_key
-  WHERE reference COLLATE "C" = $1), 0), note_changed_at_ms FROM reservation
+  WHERE reference COLLATE "C" = $1), 0) FROM reservation
   WHERE id COLLATE "C" = $1;
 
 -- entity::tables::change_history::STORE_EDIT

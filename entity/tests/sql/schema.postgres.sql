@@ -218,7 +218,9 @@ CREATE TABLE server_settings (
     absent_after_ms bigint NOT NULL,
     key_retention_ms bigint NOT NULL,
     booking_key_retention_ms bigint NOT NULL,
-    retry_accepted_for_ms bigint
+    retry_accepted_for_ms bigint,
+    booking_partial_patch bigint,
+    booking_statuses text
 );
 CREATE UNIQUE INDEX server_settings_pkey ON server_settings USING btree (id);
 

@@ -7,11 +7,12 @@ use entity::lifecycle::ERASED_NAME;
 use entity::tables::change_history::{CHANGEABLE, ChangeHistory};
 use entity::tables::reservation::{Details, Reservation};
 
+use super::fault::Fault;
 use super::freshness::{LookupStamp, WriteHistory};
-use super::shown::{Change, Shown};
+use super::shown::{Diff, OldValues, Shown, ValuesComparison};
 use super::{LeaseLasts, Reason, Refusal};
 
-/// Most systems cannot find a booking by our reference alone. Later releases may add fields.
+/// Most systems cannot find a booking by our reference alone.
 #[derive(Clone, Copy)]
 pub struct Context<'a> {
     /// Like [`super::NewBooking::reference`].
@@ -50,24 +51,18 @@ pub struct Context<'a> {
     pub(crate) was_changed: bool,
     /// It names the fields that were changed. Without it, every field counts as changed.
     pub(crate) history: Option<&'a ChangeHistory>,
-    /// The fields that the `PATCH` in progress names. All of them if that is not known.
+    /// The fields that the caller of the `PATCH` in progress has set. All of them if that is not
+    /// known.
     pub(crate) named: &'a [&'static str],
+    /// A `PATCH` of our own protocol has only those fields (`BOOKING_PARTIAL_PATCH`).
+    pub(crate) is_partial: bool,
+    /// What the key has stored about the booking before its first call.
+    pub(crate) stored_old_values: Option<OldValues>,
     pub(crate) writes: WriteHistory,
     /// The database's clock, when this context was made.
     pub(crate) now_ms: i64,
     /// See [`super::NewBooking::lease_lasts`].
     pub lease_lasts: LeaseLasts<'a>,
-}
-
-/// The quantity and the times that a booking shows, beside those of a request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ValuesComparison {
-    Requested,
-    /// Those before the change.
-    Old,
-    Other,
-    /// The shown values do not tell whether the request took effect.
-    Nothing,
 }
 
 impl<'a> Context<'a> {
@@ -93,6 +88,8 @@ impl<'a> Context<'a> {
             was_changed: false,
             history: None,
             named: &CHANGEABLE,
+            is_partial: false,
+            stored_old_values: None,
             writes: WriteHistory::default(),
             now_ms: 0,
             lease_lasts: &|| true,
@@ -155,18 +152,73 @@ impl<'a> Context<'a> {
     /// If it changes none, the caller repeats our values to undo what staff have changed. Then it
     /// sets those that it names, and start and end count as one.
     pub(crate) fn fields_to_set(&self, after: &Details) -> Vec<&'static str> {
-        let changes = self.details.map_or([true; 4], |before| {
-            [
-                before.quantity != after.quantity,
-                before.starts_at != after.starts_at,
-                before.ends_at != after.ends_at,
-                before.note != after.note,
-            ]
-        });
-        let [quantity, start, end, note] = CHANGEABLE.map(|field| self.named.contains(&field));
-        let named = [quantity, start || end, start || end, note];
-        let is_set = if changes.contains(&true) { changes } else { named };
-        CHANGEABLE.into_iter().zip(is_set).filter(|(_, is)| *is).map(|(field, _)| field).collect()
+        let changed = self.details.map_or(CHANGEABLE.into(), |it| it.changed_fields(after));
+        if !changed.is_empty() {
+            return changed;
+        }
+        let names_time = self.named.iter().any(|field| is_time(field));
+        let is_set = |field: &&str| self.named.contains(field) || (names_time && is_time(field));
+        CHANGEABLE.into_iter().filter(is_set).collect()
+    }
+
+    /// The fields in which a mapping or OCTO writes the caller's value. Beside
+    /// [`Self::fields_to_set`], those are the named ones in which it cannot keep the booking's.
+    pub(crate) fn written_fields(&self, after: &Details) -> Vec<&'static str> {
+        let set = self.fields_to_set(after);
+        let is_written = |field: &&str| {
+            set.contains(field) || (self.named.contains(field) && !self.can_keep(field, after))
+        };
+        CHANGEABLE.into_iter().filter(is_written).collect()
+    }
+
+    /// Whether a change to `after` keeps the booking's value of a field by sending it back. A system
+    /// that has adjusted our value would adjust its own again. And the booking's end beside the
+    /// caller's start would be a period that nobody has asked for.
+    pub(crate) fn can_keep(&self, field: &str, after: &Details) -> bool {
+        let Differences { starts_at, ends_at, rewrites_notes, .. } = self.differences;
+        let is_adjusted = |time: &&str| match *time {
+            "starts_at" => starts_at.is_some(),
+            _ => ends_at.is_some(),
+        };
+        let is_written = |time: &&str| self.named.contains(time) && is_adjusted(time);
+        match field {
+            "quantity" => true,
+            "note" => !rewrites_notes,
+            _ if is_adjusted(&field) || ["starts_at", "ends_at"].iter().any(is_written) => false,
+            _ => !self.fields_to_set(after).into_iter().any(is_time),
+        }
+    }
+
+    /// What the booking showed before the first call of a change, as far as we know.
+    pub(crate) fn old_values(&self, before: &Details) -> OldValues {
+        self.stored_old_values.unwrap_or_else(|| OldValues::of(before, self.differences))
+    }
+
+    /// Compares the `set` fields of a booking with the change to `after`.
+    pub(crate) fn diff(&self, shown: &Shown, after: &Details, set: &[&'static str]) -> Diff {
+        let before = self.details.unwrap_or(after);
+        shown.diff(&self.old_values(before), (before, after), set)
+    }
+
+    /// Returns the values that the key must store before its first call, if the lookup shows others
+    /// than the reservation knows. After that call, no lookup could tell them from its effect.
+    pub(crate) fn old_values_to_store(&self, shown: &Shown, set: &[&str]) -> Option<OldValues> {
+        let known = self.old_values(self.details.filter(|_| self.has_reservation)?);
+        let is_first = !self.was_sent && self.stored_old_values.is_none();
+        Some(known.updated_from(shown, set)).filter(|seen| is_first && *seen != known)
+    }
+
+    /// For an adapter that makes its own lookup. Call it before the write of a change to `after`.
+    ///
+    /// # Errors
+    /// The engine stores the values, and calls the adapter again.
+    pub(crate) fn check_old_values_stored(
+        &self,
+        shown: &Shown,
+        after: &Details,
+    ) -> Result<(), Fault> {
+        let unstored = self.old_values_to_store(shown, &self.written_fields(after));
+        unstored.map_or(Ok(()), |old| Err(Fault::StoreOldValues(old.into())))
     }
 
     /// Compares a booking with the request. Systems shorten texts, so a note counts only if nothing
@@ -184,14 +236,7 @@ impl<'a> Context<'a> {
             {
                 ValuesComparison::Old
             }
-            (Some(before), Some(after)) if before != after => {
-                match (shown.compare(before, after), shown.contradicts(before, after)) {
-                    (Change::Applied, _) => ValuesComparison::Requested,
-                    (Change::NotApplied, true) => ValuesComparison::Old,
-                    (Change::Undecidable, true) => ValuesComparison::Other,
-                    (Change::NotApplied | Change::Undecidable, false) => ValuesComparison::Nothing,
-                }
-            }
+            (Some(before), Some(after)) if before != after => shown.compare(before, after),
             (Some(_), _) => ValuesComparison::Requested,
         }
     }
@@ -239,6 +284,10 @@ impl<'a> Context<'a> {
     pub fn or_extras(self, extras: &'a Extras) -> Self {
         if self.extras.is_empty() { Self { extras, ..self } } else { self }
     }
+}
+
+pub(crate) fn is_time(field: &str) -> bool {
+    matches!(field, "starts_at" | "ends_at")
 }
 
 /// A request for a lookup that only tests the connection. It has a period, because some systems

@@ -145,6 +145,9 @@ async fn check_and_conclude(
         None => conclude_read_only_check(booking, &address, items.first(), pace, stop).await?,
     }];
     lines.extend(findings.doubts());
+    if book.is_some() && booking.has_own_protocol() {
+        lines.push(findings.earned_settings(&settings));
+    }
     Ok(lines.join("\n"))
 }
 
@@ -225,6 +228,7 @@ fn format_findings(
              --with",
         );
     }
+    open.extend(findings.unverified.iter().map(String::as_str));
     let names = match findings.needs_ascii {
         true => "It booked only a name in ASCII, so expect refusals for guests such as Jörg.\n",
         false => "",

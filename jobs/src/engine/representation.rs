@@ -104,13 +104,13 @@ pub struct DifferencesBody {
     #[serde(skip_serializing_if = "MaybeUndefined::is_undefined")]
     #[oai(nullable)]
     pub ends_at: MaybeUndefined<DateTime<Utc>>,
-    /// True if the booking has kept its old note.
+    /// True if the booking had another note after a change.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub note: Option<bool>,
 }
 
 impl From<Differences> for DifferencesBody {
-    fn from(Differences { quantity, starts_at, ends_at, note }: Differences) -> Self {
+    fn from(Differences { quantity, starts_at, ends_at, note, .. }: Differences) -> Self {
         let time = |time: Option<Option<Timestamp>>| match time {
             None => MaybeUndefined::Undefined,
             Some(None) => MaybeUndefined::Null,

@@ -15,7 +15,7 @@ use super::booking_owners::{Assignment, BookingOwners};
 use super::release_warning::is_reported_created;
 use super::{Cause, CauseCode, Finding, Operator, OperatorError};
 use crate::booking::adapter::{Fault, Lookup};
-use crate::booking::shown::{Change, Shown};
+use crate::booking::shown::{Shown, ValuesComparison};
 use crate::booking::{Booking, Context, Refusal, Unknown, lookups};
 use crate::engine::representation;
 use crate::engine::settle::counts::{BOOKINGS, CANCELLATIONS, CHANGES, SETTLED};
@@ -201,16 +201,21 @@ impl Operator {
                 return Ok(Some(key.operation == Operation::Cancel));
             }
         };
+        // The word may be the system's own for "cancelled".
+        if key.operation == Operation::Cancel && booking.shown.unknown_status().is_some() {
+            return Ok(None);
+        }
         if key.operation != Operation::Change {
             return Ok(Some(key.operation == Operation::Create));
         }
         let (before, after) = self.reservation_and_requested_details(key).await?;
-        Ok(match booking.shown.compare(&before.details, &after) {
-            // It shows the values before and after, because they are the same.
-            _ if before.details == after => None,
-            Change::Applied => Some(true),
-            Change::NotApplied => Some(false),
-            Change::Undecidable => None,
+        let marks = self.keys.marks(key).await?;
+        let stored_old_values = marks.found_booking.and_then(|it| serde_json::from_str(&it).ok());
+        let context = Context { stored_old_values, ..Context::of(&before.id, None, Some(&before)) };
+        let diff = context.diff(&booking.shown, &after, &before.details.changed_fields(&after));
+        Ok(match diff.comparison() {
+            ValuesComparison::Requested => Some(true),
+            _ => diff.is_not_made().then_some(false),
         })
     }
 
@@ -352,10 +357,10 @@ impl Operator {
             }
             (Operation::Change, Finding::Booked(_)) => {
                 let (before, details) = self.reservation_and_requested_details(seen).await?;
-                let context =
-                    Context { named: &[], ..Context::of(&before.id, None, Some(&before)) };
                 let after = Reservation {
-                    differences: before.differences.without(&context.fields_to_set(&details)),
+                    differences: before
+                        .differences
+                        .without(&before.details.changed_fields(&details)),
                     details,
                     version: before.version + 1,
                     updated_at_ms: seen.created_at_ms,

@@ -175,6 +175,7 @@ impl ReleaseStaleLeases {
         let timeout_ms = &mut settings.timing.booking_timeout_ms;
         *timeout_ms = self.settler.settings().timing.booking_timeout_ms.max(*timeout_ms);
         self.settler = self.settler.with_settings(settings);
+        self.settler.set_statuses(effective.booking.booking_statuses);
         Ok(())
     }
 

@@ -129,6 +129,7 @@ impl World {
             retention: RETENTION,
             answer_within: Duration::from_secs(30),
             public_base: "http://localhost".into(),
+            partial_patch: false,
             rebook: false,
             retry_accepted_for: self.retry_accepted_for,
         };

@@ -353,11 +353,18 @@ fn quantity(value: &Value) -> Result<i32, String> {
 }
 
 fn parse_timestamp(value: &Value) -> Result<Timestamp, String> {
-    value.as_str().and_then(|text| entity::spelling::time(text).ok()).ok_or_else(|| {
+    let time = value.as_str().and_then(|text| entity::spelling::time(text).ok()).ok_or(
         "must be an RFC 3339 date-time with an offset in hours and minutes, such as \
-         2030-01-02T10:00:00+09:00"
-            .to_owned()
-    })
+         2030-01-02T10:00:00+09:00",
+    )?;
+    if time.is_go_zero() {
+        return Err(
+            "is 0001-01-01T00:00:00Z, which Go and .NET write for an unset time; omit the \
+                    field, in Go with `omitzero` or a pointer"
+                .into(),
+        );
+    }
+    Ok(time)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use crate::support::prelude::*;
 
 tests!(sqlite [the_log_names_the_first_ignored_time, the_check_names_an_ignored_time_and_passes]);
 
-const HARM: &str = "a change is refused unless it names that field";
+const HARM: &str = "a change may be refused unless it names that field";
 
 async fn the_log_names_the_first_ignored_time(case: &Case) {
     let (upstream, service) = case.start_service().await;
@@ -34,6 +34,6 @@ async fn the_check_names_an_ignored_time_and_passes(case: &Case) {
     upstream
         .on_change([vec![Showing(json!({"starts_at": "2031-05-01T10:00:00+0900"}))], vec![Answer]]);
     let ended = check().await;
-    let last = ended.expect_success().stdout.lines().last().unwrap();
-    assert!(last.contains("2031-05-01T10:00:00+0900") && last.contains(HARM), "{ended:?}");
+    let warning = ended.expect_success().stdout.lines().find(|line| line.contains(HARM));
+    assert!(warning.is_some_and(|it| it.contains("2031-05-01T10:00:00+0900")), "{ended:?}");
 }

@@ -21,6 +21,8 @@ tests!(sqlite [
     a_404_without_json_names_both_causes,
     only_a_404_to_every_change_is_not_proven,
     a_redirect_gets_a_hint,
+    only_a_system_that_keeps_absent_fields_earns_partial_patches,
+    a_change_that_the_system_never_shows_is_not_verified,
     a_url_that_ends_in_bookings_gets_a_hint,
 ]);
 
@@ -32,9 +34,9 @@ async fn check(program: Setup) -> Exit {
     program.arguments(["booking", "check", "--book", "ROOM"]).run().await
 }
 
-/// Answers the check's four `PATCH` requests, and its `DELETE` requests with these scripts.
+/// Answers the check's six `PATCH` requests, and its `DELETE` requests with these scripts.
 fn on_delete<const N: usize>(upstream: &Upstream, scripts: [Vec<Step>; N]) {
-    upstream.on_change(std::iter::repeat_n(vec![Answer], 4).chain(scripts));
+    upstream.on_change(std::iter::repeat_n(vec![Answer], 6).chain(scripts));
 }
 
 #[track_caller]
@@ -198,6 +200,44 @@ async fn only_a_404_to_every_change_is_not_proven(case: &Case) {
         let exit = check(case.jobs(&upstream)).await;
         assert_eq!(exit.expect_success().stdout.contains("NOT PROVEN"), is_doubted, "{exit:?}");
     }
+}
+
+async fn only_a_system_that_keeps_absent_fields_earns_partial_patches(case: &Case) {
+    let note = "Changed alone by a check of the connection";
+    let erased_note = Showing(json!({"quantity": 2, "note": null}));
+    for (alone, earns) in [
+        ([Answer, Answer], true),
+        ([Status(400), Answer], false),
+        ([Showing(json!({"quantity": 0, "note": note})), Answer], false),
+        ([Answer, erased_note], false),
+    ] {
+        for is_on in [false, true] {
+            let upstream = case.upstream_with(false, true).await;
+            let scripts = std::iter::repeat_n(Answer, 4).chain(alone.clone()).chain([Answer]);
+            upstream.on_change(scripts.map(|step| vec![step]));
+            let exit = check(case.jobs(&upstream).set("BOOKING_PARTIAL_PATCH", is_on)).await;
+            if is_on && !earns {
+                expect_failure(&exit, &["keeps absent ones"]);
+            } else {
+                let settings = "BOOKING_LOOKUP=true BOOKING_IDEMPOTENT=false BOOKING_PARTIAL_PATCH";
+                let stdout = &exit.expect_success().stdout;
+                assert!(stdout.ends_with(&format!("{settings}={earns}\n")), "{alone:?} {stdout}");
+            }
+            assert_eq!(upstream.requests("PATCH")[4].body.as_object().unwrap().len(), 2);
+            assert!(upstream.bookings()[0].cancelled);
+        }
+    }
+}
+
+async fn a_change_that_the_system_never_shows_is_not_verified(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let quantities = [1, 1, 2].map(|quantity| vec![Showing(json!({"quantity": quantity}))]);
+    upstream.on_change(quantities);
+    let exit = check(case.jobs(&upstream)).await;
+    let (_, not_verified) = exit.expect_success().stdout.split_once("Not verified:").unwrap();
+    assert!(not_verified.contains("a change of the note: the system never shows it"), "{exit:?}");
+    assert!(!not_verified.contains("a change of the quantity"), "{exit:?}");
+    assert!(not_verified.ends_with("BOOKING_PARTIAL_PATCH=false\n"), "{exit:?}");
 }
 
 async fn a_redirect_gets_a_hint(case: &Case) {

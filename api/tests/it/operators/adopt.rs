@@ -7,6 +7,7 @@ tests!(both [
     the_released_key_of_an_adopted_booking_is_completed,
     a_booking_that_was_changed_since_its_request_is_adopted_as_it_is,
     the_restored_key_of_an_adopted_order_is_not_sent,
+    a_slot_that_the_system_has_assigned_is_recorded,
 ]);
 
 /// Undoes the booking here, as if the backup had been made after its release.
@@ -66,6 +67,19 @@ async fn a_booking_that_was_changed_since_its_request_is_adopted_as_it_is(case: 
     restore_as_released(case).await;
     adopt(case, &upstream, &first.json(), &["--account", "local"]).await.expect_success();
     assert_eq!(service.reservation(&first.id()).await.json()["quantity"], 3);
+    assert_eq!(service.post(&key, &body).await.text(), first.text());
+}
+
+async fn a_slot_that_the_system_has_assigned_is_recorded(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("ANSWER_CACHE", "off").start().await;
+    let (key, body, slot) = (case.key(), case.body(), json!({"starts_at": "2031-07-01T09:00:00Z"}));
+    upstream.on_post(&body, [vec![Showing(slot.clone())]]);
+    upstream.on_lookup([vec![Showing(slot.clone())]]);
+    let first = service.post(&key, &body).await;
+    restore_as_released(case).await;
+    adopt(case, &upstream, &first.json(), &["--account", "local"]).await.expect_success();
+    assert_eq!(service.reservation(&first.id()).await.json()["differences"], slot);
     assert_eq!(service.post(&key, &body).await.text(), first.text());
 }
 

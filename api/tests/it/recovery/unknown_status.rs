@@ -43,7 +43,7 @@ async fn an_unknown_word_confirms_nothing_and_is_named(case: &Case) {
 async fn later_words_block_nothing(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let id = service.post(&case.key(), &case.body()).await.id();
-    upstream.on_lookup([booking(200, &id, "paid")]);
+    upstream.on_lookup([booking(200, &id, "checked_in")]);
     let lookup = case.jobs(&upstream).arguments(["keys", "lookup", &id]).run().await;
     assert_eq!(lookup.stdout, "booked as BK-1\n");
     upstream.on_change([vec![Refuse(409, "too late")]]);
@@ -55,5 +55,5 @@ async fn the_check_names_the_word(case: &Case) {
     upstream.on_post(&json!({"item_code": "ROOM"}), [created("success")]);
     let exit = case.jobs(&upstream).arguments(["booking", "check", "--book", "ROOM"]).run().await;
     assert_eq!(exit.status, Some(1), "{exit:?}");
-    assert!(exit.stderr.contains("\"success\"); only `confirmed`"), "{exit:?}");
+    assert!(exit.stderr.contains("\"success\", which BOOKING_STATUSES"), "{exit:?}");
 }

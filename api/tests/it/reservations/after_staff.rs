@@ -8,6 +8,7 @@ tests!("needs json-server": both [
     a_change_that_sends_nothing_causes_no_wait,
 ] sqlite [
     a_refresh_causes_no_wait,
+    a_move_does_not_erase_an_end_that_staff_have_added,
     a_restoration_whose_response_was_lost_causes_a_wait,
     what_cannot_be_restored_is_refused_before_anything_is_sent,
     a_restoration_that_the_system_ignores_ends_as_a_refusal,
@@ -84,11 +85,19 @@ fn expect_detail(reply: &Reply, status: u16, text: &str) {
 async fn a_change_of_nothing_restores_only_what_it_names(case: &Case) {
     let booked = BookedReservation::with(case, &[], json!({})).await;
     booked.staff_set(json!({"people": 2, "from": at(14), "until": at(15), "note": "staff"})).await;
-    assert_eq!(booked.patch(json!({"starts_at": at(10)})).await.status, 200);
+    expect_detail(&booked.patch(json!({"starts_at": at(10)})).await, 422, "name `ends_at`");
+    assert_eq!(booked.patch(json!({"starts_at": at(10), "ends_at": at(11)})).await.status, 200);
     assert_eq!(
         booked.row(&["people", "from", "until", "note"]).await,
         json!([2, at(10), at(11), "staff"])
     );
+}
+
+async fn a_move_does_not_erase_an_end_that_staff_have_added(case: &Case) {
+    let booked = BookedReservation::with(case, &[], json!({"ends_at": null})).await;
+    booked.staff_set(json!({"until": at(15)})).await;
+    expect_detail(&booked.patch(json!({"starts_at": at(9)})).await, 422, "another `ends_at`");
+    assert_eq!(booked.row(&["from", "until"]).await, json!([at(10), at(15)]));
 }
 
 async fn what_cannot_be_restored_is_refused_before_anything_is_sent(case: &Case) {

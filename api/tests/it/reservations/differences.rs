@@ -11,11 +11,13 @@ tests!(both [
     a_difference_outlasts_an_erasure_but_not_a_change_by_an_old_process,
 ] sqlite [
     an_order_with_a_202_sees_the_difference,
-    a_recorded_value_refuses_no_change_and_is_not_adopted,
-    a_time_that_the_system_chooses_blocks_nothing,
-    only_an_old_note_is_a_difference,
+    a_recorded_value_stays_until_a_change_ends_it,
+    a_time_that_the_system_chooses_is_no_edit,
+    any_other_note_is_a_difference,
+    gos_zero_time_is_no_time,
     an_ignored_move_is_refused_although_a_difference_is_recorded,
     an_adjustment_ends_a_change_without_lookups,
+    a_recorded_value_is_the_old_one_without_lookups,
     a_change_that_is_adjusted_later_ends_after_the_window,
 ]);
 
@@ -81,18 +83,13 @@ async fn an_adjusted_change_ends_and_reports_the_difference(case: &Case) {
     }
 }
 
-async fn a_recorded_value_refuses_no_change_and_is_not_adopted(case: &Case) {
+async fn a_recorded_value_stays_until_a_change_ends_it(case: &Case) {
     let booked = book_until_ten(case, json!({})).await;
     // The response does not show the end, so the difference stays.
     booked.upstream.on_change([vec![Showing(json!({}))], vec![Answer]]);
-    assert_eq!(booked.change(json!({"note": "aisle"})).await["differences"], until_ten());
-    assert_eq!(booked.upstream.requests("PATCH")[0].body["ends_at"], at("09:15"));
-
-    case.age_reservations().await;
-    booked.staff_set(json!({"ends_at": at("11:00")}));
-    booked.patch(json!({"note": "door"})).await.expect_problem(422, "booking-rejected");
-    booked.staff_set(until_ten());
-    assert_eq!(booked.change(json!({"note": "door"})).await.get("differences"), None);
+    let repeated = json!({"note": "aisle", "ends_at": at("09:15")});
+    assert_eq!(booked.change(repeated.clone()).await["differences"], until_ten());
+    assert_eq!(booked.change(repeated).await.get("differences"), None);
 }
 
 async fn an_ignored_move_is_refused_although_a_difference_is_recorded(case: &Case) {
@@ -108,11 +105,25 @@ async fn an_ignored_move_is_refused_although_a_difference_is_recorded(case: &Cas
     patch.until_final().await.expect_problem(422, "booking-rejected");
 }
 
-async fn a_time_that_the_system_chooses_blocks_nothing(case: &Case) {
+async fn a_time_that_the_system_chooses_is_no_edit(case: &Case) {
     let booked = book_until_ten(case, json!({"ends_at": null})).await;
     assert_eq!(booked.created.json()["differences"], until_ten());
     assert_eq!(booked.refresh("").await.json()["result"], "same");
-    booked.change(json!({"note": "aisle"})).await;
+}
+
+async fn gos_zero_time_is_no_time(case: &Case) {
+    let zero = json!({"ends_at": "0001-01-01T00:00:00Z"});
+    let booked =
+        Appointment::book_with(case, json!({"ends_at": null}), Showing(zero.clone())).await;
+    assert_eq!(booked.created.json().get("differences"), None);
+    booked.staff_set(changed(&zero, json!({"quantity": 3})));
+    let followed = booked.refresh("?follow=changes").await.json();
+    assert_eq!(followed["differences"], json!(["quantity"]), "{followed}");
+
+    let creation = booked.service.post(&case.key(), &changed(&case.body(), zero)).await;
+    for reply in [creation, booked.patch(json!({"starts_at": "0001-01-01T00:00:00Z"})).await] {
+        assert!(reply.expect_problem(400, "request-invalid").text().contains("unset time"));
+    }
 }
 
 async fn a_refresh_ends_a_difference(case: &Case) {
@@ -130,12 +141,13 @@ async fn a_refresh_ends_a_difference(case: &Case) {
     assert_eq!((&followed["ends_at"], followed.get("differences")), (&json!(at("10:00")), None));
 }
 
-async fn only_an_old_note_is_a_difference(case: &Case) {
+async fn any_other_note_is_a_difference(case: &Case) {
     let booked = Appointment::book(case).await;
     for (quantity, shown, differences) in [
         (2, "window", json!({"note": true})),
         (3, "window", json!({"note": true})),
-        (4, "ais", Value::Null),
+        (4, "ais", json!({"note": true})),
+        (5, "aisle 5", Value::Null),
     ] {
         booked.upstream.on_change([vec![Showing(json!({"quantity": quantity, "note": shown}))]]);
         let change = json!({"quantity": quantity, "note": format!("aisle {quantity}")});
@@ -162,6 +174,15 @@ async fn an_adjustment_ends_a_change_without_lookups(case: &Case) {
     upstream.on_change([vec![Showing(json!({"quantity": 6}))]]);
     let done = service.patch(&id, &case.key(), "*", &json!({"quantity": 5})).await;
     assert_eq!(done.json()["differences"], json!({"quantity": 6}), "{done:?}");
+}
+
+/// The system adds 45 minutes, so the new end is booked as the reservation's old one.
+async fn a_recorded_value_is_the_old_one_without_lookups(case: &Case) {
+    let (settings, old) = ([("BOOKING_LOOKUP", "false")], json!({"ends_at": at("09:15")}));
+    let early = json!({"starts_at": at("08:00")});
+    let booked = Appointment::book_under(case, &settings, early, Showing(until_ten())).await;
+    booked.upstream.on_change([booked.showing(old.clone())]);
+    assert_eq!(booked.change(json!({"ends_at": at("08:30")})).await["differences"], old);
 }
 
 /// The responses show the old values, and only a lookup shows what the system has made of the change.

@@ -7,7 +7,6 @@ use tokio::task::JoinHandle;
 
 tests!(both [
     a_lookup_from_before_a_crash_still_counts,
-    a_lagging_note_is_not_sent_back,
 ] sqlite [
     a_change_costs_one_lookup_and_a_cancellation_one_or_two,
     nothing_is_sent_if_the_lookup_shows_another_guests_booking,
@@ -18,22 +17,18 @@ tests!(both [
     a_lookup_ends_the_release_jobs_cancellation_in_one_attempt,
     a_failed_job_gets_no_204,
     a_lagging_lookup_does_not_end_a_failed_cancellation,
-    a_new_unknown_status_ends_a_successful_cancellation,
     a_failed_or_cached_lookup_does_not_block_a_successful_cancellation,
     a_system_whose_404_is_bare_still_changes_and_cancels,
-    a_status_from_before_the_successful_delete_ends_nothing,
     a_200_that_shows_the_booking_as_confirmed_needs_a_lookup,
     a_refused_cancellation_of_a_deleted_booking_gets_204,
     a_call_that_hits_a_rate_limit_is_repeated_without_another,
     no_change_is_sent_to_a_booking_that_is_gone,
-    a_start_that_staff_have_moved_is_no_adjustment_of_the_end,
     a_booking_that_staff_have_deleted_cancels_immediately,
     a_change_does_not_move_back_what_staff_have_moved,
     a_time_that_staff_have_added_is_not_erased,
     a_lookup_that_may_lag_behind_our_change_refuses_nothing,
     an_edit_refuses_no_change_whose_call_is_in_doubt,
     a_change_in_doubt_ends_without_undoing_an_edit,
-    a_note_by_staff_stays_unless_the_change_names_it,
     a_cut_fraction_blocks_nothing,
     an_unreadable_time_counts_as_different,
 ]);
@@ -93,7 +88,7 @@ async fn nothing_is_sent_if_the_lookup_shows_another_guests_booking(case: &Case)
 }
 
 async fn a_success_that_cancels_nothing_gets_no_204(case: &Case) {
-    for status in [Value::Null, json!("paid")] {
+    for status in [Value::Null, json!("paid"), json!("checked_in")] {
         let booked = Appointment::book(case).await;
         booked.staff_set(json!({"status": status}));
         booked.upstream.on_change([no_content()]);
@@ -163,21 +158,6 @@ async fn a_lagging_lookup_does_not_end_a_failed_cancellation(case: &Case) {
     }
 }
 
-async fn a_new_unknown_status_ends_a_successful_cancellation(case: &Case) {
-    for (statuses, calls) in [
-        (&["paid", "storniert"][..], [2, 0, 1]),
-        // The first lookup after the `DELETE` lags.
-        (&["paid", "paid", "void"], [3, 0, 1]),
-        (&["deleted"], [2, 0, 1]),
-    ] {
-        let booked = Appointment::book(case).await;
-        booked.upstream.on_change([no_content()]);
-        booked.upstream.on_lookup(statuses.iter().map(|it| booked.showing(json!({"status": it}))));
-        booked.service.delete(&booked.id).await.expect_no_content();
-        assert_eq!(booked.calls(), calls, "{statuses:?}");
-    }
-}
-
 async fn a_lookup_from_before_a_crash_still_counts(case: &Case) {
     let booked = Appointment::book(case).await;
     booked.upstream.on_change([vec![Silence], no_content()]);
@@ -208,15 +188,6 @@ async fn a_system_whose_404_is_bare_still_changes_and_cancels(case: &Case) {
     booked.upstream.on_lookup([vec![Answer], vec![Status(404)]]);
     booked.service.delete(&booked.id).await.expect_no_content();
     assert_eq!(booked.calls(), [3, 1, 1]);
-}
-
-async fn a_status_from_before_the_successful_delete_ends_nothing(case: &Case) {
-    let booked = Appointment::book(case).await;
-    booked.upstream.on_change([vec![Status(500)], no_content()]);
-    booked.upstream.on_lookup([vec![Answer], booked.showing(json!({"status": "paid"}))]);
-    let request = cancel_in_vain(&booked).await;
-    expect_unfinished(&booked, &request).await;
-    repair(&booked, request).await;
 }
 
 async fn a_200_that_shows_the_booking_as_confirmed_needs_a_lookup(case: &Case) {
@@ -251,14 +222,6 @@ async fn no_change_is_sent_to_a_booking_that_is_gone(case: &Case) {
     case.age_reservations().await;
     expect_refusal(&booked.patch(json!({"quantity": 2})).await, &["does not have it"]);
     assert_eq!(booked.calls(), [3, 0, 0]);
-}
-
-async fn a_start_that_staff_have_moved_is_no_adjustment_of_the_end(case: &Case) {
-    let booked = Appointment::book(case).await;
-    booked.upstream.on_change([vec![Status(500)]]);
-    let moved = booked.showing(json!({"starts_at": at("10:00"), "ends_at": at("13:00")}));
-    booked.upstream.on_lookup([vec![Answer], moved]);
-    assert_eq!(booked.change(json!({"ends_at": at("13:00")})).await.get("differences"), None);
 }
 
 async fn a_booking_that_staff_have_deleted_cancels_immediately(case: &Case) {
@@ -339,7 +302,7 @@ async fn an_edit_refuses_no_change_whose_call_is_in_doubt(case: &Case) {
 async fn a_change_in_doubt_ends_without_undoing_an_edit(case: &Case) {
     let booked = Appointment::book(case).await;
     let done = change_in_doubt(case, &booked, Book).await.await.unwrap();
-    assert_eq!((done.status, done.json().get("differences")), (200, None), "{done:?}");
+    assert_eq!(done.json()["differences"], json!({"ends_at": at("10:00")}), "{done:?}");
     assert_eq!((booked.calls(), booked.booked(&["ends_at"])), ([2, 1, 0], json!([at("10:00")])));
 
     // After the in-flight window, the old note proves that the call has failed.
@@ -363,33 +326,14 @@ async fn a_change_in_doubt_ends_without_undoing_an_edit(case: &Case) {
     assert_eq!(booked.calls()[1], 1);
 }
 
-async fn a_note_by_staff_stays_unless_the_change_names_it(case: &Case) {
-    let booked = Appointment::book(case).await;
-    booked.staff_set(json!({"note": "allergic to nuts"}));
-    for quantity in [2, 3] {
-        let now = booked.change(json!({"quantity": quantity})).await;
-        assert_eq!((&now["note"], now.get("differences")), (&json!("window"), None));
-        assert_eq!(booked.booked(&["quantity", "note"]), json!([quantity, "allergic to nuts"]));
-    }
-    booked.change(json!({"note": "window"})).await;
-    assert_eq!(booked.booked(&["note"]), json!(["window"]));
-}
-
-async fn a_lagging_note_is_not_sent_back(case: &Case) {
-    let booked = Appointment::book(case).await;
-    booked.change(json!({"note": "An aisle seat"})).await;
-    booked.upstream.on_lookup([booked.showing(json!({"note": "window"}))]);
-    booked.patch(json!({"quantity": 2})).await.expect_problem(503, "booking-system-unavailable");
-    booked.upstream.on_lookup([booked.showing(json!({"note": "AN AISLE…"}))]);
-    booked.change(json!({"quantity": 2})).await;
-    assert_eq!(booked.booked(&["note"]), json!(["An aisle seat"]));
-}
-
 async fn a_cut_fraction_blocks_nothing(case: &Case) {
     let exact = json!({"starts_at": "2031-07-01T09:00:00.75Z"});
     let booked = Appointment::book_with(case, exact, Answer).await;
-    booked.staff_set(json!({"starts_at": "2031-07-01T18:00:00+09:00", "quantity": "1"}));
-    assert_eq!(booked.change(json!({"note": "aisle"})).await.get("differences"), None);
+    for cut in ["2031-07-01T18:00:00+09:00", "2031-07-01T09:00:00.000Z"] {
+        booked.staff_set(json!({"starts_at": cut, "quantity": "1"}));
+        assert_eq!(booked.refresh("").await.json()["result"], "same");
+        assert_eq!(booked.change(json!({"note": cut})).await.get("differences"), None);
+    }
 }
 
 async fn an_unreadable_time_counts_as_different(case: &Case) {

@@ -112,7 +112,11 @@ async fn only_our_booking_shown_as_cancelled_or_expired_cancels(case: &Case) {
             "differs",
             json!(["quantity", "note"]),
         ),
-        (showing(&created, json!({"status": "cancellation requested"})), "same", json!([])),
+        (
+            showing(&created, json!({"status": "cancellation requested"})),
+            "differs",
+            json!(["status"]),
+        ),
         (
             showing(&created, json!({"status": "cancelled", "booking_id": "BK-other"})),
             "differs",

@@ -75,7 +75,7 @@ async fn an_applied_change_is_never_stored_as_refused(case: &Case) {
     ] {
         let first = reserve(case, &service).await;
         upstream.on_change([vec![Book, Close], vec![Status(409)]]);
-        upstream.on_lookup([vec![shown.clone()]]);
+        upstream.on_lookup([vec![Answer], vec![shown.clone()]]);
         let key = case.key();
         let done = service.patch(&first.id(), &key, "*", &change).until_final().await;
         assert_eq!(
@@ -104,7 +104,7 @@ async fn an_inconclusive_lookup_leaves_the_outcome_unknown(case: &Case) {
         [json!({}), json!({"note": "window"}), json!({"quantity": 5}), json!({"quantity": "seven"})]
     {
         upstream.on_change([vec![Book, Close], vec![Status(409)]]);
-        upstream.on_lookup([vec![Showing(shown.clone())]]);
+        upstream.on_lookup([vec![Answer], vec![Showing(shown.clone())]]);
         let (key, change) = (case.key(), json!({"quantity": 7}));
         let sent_before = upstream.requests("PATCH").len();
         service.patch(&first.id(), &key, "*", &change).await.expect_problem(503, "outcome-pending");

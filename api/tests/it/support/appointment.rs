@@ -22,8 +22,23 @@ impl<'a> Appointment<'a> {
     /// The request has these other `fields`, and gets this `response`. Only
     /// [`Case::age_reservations`] ends its in-flight window.
     pub async fn book_with(case: &'a Case, fields: Value, response: Step) -> Self {
+        Self::book_under(case, &[], fields, response).await
+    }
+
+    /// The server has these further `settings`.
+    pub async fn book_under(
+        case: &'a Case,
+        settings: &[(&str, &str)],
+        fields: Value,
+        response: Step,
+    ) -> Self {
         let upstream = case.upstream().await;
-        let service = case.api(&upstream).set("ABSENT_AFTER", "10m").start().await;
+        let setup = case.api(&upstream).set("ABSENT_AFTER", "10m");
+        let service = settings
+            .iter()
+            .fold(setup, |setup, (name, value)| setup.set(name, value))
+            .start()
+            .await;
         let usual = json!({"starts_at": at("09:00"), "ends_at": at("09:15"), "note": "window"});
         let body = changed(&changed(&case.body(), usual), fields);
         upstream.on_post(&body, [vec![response]]);
@@ -40,6 +55,18 @@ impl<'a> Appointment<'a> {
         let reply = self.patch(fields).await;
         assert_eq!(reply.status, 200, "{reply:?}");
         reply.json()
+    }
+
+    /// Waits until the release job has completed every key. Their in-flight windows end meanwhile.
+    pub async fn settle_after_the_window(&self) {
+        let end_window = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, next_look_at_ms = 1 \
+             WHERE state = 'outcome_unknown'";
+        let unsettled = "SELECT count(*) AS n FROM idempotency_key WHERE state <> 'completed'";
+        eventually("every key is completed", async || {
+            self.case.database.execute(end_window).await;
+            (self.case.database.number(unsettled).await == 0).then_some(())
+        })
+        .await;
     }
 
     pub async fn read(&self) -> Value {
@@ -66,6 +93,12 @@ impl<'a> Appointment<'a> {
     pub fn showing(&self, fields: Value) -> Vec<Step> {
         let ours = json!({"booking_id": self.created.json()["booking_id"], "reference": self.id});
         vec![Raw(200, "application/json", &[], changed(&ours, fields).to_string())]
+    }
+
+    /// The bodies of the changes so far, without the reference.
+    pub fn sent_changes(&self) -> Vec<Value> {
+        let requests = self.upstream.requests("PATCH");
+        requests.iter().map(|it| changed(&it.body, json!({"reference": null}))).collect()
     }
 
     /// The numbers of lookups, changes and cancellations so far.

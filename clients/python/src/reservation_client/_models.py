@@ -71,7 +71,7 @@ class Booking(TypedDict):
     """A booking as the booking system shows it now. A member that it does not show is absent."""
 
     booking_id: str
-    status: Literal["confirmed", "pending", "cancelled", "expired", "rejected"]
+    status: Literal["confirmed", "pending", "cancelled", "expired", "rejected", "unknown"]
     quantity: NotRequired[int]
     starts_at: NotRequired[str]
     ends_at: NotRequired[str]

@@ -49,7 +49,8 @@ impl OctoBookingSystem {
             return WriteReply::NoEffect(Fault::NotInCatalogue);
         };
         let set = context.fields_to_set(details);
-        let kept = shown_values(&before, &item.schedule).values_to_send(details, &set);
+        let shown = shown_values(&before, &item.schedule);
+        let (requested, kept) = (details, shown.values_to_send(details, &set));
         // Send no `starts_at` for an item without dates, even if its booking shows one.
         let details = &Details { starts_at: details.starts_at.and(kept.starts_at), ..kept };
 
@@ -59,8 +60,7 @@ impl OctoBookingSystem {
         // The booking may show no time that we can read, and staff may have moved it.
         let moves = set.contains(&"starts_at")
             && !item.is_booked_for(&before.booked_availability(), details.starts_at);
-        let is_noted =
-            before.notes.is_some() && is_same_text(note(&before), details.note.as_deref());
+        let is_noted = !set.contains(&"note") || shown.matches("note", details) == Some(true);
         if more == 0 && !moves && is_noted {
             return WriteReply::Done {
                 status: 200,
@@ -73,8 +73,14 @@ impl OctoBookingSystem {
         {
             return WriteReply::Refused(refusal);
         }
-        // Many suppliers ignore null.
-        let mut body = json!({"notes": details.note.as_deref().unwrap_or_default()});
+        if let Err(why) = context.check_old_values_stored(&shown, requested) {
+            return WriteReply::NoEffect(why);
+        }
+        let mut body = json!({});
+        if !is_noted {
+            // Many suppliers ignore null.
+            body["notes"] = details.note.as_deref().unwrap_or_default().into();
+        }
         if more != 0 {
             if let Err(refusal) = item.check_quantity(quantity) {
                 return WriteReply::Refused(refusal);

@@ -8,7 +8,7 @@ use std::sync::Once;
 use entity::tables::reservation::Details;
 use serde_json::{Value, json};
 
-use super::change_plan::{ChangePlan, RequestedChange};
+use super::change_plan::{ChangePlan, RequestedChange, overwrites};
 use super::change_reply::{ChangedRow, RowSource};
 use super::mapping::MappedCall;
 use super::request::RequestContent;
@@ -38,11 +38,20 @@ impl RestBookingSystem {
                     .into(),
             ));
         };
-        let mut values = row.booking.shown.values_to_send(after, &context.fields_to_set(after));
+        let mut values = row.booking.shown.values_to_send(after, &context.written_fields(after));
         if change.keeps_day_ticket(&values, row, context)
             && self.can_send_start_as_end(change.call, &values, row, context, key).await?
         {
             values.ends_at = values.starts_at;
+        }
+        for field in change.unkept_fields(row, context) {
+            // Without a time of ours, the mapping may let the system keep or derive its own.
+            let is_left_to_system =
+                row.booking.shown.differences(after).iter().all(|it| *it != field)
+                    && !self.sends_null_for_time(change.call, &values, row, context, key).await?;
+            if !is_left_to_system {
+                return Err(overwrites(field));
+            }
         }
         let values = match change.plan(values, row, context)? {
             ChangePlan::Send(values) => values,
@@ -66,26 +75,61 @@ impl RestBookingSystem {
         context: &Context<'_>,
         key: &str,
     ) -> Result<bool, CallFailure> {
-        let token = match &self.session {
-            Some(session) => {
-                Some(session.token(context.reference).await.map_err(CallFailure::NoEffect)?)
-            }
-            None => None,
-        };
-        let request_with = |ends_at| {
-            let scope = self.scope(context, Some(&Details { ends_at, ..values.clone() }));
-            let scope = write_scope(&scope, row, key);
-            let (request, _) = self.build_request(call, &scope, token.as_ref(), context);
-            RequestContent::of(request.ok()?)
-        };
-        let with_start = request_with(values.starts_at);
-        let [with_shown, with_null] = [values.ends_at, None].map(request_with);
+        let ends = [values.starts_at, values.ends_at, None];
+        let values = ends.map(|ends_at| Details { ends_at, ..values.clone() });
+        let [with_start, with_shown, with_null] =
+            self.build_changes(call, values, row, context, key).await?;
         let can_send =
             with_start.is_some() && (with_start == with_shown || with_start == with_null);
         if can_send && with_start != with_null {
             warn_once_of_start_as_end();
         }
         Ok(can_send)
+    }
+
+    /// Whether the request has a null in place of a time that the booking has, and so erases it.
+    async fn sends_null_for_time(
+        &self,
+        call: &MappedCall,
+        values: &Details,
+        row: &BookingRow,
+        context: &Context<'_>,
+        key: &str,
+    ) -> Result<bool, CallFailure> {
+        let (_, start, end) = row.booking.shown.quantity_and_period();
+        // A day ticket shows its only day as the last one.
+        let old_start = context.details.and_then(|before| before.starts_at);
+        let end = end.filter(|_| !row.booking.shown.last_day_surrounds(old_start));
+        let filled = Details {
+            starts_at: values.starts_at.or(start),
+            ends_at: values.ends_at.or(end),
+            ..values.clone()
+        };
+        let built = self.build_changes(call, [values.clone(), filled], row, context, key).await?;
+        let [sent, kept] = built.map(|request| request.map(|it| it.count_nulls()));
+        Ok(sent.zip(kept).is_some_and(|(sent, kept)| sent > kept))
+    }
+
+    /// Builds the request of a change for each of these values, in order to compare them.
+    async fn build_changes<const N: usize>(
+        &self,
+        call: &MappedCall,
+        values: [Details; N],
+        row: &BookingRow,
+        context: &Context<'_>,
+        key: &str,
+    ) -> Result<[Option<RequestContent>; N], CallFailure> {
+        let token = match &self.session {
+            Some(session) => {
+                Some(session.token(context.reference).await.map_err(CallFailure::NoEffect)?)
+            }
+            None => None,
+        };
+        Ok(values.map(|values| {
+            let scope = write_scope(&self.scope(context, Some(&values)), row, key);
+            let (request, _) = self.build_request(call, &scope, token.as_ref(), context);
+            RequestContent::of(request.ok()?)
+        }))
     }
 
     /// Reads the booking from the response to a change. If the body is no booking, it looks the

@@ -1,15 +1,15 @@
 //! Decides whether a change may be sent, and with which values. These functions make no call.
 
 use entity::key::BeforeChange;
+use entity::tables::change_history::CHANGEABLE;
 use entity::tables::reservation::Details;
-use serde_json::{Value, json};
 
 use super::mapping::MappedCall;
 use super::pending::change_needs_approval;
 use super::rows::{BookingRow, State};
 use super::{CallFailure, Mapping, refused};
 use crate::booking::adapter::{AppliedChange, Fault};
-use crate::booking::{Context, ValuesComparison};
+use crate::booking::{Context, ValuesComparison, is_time};
 
 /// A change that `[change]` can express, with the reservation's values before and after it.
 pub(super) struct RequestedChange<'a> {
@@ -26,6 +26,17 @@ pub(super) enum ChangePlan {
     Skip(AppliedChange),
 }
 
+pub(super) fn overwrites(field: &str) -> CallFailure {
+    let keep = match field {
+        "note" => "",
+        _ => " To keep it, refresh the reservation with `follow=changes`.",
+    };
+    refused(format!(
+        "The booking system shows another `{field}` than the reservation, and this change would \
+         alter it.{keep} To overwrite it, name `{field}` in the change. Then use a new key."
+    ))
+}
+
 impl<'a> RequestedChange<'a> {
     /// Refuses a change that is impossible whatever the booking shows, so it costs no lookup.
     pub(super) fn new(
@@ -37,13 +48,8 @@ impl<'a> RequestedChange<'a> {
             return Err(refused("The booking system cannot change a booking.".into()));
         };
         let before = context.details.ok_or(CallFailure::NoEffect(Fault::NotBuilt))?;
-        let old = json!(before);
-        let new = json!(after);
-        let names =
-            [&old, &new].into_iter().filter_map(Value::as_object).flat_map(|fields| fields.keys());
-        let mut changed =
-            names.filter(|name| *name != "client_reference" && old[name] != new[name]);
-        if let Some(fixed) = changed.find(|name| !mapping.can_change(name)) {
+        if let Some(fixed) = before.changed_fields(after).iter().find(|it| !mapping.can_change(it))
+        {
             return Err(refused(format!("The booking system cannot change `{fixed}`.")));
         }
         if call.is_personal {
@@ -67,7 +73,23 @@ impl<'a> RequestedChange<'a> {
     }
 
     fn sets_time(&self, context: &Context<'_>) -> bool {
-        context.fields_to_set(self.after).iter().any(|field| field.ends_with("_at"))
+        context.fields_to_set(self.after).into_iter().any(is_time)
+    }
+
+    /// The fields that the caller has not set, and in which the request may overwrite the booking.
+    pub(super) fn unkept_fields(
+        &self,
+        row: &BookingRow,
+        context: &Context<'_>,
+    ) -> Vec<&'static str> {
+        let is_unkept = |field: &&str| {
+            !context.named.contains(field)
+                && self.call.sends.has(field)
+                && row.booking.shown.differs(field, self.after)
+                && !context.can_keep(field, self.after)
+        };
+        let is_sent = self.before != self.after || !self.fields_to_restore(row, context).is_empty();
+        CHANGEABLE.into_iter().filter(|_| is_sent).filter(is_unkept).collect()
     }
 
     /// Decides whether to send these `values`, by the `row` that the lookup before the call has
@@ -94,6 +116,9 @@ impl<'a> RequestedChange<'a> {
         if change_needs_approval(context, &row.booking.shown) {
             self.check_state_is_stored(row, context).map_err(CallFailure::NoEffect)?;
         }
+        context
+            .check_old_values_stored(&row.booking.shown, after)
+            .map_err(CallFailure::NoEffect)?;
         Ok(ChangePlan::Send(values))
     }
 

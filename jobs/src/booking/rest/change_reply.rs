@@ -56,7 +56,12 @@ impl RequestedChange<'_> {
             Evidence::Applied | Evidence::Inconclusive => {
                 let active = changed.map(|new| &new.row).filter(|row| row.is_active());
                 let id = active.unwrap_or(old).booking.booking_id.clone();
-                WriteReply::Done { status, result: AppliedChange::with_booking_id(Some(id)) }
+                // A search may lag, and staff may have set the other fields.
+                let response = changed.filter(|new| new.source == RowSource::Response);
+                let shown = response.map(|new| new.row.booking.shown.clone()).unwrap_or_default();
+                let shown = shown.only(&context.written_fields(self.after));
+                let result = AppliedChange::showing(Booking { booking_id: id, shown });
+                WriteReply::Done { status, result }
             }
         }
     }

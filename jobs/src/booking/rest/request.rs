@@ -121,6 +121,19 @@ impl RequestContent {
         let body = request.body().and_then(reqwest::Body::as_bytes).map(<[u8]>::to_vec);
         Some(Self { url: request.url().clone(), headers, body })
     }
+
+    /// Counts the nulls of a JSON body.
+    pub(super) fn count_nulls(&self) -> usize {
+        fn count(value: &Value) -> usize {
+            match value {
+                Value::Array(items) => items.iter().map(count).sum(),
+                Value::Object(fields) => fields.values().map(count).sum(),
+                other => other.is_null().into(),
+            }
+        }
+        let json = self.body.as_deref().and_then(|body| serde_json::from_slice(body).ok());
+        json.as_ref().map_or(0, count)
+    }
 }
 
 /// Reads `/orders/{reference}/`.

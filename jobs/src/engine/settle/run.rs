@@ -12,7 +12,7 @@ use super::heartbeat::LiveLease;
 use super::outcome::{AttemptResult, CancellationOutcome, Outcome};
 use super::policy::{self, Trigger};
 use super::settler::Settler;
-use super::{attempt_log, change, create};
+use super::{attempt_log, cancellation, change, create};
 use crate::limiter::QueuePlace;
 use crate::process::boot_clock::BootInstant;
 use crate::process::telemetry::{TRACE, link_trace};
@@ -163,6 +163,7 @@ async fn load_state_and_dispatch(attempt: &mut Attempt<'_>) -> Outcome {
     }
     match attempt.record.operation {
         Operation::Create => create::run(attempt).await,
-        Operation::Change | Operation::Cancel => change::run(attempt).await,
+        Operation::Change => change::run(attempt).await,
+        Operation::Cancel => cancellation::run(attempt).await,
     }
 }

@@ -20,10 +20,8 @@ use super::bookings::{created_at_ms, is_left_to_release_job};
 use super::refresh::audit_followed_change;
 use super::{Operator, OperatorError};
 use crate::booking::adapter::Adapter;
-use crate::booking::shown::Shown;
-use crate::booking::{Booking, is_same_id};
+use crate::booking::is_same_id;
 use crate::engine::representation;
-use crate::engine::settle::booking_response_and_effect;
 use crate::process::boot_clock::millis;
 pub use correction::Correction;
 pub use error::AdoptionError;
@@ -163,6 +161,8 @@ impl<'a> Adopter<'a> {
         };
         let first = Reservation {
             extras: key.as_ref().map(|key| key.extras.clone()).unwrap_or_default(),
+            // The adoption copies every other value, so only a time that the request lacks remains.
+            differences: found.shown.adjustments(&values.current),
             ..Reservation::new(
                 adoption.id.clone(),
                 self.account.to_owned(),
@@ -193,9 +193,8 @@ impl<'a> Adopter<'a> {
     ) -> Result<(), OperatorError> {
         let Operator { keys, settings, .. } = self.operator;
         let response = key.map(|key| {
-            let request = (key.request.clone(), key.extras.clone());
-            let booking = Booking { booking_id: first.booking_id.clone(), shown: Shown::default() };
-            booking_response_and_effect(&settings.public_base, &key.record, request, booking).0
+            let requested = Reservation { details: key.request.clone(), ..first.clone() };
+            representation::created(&settings.public_base, &requested)
         });
         let completion = key.zip(response.as_deref()).map(|(key, response)| ReleasedKey {
             seen: &key.record,

@@ -152,7 +152,7 @@ pub(super) fn reconcile(
         known.ends_at = KnownValues::of_booking(found).ends_at;
     }
     drop_unusable_times(system, &mut known);
-    // Each `PATCH` of our protocol sends the note, so an older one would overwrite the booking's.
+    // An older note would be in the way of each `PATCH` that has all fields.
     if given.note.is_none() && found.shown.differences(&known).contains(&"note") {
         known.note = found.shown.note().map(str::to_owned);
     }

@@ -178,6 +178,7 @@ impl BookingCheck<'_> {
                 trial.ids.clear();
             }
             trial.ids.insert(booking.booking_id);
+            trial.shown = booking.shown;
             if !differences.is_empty() {
                 return Err(format!(
                     "the booking shows other values than were sent: {differences}"

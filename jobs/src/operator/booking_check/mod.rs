@@ -11,6 +11,7 @@ mod look_up;
 mod output;
 mod pace;
 mod page_size;
+mod partial_patch;
 mod simpler_requests;
 mod trial;
 
@@ -26,6 +27,7 @@ use look_up::is_absent_or_inactive;
 use output::print_step;
 pub(crate) use pace::Pace;
 use page_size::PagingFinding;
+use partial_patch::PartialPatch;
 use trial::TrialBooking;
 
 /// The guest of the bookings. The name is not ASCII, because some systems return it in another
@@ -48,6 +50,9 @@ pub(crate) struct CheckFindings {
     /// How long the system took to refuse a second booking of the slot.
     pub(crate) clash_refused_in_ms: Option<i64>,
     paging: PagingFinding,
+    partial_patch: PartialPatch,
+    /// Further entries for the list *Not verified*.
+    pub(crate) unverified: Vec<String>,
     /// Parts of the mapping or the system that may be wrong, although no step has failed.
     unproven: Vec<String>,
 }
@@ -60,6 +65,18 @@ impl CheckFindings {
         });
         let leftovers = [kept, self.possible_copy.clone(), self.unverified_cancellations.clone()];
         leftovers.into_iter().flatten().collect()
+    }
+
+    /// Names the settings of our own protocol that the check has tested with success.
+    pub(crate) fn earned_settings(&self, settings: &SettleSettings) -> String {
+        let lookup = settings.capabilities.lookup;
+        let idempotent = settings.capabilities.idempotent && self.possible_copy.is_none();
+        let partial = self.partial_patch == PartialPatch::KeepsFields;
+        format!(
+            "{}The system has earned these settings:\n\
+             BOOKING_LOOKUP={lookup} BOOKING_IDEMPOTENT={idempotent} BOOKING_PARTIAL_PATCH={partial}",
+            self.partial_patch.explanation()
+        )
     }
 
     /// The last lines of the output, which say what may be wrong with the mapping.

@@ -6,6 +6,7 @@ use entity::extras::Extras;
 use entity::tables::reservation::Details;
 
 use crate::booking::adapter::WriteReply;
+use crate::booking::shown::Shown;
 use crate::booking::{Booking, Context};
 
 /// A reference that the check tries to book.
@@ -33,6 +34,8 @@ pub(super) struct TrialBooking {
     pub(super) was_changed: bool,
     /// The last lookup before its cancellation showed that it waits for approval.
     pub(super) is_pending: bool,
+    /// What the last lookup that found it has shown.
+    pub(super) shown: Shown,
 }
 
 impl TrialBooking {
@@ -51,6 +54,7 @@ impl TrialBooking {
             was_cancelled: false,
             was_changed: false,
             is_pending: false,
+            shown: Shown::default(),
         }
     }
 

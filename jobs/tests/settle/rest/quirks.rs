@@ -292,7 +292,10 @@ async fn a_change_sends_the_values_and_the_period_that_its_caller_names() {
     let found = list(&[row_with(1, &json!({"at": "2031-07-01T14:00:00Z", "until": four}))]);
     for start in [&five, &three] {
         let changed = row_with(1, &json!({"at": start, "until": null})).to_string();
-        let (context, after) = (Context::of(ID, None, Some(&ours)), json!({"starts_at": start}));
+        let (mut context, after) =
+            (Context::of(ID, None, Some(&ours)), json!({"starts_at": start}));
+        // Before a first call, the adapter would have the engine store the start of staff.
+        context.was_sent = true;
         mapped.change(&context, &after, &[(200, &found), (200, &changed)]).await;
         let sent = mapped.last_body();
         assert_eq!((&sent["at"], &sent["until"]), (&json!(start), &Value::Null));

@@ -142,7 +142,11 @@ impl Booking {
         {
             (self.status, self.approved) = (Status::Pending, Some(old.values));
         }
-        (self.values, self.asked_start, self.note) = (new, new.start, fields.note.clone());
+        (self.values, self.asked_start) = (new, new.start);
+        // An OCTO supplier keeps a note that the request leaves out.
+        if fields.note.is_some() || profile.protocol != Protocol::Octo {
+            self.note.clone_from(&fields.note);
+        }
         if profile.ids == IdBehaviour::Replaced && (is_mapping || new != old.values) {
             self.id = new_id;
         }

@@ -1,0 +1,286 @@
+//! With our own protocol, a change alters only the fields that its caller has set.
+
+use crate::support::appointment::{Appointment, at};
+use crate::support::prelude::*;
+
+tests!(both [
+    the_values_before_the_first_call_outlast_a_crash,
+    an_erased_reservation_needs_a_partial_patch,
+    a_key_of_the_last_release_ends_without_erasing,
+    cron_sends_what_the_server_would_send,
+] sqlite [
+    a_patch_with_all_fields_overwrites_no_other_value,
+    a_spelling_of_the_system_is_no_other_value,
+    a_partial_patch_has_only_the_set_fields,
+    a_partial_patch_does_not_guess_the_other_end,
+    the_nulls_of_an_sdk_set_nothing,
+    a_move_onto_our_old_value_is_made,
+    a_change_that_is_made_in_part_is_not_refused,
+    values_that_the_booking_had_before_end_no_call_in_flight,
+    a_lagging_lookup_before_the_call_does_not_hold_up_a_refusal,
+    a_refusal_holds_although_staff_edit_meanwhile,
+    the_sandbox_gets_partial_patches,
+]);
+
+const PARTIAL: (&str, &str) = ("BOOKING_PARTIAL_PATCH", "true");
+
+fn extras() -> Value {
+    json!({"contact": {"email": "h@example.com", "phone": "03 1111"}, "metadata": {"seat": "7"}})
+}
+
+/// A value of staff in each field that a change of the quantity does not set.
+fn edits() -> Value {
+    json!({
+        "starts_at": at("08:00"), "ends_at": at("10:00"), "note": "must not eat nuts",
+        "item_code": "ROOM-2", "reserved_by": "Hanako Yamada",
+        "contact": {"email": "h@example.com", "phone": "03 2222"}, "metadata": {"seat": "8"},
+    })
+}
+
+fn expect_refusal(reply: &Reply, words: &[&str]) {
+    reply.expect_problem(422, "booking-rejected");
+    assert!(words.iter().all(|word| reply.text().contains(word)), "{}", reply.text());
+}
+
+/// Kills the server during a `PATCH` that gets this script. Later ones get the usual response.
+async fn crash_during(
+    case: &Case,
+    booked: &Appointment<'_>,
+    change: &Value,
+    script: Vec<Step>,
+) -> String {
+    let key = case.key();
+    booked.upstream.on_change([script, vec![Answer]]);
+    let _lost = booked.service.patch(&booked.id, &key, "*", change).send().await.unwrap();
+    eventually("the PATCH arrives", async || (booked.calls()[1] == 1).then_some(())).await;
+    booked.service.kill_9();
+    case.expire_leases().await;
+    key
+}
+
+async fn a_patch_with_all_fields_overwrites_no_other_value(case: &Case) {
+    let booked = Appointment::book_with(case, extras(), Answer).await;
+    for (field, value) in edits().as_object().unwrap() {
+        let ours = booked.booked(&[field])[0].take();
+        booked.staff_set(json!({field: value}));
+        let refused = booked.patch(json!({"quantity": 2})).await;
+        expect_refusal(&refused, &[&format!("`{field}`"), "BOOKING_PARTIAL_PATCH"]);
+        booked.staff_set(json!({field: ours}));
+    }
+    assert_eq!(booked.calls()[1], 0);
+
+    // A recorded difference is in the way too.
+    let slot = json!({"ends_at": at("10:00")});
+    let booked =
+        Appointment::book_with(case, json!({"ends_at": null}), Showing(slot.clone())).await;
+    booked.staff_set(slot);
+    expect_refusal(&booked.patch(json!({"note": "aisle"})).await, &["`ends_at`"]);
+}
+
+async fn a_spelling_of_the_system_is_no_other_value(case: &Case) {
+    let booked = Appointment::book_with(case, extras(), Answer).await;
+    let contact = json!({"email": "H@example.com", "phone": "031111", "fax": null});
+    booked.staff_set(json!({"reserved_by": "HANAKO", "contact": contact, "metadata": null}));
+    booked.change(json!({"quantity": 2})).await;
+}
+
+async fn a_partial_patch_has_only_the_set_fields(case: &Case) {
+    let booked = Appointment::book_under(case, &[PARTIAL], extras(), Answer).await;
+    booked.staff_set(edits());
+    let differences = json!({"starts_at": at("08:00"), "ends_at": at("10:00"), "note": true});
+    assert_eq!(booked.change(json!({"quantity": 2})).await["differences"], differences);
+    booked.change(json!({"quantity": 2, "note": null})).await;
+    assert_eq!(
+        booked.sent_changes(),
+        [json!({"quantity": 2}), json!({"quantity": 2, "note": null})]
+    );
+    assert_eq!(booked.upstream.requests("PATCH")[0].body["reference"], booked.id);
+}
+
+async fn a_partial_patch_does_not_guess_the_other_end(case: &Case) {
+    let booked = Appointment::book_under(case, &[PARTIAL], json!({}), Answer).await;
+    booked.staff_set(json!({"starts_at": at("14:00"), "ends_at": at("14:15")}));
+    expect_refusal(&booked.patch(json!({"ends_at": at("09:30")})).await, &["`starts_at`"]);
+    booked.change(json!({"starts_at": at("09:00"), "ends_at": at("09:30")})).await;
+
+    // Without a period of ours, the system judges the new time.
+    let booked = Appointment::book_under(case, &[PARTIAL], json!({"ends_at": null}), Answer).await;
+    booked.staff_set(json!({"ends_at": at("10:00")}));
+    booked.change(json!({"starts_at": at("08:00")})).await;
+    assert_eq!(booked.booked(&["ends_at"]), json!([at("10:00")]));
+}
+
+async fn the_nulls_of_an_sdk_set_nothing(case: &Case) {
+    let nulls = json!({"starts_at": null, "ends_at": null, "note": null});
+    let with = |field: &str, value: Value| {
+        let mut body = nulls.clone();
+        body[field] = value;
+        body
+    };
+    let booked = Appointment::book_under(case, &[PARTIAL], nulls.clone(), Answer).await;
+    booked.staff_set(edits());
+    booked.change(nulls.clone()).await;
+    assert_eq!(booked.calls(), [0, 0, 0]);
+    booked.change(with("quantity", json!(2))).await;
+    booked.change(with("clear", json!(["note"]))).await;
+    assert_eq!(booked.sent_changes(), [json!({"quantity": 2}), json!({"note": null})]);
+
+    let booked = Appointment::book_with(case, nulls.clone(), Answer).await;
+    booked.staff_set(json!({"note": "must not eat nuts"}));
+    expect_refusal(&booked.patch(with("quantity", json!(2))).await, &["`note`"]);
+}
+
+async fn an_erased_reservation_needs_a_partial_patch(case: &Case) {
+    for setting in [("BOOKING_LOOKUP", "true"), ("BOOKING_LOOKUP", "false"), PARTIAL] {
+        let booked = Appointment::book_under(case, &[setting], json!({}), Answer).await;
+        let erase = ["person", "erase", "--reservation", &booked.id, "--reason", "asked"];
+        case.program("jobs").arguments(erase).run().await.expect_success();
+        if setting == PARTIAL {
+            assert_eq!(booked.change(json!({"quantity": 2})).await.get("differences"), None);
+            assert_eq!(booked.sent_changes(), [json!({"quantity": 2})]);
+        } else {
+            let refused = booked.patch(json!({"quantity": 2})).await;
+            expect_refusal(&refused, &["erased", "BOOKING_PARTIAL_PATCH"]);
+            assert_eq!(booked.calls(), [0, 0, 0]);
+        }
+        booked.service.kill_9();
+        case.database
+            .execute(
+                "DELETE FROM booking_system; DELETE FROM idempotency_key; DELETE FROM reservation",
+            )
+            .await;
+    }
+}
+
+/// The system adds 15 minutes to every end.
+async fn a_move_onto_our_old_value_is_made(case: &Case) {
+    let end = |time| json!({"ends_at": at(time)});
+    for (requested, result) in [("10:15", "10:30"), ("09:45", "10:00")] {
+        let booked = Appointment::book_with(case, end("10:00"), Showing(end("10:15"))).await;
+        booked.staff_set(end("10:15"));
+        booked.upstream.on_change([booked.showing(end(result))]);
+        assert_eq!(booked.change(end(requested)).await["differences"], end(result));
+    }
+}
+
+/// Staff have set 10:15. Our lost call makes that 10:00, which is also the reservation's old end.
+async fn the_values_before_the_first_call_outlast_a_crash(case: &Case) {
+    let end = |time| json!({"ends_at": at(time)});
+    let booked = Appointment::book_with(case, end("10:00"), Answer).await;
+    booked.staff_set(end("10:15"));
+    let key = crash_during(case, &booked, &end("09:45"), vec![Silence]).await;
+    booked.staff_set(end("10:00"));
+    booked.upstream.on_change([booked.showing(end("10:00"))]);
+    booked.service.restart().await;
+    booked.settle_after_the_window().await;
+    let done = booked.service.patch(&booked.id, &key, "*", &end("09:45")).await;
+    assert_eq!(done.json()["differences"], end("10:00"), "{done:?}");
+
+    let erase = ["person", "erase", "--reservation", &booked.id, "--reason", "asked"];
+    case.program("jobs").arguments(erase).run().await.expect_success();
+    assert_eq!(
+        case.database.number("SELECT count(found_booking) AS n FROM idempotency_key").await,
+        0
+    );
+}
+
+async fn a_change_that_is_made_in_part_is_not_refused(case: &Case) {
+    let booked = Appointment::book(case).await;
+    booked.upstream.on_change([booked.showing(json!({"quantity": 1, "note": "aisle"}))]);
+    let done = booked.change(json!({"quantity": 2, "note": "aisle"})).await;
+    assert_eq!(done["differences"], json!({"quantity": 1}));
+}
+
+async fn a_refusal_holds_although_staff_edit_meanwhile(case: &Case) {
+    let booked = Appointment::book(case).await;
+    booked.upstream.on_change([vec![Status(409)]]);
+    booked.upstream.on_lookup([vec![Answer], booked.showing(json!({"quantity": 3}))]);
+    booked.patch(json!({"quantity": 2})).await.expect_problem(422, "booking-rejected");
+}
+
+/// The call may still arrive, and the system would then adjust the value.
+async fn values_that_the_booking_had_before_end_no_call_in_flight(case: &Case) {
+    let booked = Appointment::book(case).await;
+    booked.staff_set(json!({"quantity": 2}));
+    booked.upstream.on_change([vec![Status(500)], vec![Answer]]);
+    booked.change(json!({"quantity": 2})).await;
+    assert_eq!(booked.calls()[1], 2);
+}
+
+async fn a_lagging_lookup_before_the_call_does_not_hold_up_a_refusal(case: &Case) {
+    let booked = Appointment::book(case).await;
+    booked.change(json!({"quantity": 2})).await;
+    booked.upstream.on_lookup([booked.showing(json!({"quantity": 1})), vec![Answer]]);
+    booked.upstream.on_change([vec![Silence], vec![Status(409)]]);
+    let patch = booked.service.patch(&booked.id, &case.key(), "*", &json!({"quantity": 5}));
+    let _lost = patch.send().await.unwrap();
+    eventually("the PATCH arrives", async || (booked.calls()[1] == 2).then_some(())).await;
+    booked.service.kill_9();
+    case.expire_leases().await;
+    booked.service.restart().await;
+    booked.settle_after_the_window().await;
+    patch.await.expect_problem(422, "booking-rejected");
+}
+
+/// 0.18.0 stored no list of the cleared fields, and sent the note of staff back.
+async fn a_key_of_the_last_release_ends_without_erasing(case: &Case) {
+    let change = json!({"quantity": 2, "starts_at": null, "ends_at": null, "note": null, "clear": ["starts_at", "ends_at"]});
+    let booked = Appointment::book_under(case, &[PARTIAL], json!({"note": null}), Answer).await;
+    booked.staff_set(json!({"note": "must not eat nuts"}));
+    let key = crash_during(case, &booked, &change, vec![Silence]).await;
+    let item = &booked.created.json()["item_code"];
+    let values = format!(r#"'{{"item_code":{item},"quantity":2,"reserved_by":"hanako"}}'"#);
+    let values = match case.engine {
+        crate::support::Engine::Sqlite => format!("CAST({values} AS BLOB)"),
+        crate::support::Engine::Postgres => values,
+    };
+    let as_before =
+        format!("UPDATE idempotency_key SET change_to = {values} WHERE change_to IS NOT NULL");
+    case.database.execute(&as_before).await;
+    booked.service.restart().await;
+    assert_eq!(
+        booked.service.patch(&booked.id, &key, "*", &change).until_final().await.status,
+        200
+    );
+    let fields = booked.booked(&["quantity", "starts_at", "ends_at", "note"]);
+    assert_eq!(fields, json!([2, null, null, "must not eat nuts"]));
+}
+
+async fn cron_sends_what_the_server_would_send(case: &Case) {
+    for (of_server, of_cron, is_partial) in
+        [("true", None, true), ("true", Some("false"), false), ("false", Some("true"), false)]
+    {
+        let settings = [(PARTIAL.0, of_server), ("SCHEDULER", "off")];
+        let booked = Appointment::book_under(case, &settings, json!({}), Answer).await;
+        crash_during(case, &booked, &json!({"quantity": 2}), vec![Silence]).await;
+        let cron = case.jobs(&booked.upstream).arguments(["--once"]);
+        of_cron
+            .into_iter()
+            .fold(cron, |cron, own| cron.set(PARTIAL.0, own))
+            .run()
+            .await
+            .expect_success();
+        assert_eq!(
+            booked.sent_changes()[1].get("note").is_none(),
+            is_partial,
+            "{of_server} {of_cron:?}"
+        );
+        case.database
+            .execute(
+                "DELETE FROM booking_system; DELETE FROM idempotency_key; DELETE FROM reservation",
+            )
+            .await;
+    }
+}
+
+async fn the_sandbox_gets_partial_patches(case: &Case) {
+    let service = case.program("api").start().await;
+    let body = changed(&case.body(), json!({"item_code": "ROOM-101", "note": "window"}));
+    let id = service.post(&case.key(), &body).await.expect_reserved().id();
+    let done = service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).await;
+    assert_eq!((done.status, done.json().get("differences")), (200, None), "{done:?}");
+    assert_eq!(
+        case.database.number("SELECT booking_partial_patch AS n FROM server_settings").await,
+        1
+    );
+}

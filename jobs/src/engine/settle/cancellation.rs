@@ -1,0 +1,268 @@
+//! Cancels the booking of a reservation. `round.rs` has the steps that a change makes too, and
+//! `cancellation_policy.rs` decides what the lookups mean.
+
+use std::ops::ControlFlow::{self, Break, Continue};
+
+use entity::extras::Extras;
+use entity::lifecycle::ReservationEffect;
+use entity::tables::audit_word::AuditWord;
+use entity::tables::call_log_words::EntryKind;
+use entity::tables::operator_action::OperatorAction;
+use tokio::time::timeout;
+
+use super::attempt::Attempt;
+use super::calls::{FinishedWrite, KeyRequest};
+use super::cancellation_policy::{CancellationFacts, DeleteResponse, FoundBooking};
+use super::outcome::Outcome;
+use super::policy::Trigger;
+use super::refusal::{self, InheritedCheck};
+use super::round::{Round, Unsettled};
+use super::store;
+use crate::booking::Refusal;
+use crate::booking::adapter::{AppliedChange, Fault, Lookup, WriteReply};
+use crate::booking::freshness::LookupStamp;
+use crate::engine::representation;
+use crate::limiter::{CallKind, CallResult as _, Priority, QueuePlace};
+
+/// How long a refused cancellation is kept for the next `DELETE`, if the release job verified it.
+/// Without this, each retry would start a new cancellation and never see the refusal.
+const UNDELIVERED_REFUSAL_RETENTION_MS: i64 = 300_000;
+
+struct CancellationWorker<'a, 'b> {
+    attempt: &'b mut Attempt<'a>,
+    request: KeyRequest<'b>,
+}
+
+pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
+    // A cancellation goes on even if the reservation cannot be read. Adapters that need it send
+    // nothing then.
+    attempt.read_reservation().await;
+    let Continue(history) = attempt.read_history().await else { return attempt.stop().await };
+    let (extras, history) = (&Extras::NONE, history.as_ref());
+    let request = KeyRequest { details: None, extras, named: &[], history, goes_back: false };
+    CancellationWorker { attempt, request }.run().await
+}
+
+fn cancelled() -> Round {
+    Round::Applied(AppliedChange::default())
+}
+
+impl CancellationWorker<'_, '_> {
+    async fn run(&mut self) -> Outcome {
+        let mut unchecked = refusal::inherited_check(self.attempt);
+        let is_unheard = unchecked.is_some() && self.attempt.trigger != Trigger::Request;
+        loop {
+            let round = if let Some(InheritedCheck::Refusal(refusal, write)) = unchecked.take() {
+                self.verify_refusal(refusal, &write).await
+            } else if let Break(round) = self.look_first().await {
+                round
+            } else {
+                self.send_once().await
+            };
+            match round {
+                Round::Applied(applied) => return self.store_cancellation(&applied).await,
+                Round::Refused(refusal) => return self.store_refusal(refusal, is_unheard).await,
+                Round::Unsettled(round) => {
+                    if let Some(outcome) = self.attempt.end_round(round).await {
+                        return outcome;
+                    }
+                }
+            }
+        }
+    }
+
+    fn facts(&self, response: DeleteResponse, stamp: LookupStamp) -> CancellationFacts {
+        let is_recent = self.attempt.is_recent(self.request, stamp);
+        CancellationFacts { response, found_before: self.attempt.found_booking(), is_recent }
+    }
+
+    /// Continues if the cancellation may be sent.
+    async fn look_first(&mut self) -> ControlFlow<Round> {
+        if !self.attempt.looks_first() {
+            return Continue(());
+        }
+        let (found, stamp, place) = self.attempt.look_before_write(self.request).await?;
+        let has_ended = match self.attempt.situation().no_call_in_doubt() {
+            true => matches!(found, Lookup::Refused(_)),
+            false => self.facts(DeleteResponse::Failure, stamp).has_ended(&found),
+        };
+        match found {
+            _ if has_ended => return Break(cancelled()),
+            Lookup::Unknown(why) => return Break(self.attempt.send_nothing(why).await),
+            Lookup::Found(_) => {
+                let mark: FoundBooking = self.attempt.found_booking().unwrap_or_default();
+                self.attempt.store_found_booking(mark).await?;
+            }
+            _ => {}
+        }
+        self.attempt.place = place;
+        Continue(())
+    }
+
+    async fn write(&mut self) -> Option<(WriteReply, FinishedWrite)> {
+        let attempt = &mut *self.attempt;
+        let slot = attempt.acquire_write_slot().await?;
+        let lookup = (attempt.lane(CallKind::Lookup), Priority::Settling);
+        attempt.follow_up = attempt.looks_first().then_some(lookup);
+        let key = attempt.record.reference.clone();
+        Some(attempt.cancel(slot, self.request, &key).await)
+    }
+
+    /// Makes the write of one round, and decides what its response means.
+    async fn send_once(&mut self) -> Round {
+        let Some(mut sent) = self.write().await else { return Unsettled::Stop.into() };
+        if self.attempt.repeats_write(&sent).await {
+            sent = self.write().await.unwrap_or(sent);
+        }
+        let ((reply, write), attempt) = (sent, &mut *self.attempt);
+        let place = attempt.place.take().filter(|_| matches!(reply, WriteReply::Done { .. }));
+        attempt.record_obstacle(&reply).await;
+        match reply {
+            WriteReply::Done { status, result }
+                if attempt.looks_first() && !result.shown.has_ended() =>
+            {
+                self.look_after(DeleteResponse::of(status, &result.shown), &write, place).await
+            }
+            WriteReply::Unknown(_) if attempt.looks_first() => {
+                self.look_after(DeleteResponse::Failure, &write, place).await
+            }
+            WriteReply::Done { result, .. } => Round::Applied(result),
+            WriteReply::Refused(refusal) if write.is_conclusive => {
+                self.verify_refusal(refusal, &write).await
+            }
+            failed => attempt.after_failed_write(failed, &write).await.into(),
+        }
+    }
+
+    /// Decides a cancellation whose response has not shown the booking as ended.
+    async fn look_after(
+        &mut self,
+        response: DeleteResponse,
+        write: &FinishedWrite,
+        mut place: Option<QueuePlace>,
+    ) -> Round {
+        let mut stamp = LookupStamp::at(self.attempt.now_ms());
+        if self.facts(response, stamp).is_known_absent() {
+            return cancelled();
+        }
+        let attempt = &mut *self.attempt;
+        // Other calls can use the slot during the delay.
+        place.take_if(|_| attempt.settler.raw_adapter().properties().delays_lookups);
+        attempt.delay_lookup_after(write.ended_ms).await;
+        let place = place.unwrap_or_else(|| attempt.enqueue(CallKind::Lookup));
+        let mut found = Lookup::Unknown(Fault::NoTurn { retry_after_s: 1 });
+        if let Ok(Some(slot)) = timeout(attempt.settings().answer_within, place.slot()).await {
+            (found, stamp) = attempt.look_up(slot, self.request).await;
+        }
+        // The `DELETE` may have used up the rate limit.
+        if attempt.wait_out_rate_limit(found.fault()).await
+            && let Some(slot) = attempt.wait_for_slot(CallKind::Lookup).await
+        {
+            (found, stamp) = attempt.look_up(slot, self.request).await;
+        }
+        if matches!(found, Lookup::Found(_)) && !stamp.may_deny_cancellation(write.ended_ms) {
+            found = Lookup::Unknown(Fault::Outdated);
+        }
+        if self.facts(response, stamp).has_ended(&found) {
+            return cancelled();
+        }
+        match found {
+            Lookup::Unknown(why) => self.attempt.log_inconclusive(EntryKind::LookUp, &why),
+            Lookup::Found(booking) if let Some(why) = booking.shown.unknown_status() => {
+                self.attempt.log_inconclusive(EntryKind::Cancel, &why);
+            }
+            _ if response == DeleteResponse::Failure => {}
+            _ => self.attempt.log_inconclusive(EntryKind::Cancel, &Fault::NotShown),
+        }
+        // The lookup may only lag, so nobody may hear that this call has cancelled nothing.
+        self.attempt.record_call_in_doubt(write.latest_start);
+        let mark = FoundBooking { outlasted_success: true };
+        if response.is_success()
+            && let Break(stop) = self.attempt.store_found_booking(mark).await
+        {
+            return stop;
+        }
+        Unsettled::Inconclusive.into()
+    }
+
+    async fn verify_refusal(&mut self, refusal: Refusal, write: &FinishedWrite) -> Round {
+        let Some(found) = self.attempt.look_after_refusal(self.request, &refusal, write).await
+        else {
+            return Round::Refused(refusal);
+        };
+        let is_first = write.before.no_call_in_doubt();
+        match &found {
+            // An earlier call may have ended the booking with this word.
+            Lookup::Found(booking)
+                if !is_first && let Some(why) = booking.shown.unknown_status() =>
+            {
+                self.attempt.log_inconclusive(EntryKind::Cancel, &why);
+                Unsettled::Inconclusive.into()
+            }
+            Lookup::Found(_) => Round::Refused(refusal),
+            Lookup::NotFound if self.may_miss_new_booking() => {
+                self.attempt.doubt_refusal(&found, refusal, write).await.into()
+            }
+            // The booking is gone, which is all that a cancellation asks for.
+            Lookup::NotFound
+            | Lookup::Lost
+            | Lookup::Spent
+            | Lookup::HoldCancelled
+            | Lookup::Refused(_) => cancelled(),
+            Lookup::Unknown(_) | Lookup::Held | Lookup::Pending(_) | Lookup::Declined => {
+                self.attempt.doubt_refusal(&found, refusal, write).await.into()
+            }
+        }
+    }
+
+    /// Whether "not found" after a refusal may only mean that the lookup lags.
+    fn may_miss_new_booking(&self) -> bool {
+        let facts = self.facts(DeleteResponse::Failure, LookupStamp::at(self.attempt.now_ms()));
+        self.attempt.looks_first() && !facts.has_ended(&Lookup::NotFound)
+    }
+
+    async fn store_cancellation(&mut self, applied: &AppliedChange) -> Outcome {
+        let attempt = &mut *self.attempt;
+        // Write an audit entry if the booking was missing before we sent any cancellation. After an
+        // earlier call of ours, a missing booking is expected.
+        if applied.was_absent
+            && attempt.situation().no_call_in_doubt()
+            && !audit_missing_booking(attempt).await
+        {
+            return attempt.stop().await;
+        }
+        let id = attempt.record.reservation_id.clone();
+        let at_ms = attempt.record.created_at_ms;
+        attempt.finalize(representation::cancelled(), ReservationEffect::Cancel { id, at_ms }).await
+    }
+
+    /// Stores a refusal. The key expires immediately, so that the next `DELETE` is a new request. If
+    /// the release job has verified it for an earlier attempt (`is_unheard`), it is kept for a while.
+    async fn store_refusal(&mut self, refusal: Refusal, is_unheard: bool) -> Outcome {
+        let Attempt { settler, record, lease, .. } = &*self.attempt;
+        let base = &settler.settings().public_base;
+        let response = representation::rejected(base, &record.reservation_id, &refusal);
+        let kept_ms = if is_unheard { UNDELIVERED_REFUSAL_RETENTION_MS } else { 0 };
+        let finalize =
+            || settler.keys().finalize(lease, &response, &ReservationEffect::Refused, kept_ms);
+        store::outcome_if_stored(
+            self.attempt.store_outcome(finalize).await,
+            Outcome::CancellationRefused(refusal),
+        )
+    }
+}
+
+/// Writes an audit entry for the cancellation of a reservation whose booking was not found. Returns
+/// false if that fails. It precedes the cancellation, so a crash leaves two entries rather than
+/// none.
+async fn audit_missing_booking(Attempt { settler, record, .. }: &Attempt<'_>) -> bool {
+    let reservation = &record.reservation_id;
+    tracing::warn!(%reservation, "cancelling a reservation whose booking was not found");
+    let action = OperatorAction {
+        said: AuditWord::BookingNotFound.into(),
+        reason: "no cancellation was sent; check that the booking is gone".into(),
+        operator: format!("account {}", record.account),
+    };
+    let stored = action.write_and_commit(settler.keys().db(), reservation, &record.account).await;
+    stored.inspect_err(|error| tracing::warn!(%error, "cannot write the audit")).is_ok()
+}

@@ -1,0 +1,135 @@
+//! Tests whether a system with our own protocol keeps the fields that a `PATCH` leaves out.
+
+use entity::tables::change_history::CHANGEABLE;
+use entity::tables::reservation::{Details, Reservation};
+
+use super::BookingCheck;
+use super::output::{describe_result, print_step};
+use super::trial::{TrialBooking, new_key};
+use crate::booking::Context;
+use crate::booking::adapter::{Lookup, WriteReply};
+use crate::booking::shown::Shown;
+
+pub(super) const NEEDS: &str =
+    "BOOKING_PARTIAL_PATCH=true needs a system that requires no field, and keeps absent ones";
+
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) enum PartialPatch {
+    KeepsFields,
+    /// The text says what went wrong.
+    Fails(String),
+    /// The system makes no change, or shows too little.
+    #[default]
+    NotVerified,
+}
+
+impl PartialPatch {
+    /// A line that says why the system has not earned the setting.
+    pub(super) fn explanation(&self) -> String {
+        match self {
+            Self::KeepsFields => String::new(),
+            Self::Fails(why) => format!("Leave BOOKING_PARTIAL_PATCH off: {why}.\n"),
+            Self::NotVerified => "BOOKING_PARTIAL_PATCH is not verified: the system must change \
+                 the note and the quantity, and show them and the times.\n"
+                .into(),
+        }
+    }
+}
+
+impl BookingCheck<'_> {
+    /// Sets only the note, and then only the quantity, so that each field is left out once.
+    ///
+    /// # Errors
+    /// The system fails the test, although `BOOKING_PARTIAL_PATCH` is on.
+    pub(super) async fn check_partial_patch(
+        &self,
+        trial: &mut TrialBooking,
+    ) -> Result<PartialPatch, String> {
+        let note = Some("Changed alone by a check of the connection".into());
+        let mut result = self.change_alone(trial, Details { note, ..trial.details.clone() }).await;
+        if result == PartialPatch::KeepsFields {
+            // A system may refuse any other quantity, so this change repeats ours.
+            result = self.change_alone(trial, trial.details.clone()).await;
+        }
+        match result {
+            PartialPatch::Fails(why) if self.settings.partial_patch => {
+                Err(format!("{why}; {NEEDS}"))
+            }
+            result => Ok(result),
+        }
+    }
+
+    async fn change_alone(&self, trial: &mut TrialBooking, after: Details) -> PartialPatch {
+        let field = if after == trial.details { "quantity" } else { "note" };
+        print_step(format_args!("Sending a PATCH that has only the {field}"));
+        let context = Context { named: &[field], is_partial: true, ..trial.context() };
+        let result = match self.system.change(&context, &new_key(), &after).await {
+            WriteReply::Done { result, .. } => {
+                trial.details = after.clone();
+                self.compare_after_change(trial, field, result.shown).await
+            }
+            other => PartialPatch::Fails(format!(
+                "a PATCH that has only the {field} gave {}",
+                describe_result(&other)
+            )),
+        };
+        if !matches!(result, PartialPatch::Fails(_)) {
+            return result;
+        }
+        // This also repairs the booking for the later steps.
+        print_step("Sending the same change with all fields");
+        match self.system.change(&trial.context(), &new_key(), &after).await {
+            WriteReply::Refused(_) if trial.details != after => PartialPatch::NotVerified,
+            _ => result,
+        }
+    }
+
+    /// Reads the lookup too, because a response may show other values than the system has stored.
+    async fn compare_after_change(
+        &self,
+        trial: &TrialBooking,
+        field: &str,
+        response: Shown,
+    ) -> PartialPatch {
+        let ours = &trial.details;
+        let mut seen = vec![response];
+        if self.settings.capabilities.lookup {
+            let is_new = |found: &Lookup| matches!(found, Lookup::Found(it) if !it.shown.differs(field, ours));
+            let Lookup::Found(booking) = self.look_up_until(trial, "it is changed", is_new).await
+            else {
+                return PartialPatch::Fails(format!(
+                    "no lookup shows the booking after a PATCH that has only the {field}"
+                ));
+            };
+            seen.push(booking.shown);
+        }
+        let reservation = Reservation {
+            extras: trial.extras.clone(),
+            ..Reservation::new(String::new(), String::new(), ours.clone(), String::new(), 0)
+        };
+        let altered = seen.iter().find_map(|shown| {
+            // A field that was shown before may also have vanished.
+            let has_vanished = |it: &&str| {
+                Some(shown) == seen.last()
+                    && trial.shown.matches(it, ours) == Some(true)
+                    && shown.matches(it, ours).is_none()
+            };
+            let mut fields = shown.differences(ours);
+            fields.extend(CHANGEABLE.into_iter().filter(has_vanished));
+            fields.extend(shown.other_fixed_fields(&reservation));
+            fields.retain(|it| !trial.shown.other_fixed_fields(&reservation).contains(it));
+            fields.first().copied()
+        });
+        if let Some(altered) = altered {
+            return PartialPatch::Fails(format!(
+                "the booking shows another `{altered}` after a PATCH that has only the {field}"
+            ));
+        }
+        let needed = [true, ours.starts_at.is_some(), ours.ends_at.is_some(), true];
+        let is_shown = |field| seen.iter().any(|shown| shown.matches(field, ours).is_some());
+        match CHANGEABLE.into_iter().zip(needed).all(|(field, needed)| !needed || is_shown(field)) {
+            true => PartialPatch::KeepsFields,
+            false => PartialPatch::NotVerified,
+        }
+    }
+}
