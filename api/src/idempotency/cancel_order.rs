@@ -24,7 +24,7 @@ use crate::state::Service;
 const FIRST_CHECK_DELAY_MS: i64 = 2000;
 
 /// Closes the order and cancels its bookings. Responds with 204 once no booking is active and
-/// `ensure` can never make one.
+/// no request can make one.
 pub(crate) async fn close_and_cancel(
     service: &Arc<Service>,
     order: OrderId,

@@ -143,9 +143,11 @@ fn new_key(
     precondition: Option<Precondition>,
 ) -> NewKey {
     let reference = Uuid::now_v7().to_string();
+    let number = request.intent.client_reference();
     NewKey {
         digest: request.digest,
         other_case: request.other_case,
+        order: number.map(|number| KeyDigests::of_order(&request.account, number)),
         account: request.account.clone(),
         operation: request.intent.operation(),
         fingerprints: request.fingerprints.clone(),

@@ -1,6 +1,7 @@
 //! A valid request, with the digest of its key and its fingerprints.
 
 use entity::key::{Fingerprint, KeyDigest, KeyDigests, Operation};
+use entity::tables::reservation::Details;
 use jobs::engine::cancel::CancelKey;
 
 use super::fingerprint;
@@ -11,6 +12,7 @@ use crate::reservations::fields::{Change, Creation, OrderRequest};
 #[derive(Debug)]
 pub(crate) enum RequestIntent {
     Create {
+        number: Option<String>,
         item_code: String,
     },
     /// A creation whose key is derived from its order number.
@@ -46,6 +48,16 @@ impl RequestIntent {
         }
     }
 
+    /// Returns the `client_reference` of a creation on either route.
+    pub(super) fn client_reference(&self) -> Option<&str> {
+        match self {
+            Self::Create { number, .. } => number.as_deref(),
+            Self::Order { number, .. } => Some(number),
+            Self::Change { .. } | Self::Cancel { .. } => None,
+        }
+    }
+
+    /// Returns the number that takes the place of the key in an `ensure`.
     pub(super) fn order_number(&self) -> Option<&str> {
         match self {
             Self::Order { number, .. } => Some(number),
@@ -77,7 +89,8 @@ impl KeyedRequest {
     pub(crate) fn create(account: String, key: &str, creation: Creation) -> Self {
         let digests = KeyDigests::of(&account, Operation::Create, key);
         let body = creation.canonical();
-        let intent = RequestIntent::Create { item_code: creation.details.item_code };
+        let Details { client_reference: number, item_code, .. } = creation.details;
+        let intent = RequestIntent::Create { number, item_code };
         Self::new(account, intent, digests, body)
     }
 

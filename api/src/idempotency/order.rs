@@ -13,7 +13,7 @@ use entity::tables::reservation::{self, Reservation, Status};
 use jobs::engine::representation;
 use serde_json::Value;
 
-use super::keyed::KeyedRequest;
+use super::keyed::{KeyedRequest, RequestIntent};
 use super::problems;
 use super::response::{KeyedResponse, ResponseContent};
 use crate::body;
@@ -61,6 +61,23 @@ pub(super) async fn respond_by_order_rules(
     }
 }
 
+/// Refuses a `POST /reservations` whose order is closed, unless its key is completed or unsettled.
+/// This read only chooses a response: the claim makes its own check.
+pub(super) async fn refuse_post_if_closed(
+    service: &Service,
+    request: &KeyedRequest,
+    key: Option<&KeyDisposition>,
+) -> Result<(), Problem> {
+    let RequestIntent::Create { number: Some(number), .. } = &request.intent else { return Ok(()) };
+    if matches!(key, Some(KeyDisposition::StaleLease(_) | KeyDisposition::NotClaimable(_))) {
+        return Ok(());
+    }
+    let order = OrderId { account: request.account.clone(), number: number.clone() };
+    let keys = service.keys.clone();
+    let is_closed = service.storage(async move { keys.is_order_closed(&order).await }).await?;
+    if is_closed { refuse_closed_order(key) } else { Ok(()) }
+}
+
 /// Refuses a request for a closed order. An unsettled key is let through, because it may have
 /// booked or still book, and must be recovered as usual.
 fn refuse_closed_order(key: Option<&KeyDisposition>) -> Result<(), Problem> {
@@ -77,7 +94,8 @@ fn refuse_closed_order(key: Option<&KeyDisposition>) -> Result<(), Problem> {
             | KeyDisposition::NotClaimable(ClaimResult::Completed { .. }),
         ) => Err(Problem::new(
             Code::BookingRejected,
-            "This order was cancelled, so it is never booked. A new order needs a new number.",
+            "This order was cancelled, so this attempt booked nothing, and no later one will. A new \
+             order needs a new number.",
         )),
         Some(KeyDisposition::StaleLease(_) | KeyDisposition::NotClaimable(_)) => Ok(()),
     }

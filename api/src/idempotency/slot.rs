@@ -35,7 +35,9 @@ pub(super) fn enqueue(
     new: Option<&ClaimPrecondition>,
 ) -> QueuePlace {
     let item_code = match &request.intent {
-        RequestIntent::Create { item_code } | RequestIntent::Order { item_code, .. } => item_code,
+        RequestIntent::Create { item_code, .. } | RequestIntent::Order { item_code, .. } => {
+            item_code
+        }
         RequestIntent::Change { .. } | RequestIntent::Cancel { .. } => {
             new.and_then(|new| new.before.as_ref()).map_or("", |before| &before.details.item_code)
         }

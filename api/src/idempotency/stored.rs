@@ -44,6 +44,7 @@ pub(super) async fn read(
         {
             return Ok(KeyReadResult::Response(response));
         }
+        order::refuse_post_if_closed(service, request, meaning.as_ref()).await?;
         match meaning {
             None | Some(KeyDisposition::Expired(_) | KeyDisposition::Replaceable(_)) => {
                 return Ok(KeyReadResult::New);

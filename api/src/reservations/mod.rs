@@ -98,13 +98,11 @@ impl ReservationsApi {
     /// Cancel an order
     ///
     /// The counterpart of `ensure`: it needs only the order number, and works in any state
-    /// of the order. **204 means that the order has no active booking, and that `ensure` will
-    /// never make one.** Send the same request until you get a final response. If a booking is
+    /// of the order. **204 means that the order has no active booking, and that no request
+    /// will make one.** Send the same request until you get a final response. If a booking is
     /// still in progress, the service cancels it when it appears, even if you stop retrying.
     ///
-    /// A `POST /reservations` with this `client_reference` is cancelled too, once it has a 202 or has
-    /// reached the booking system. One that you send or retry later still books, and so may one
-    /// that is still queued without a 202. Then cancel the order again.
+    /// A `POST /reservations` with this `client_reference` is cancelled too, and a later one gets 422.
     ///
     /// The number is closed permanently, even if no order has it. A mistyped number gets 204 too.
     #[oai(path = "/reservations/cancel", method = "post", operation_id = "cancelOrder")]

@@ -44,8 +44,8 @@ pub enum ClaimResult {
     /// A newer version of the service stored this key. This version cannot tell whether the request
     /// is the same.
     UnknownFingerprint(u16),
-    /// There is no such key, and the precondition does not hold. For an order: it is closed or
-    /// has a reservation, or its key changed during the claim.
+    /// There is no such key, and the precondition does not hold. For a creation: its order is
+    /// closed, the order of an `ensure` has a reservation, or the key changed during the claim.
     PreconditionFailed,
     /// With [`ClaimMode::Existing`]: the key is gone, or this request would have to replace it.
     NotFound,
@@ -85,7 +85,7 @@ impl Keys {
                 if !insert {
                     return Ok(ClaimResult::NotFound);
                 }
-                if new.precondition.is_some() || order.is_some() {
+                if new.precondition.is_some() || new.order.is_some() {
                     return Ok(ClaimResult::PreconditionFailed);
                 }
                 continue;
@@ -125,7 +125,7 @@ impl Keys {
             if let Some(record) = self.claim_existing(new, order, event, &seen, decision).await? {
                 return Ok(ClaimResult::Leased(new.to_leased_key(origin, record)));
             }
-            if order.is_some() {
+            if new.order.is_some() {
                 return Ok(ClaimResult::PreconditionFailed);
             }
         }
@@ -193,6 +193,7 @@ impl Keys {
     ) -> Result<Option<Record>, StoreError> {
         let sql = if event == Event::TakeOver { &TAKE_LAPSED } else { &TAKE_RELEASED };
         let token = new.lease_token.clone();
+        let [order_digest, other_order_digest] = new.order_digests();
         let values = vec![
             seen.reference.clone().into(),
             seen.attempt.into(),
@@ -202,6 +203,8 @@ impl Keys {
             order.and_then(other_case).into(),
             new.digests().both().find(|digest| *digest != seen.digest).into(),
             seen.digest.into(),
+            order_digest.into(),
+            other_order_digest.into(),
         ];
         self.commit_claim(sql, values, decision).await
     }
@@ -288,7 +291,7 @@ statement!(
     claim_existing_sql(Event::TakeOver, "lease_until_ms <= {now}")
 );
 statement!(TAKE_RELEASED as Sql, {
-    let [postgres, sqlite] = stays_open_sql("$5", "idempotency_key.digest", "$7").map(|is_open| {
+    let [postgres, sqlite] = stays_open_sql("$9", "$10").map(|is_open| {
         let is_kept = "(expires_at_ms IS NULL OR expires_at_ms > {now})";
         let is_alone = other_case_is_idle_sql("$8", "$7");
         claim_existing_sql(Event::Claim, &format!("{is_kept} AND {is_open} AND {is_alone}"))

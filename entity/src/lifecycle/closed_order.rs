@@ -1,7 +1,7 @@
-//! Closes an order that was cancelled by its number. Its key can never be claimed again.
+//! Closes an order that was cancelled by its number. No creation with that number is claimed again.
 //!
 //! Once [`Keys::close_order`] has committed, each claim of the order has either committed or will
-//! fail. So a read of the key after that tells whether anything may still book.
+//! fail. So a read of its keys after that tells whether anything may still book.
 //!
 //! A number that is a UUID gets a row for each letter case, and each row has its own checks. So
 //! releases up to 0.17.0, which know one spelling per order, also refuse and cancel both.
@@ -57,16 +57,16 @@ pub(super) fn is_not_closed_sql(digest: &str) -> String {
 }
 
 /// Returns the condition that stops the claim of a closed order, for PostgreSQL and for SQLite. A
-/// key without an order number always passes.
+/// key without an order number has a null `digest`, and always passes.
 ///
 /// Nobody can close the order between this check and the claim's commit. On PostgreSQL,
 /// `order_is_open` takes a lock that the closing needs too. SQLite has only one writer.
 ///
 /// Releases up to 0.17.0 closed only one spelling, so `other_case` must be open too.
-pub(super) fn stays_open_sql(order: &str, digest: &str, other_case: &str) -> [String; 2] {
+pub(super) fn stays_open_sql(digest: &str, other_case: &str) -> [String; 2] {
     let was_open = is_not_closed_sql(other_case);
     [format!("order_is_open({digest})"), is_not_closed_sql(digest)].map(|is_open| {
-        format!("CASE WHEN {order} IS NULL THEN true ELSE {is_open} AND {was_open} END")
+        format!("CASE WHEN {digest} IS NULL THEN true ELSE {is_open} AND {was_open} END")
     })
 }
 

@@ -13,6 +13,8 @@ pub struct NewKey {
     pub digest: KeyDigest,
     /// The digest of the same UUID in the other letter case ([`KeyDigests`]).
     pub other_case: Option<KeyDigest>,
+    /// The order of a creation with `client_reference`. Closing that order stops the claim.
+    pub order: Option<KeyDigests>,
     pub account: String,
     pub operation: Operation,
     /// The fingerprint of the request under each version of the rules that this release knows,
@@ -36,6 +38,11 @@ pub struct NewKey {
 impl NewKey {
     pub const fn digests(&self) -> KeyDigests {
         KeyDigests { own: self.digest, other_case: self.other_case }
+    }
+
+    /// The values for `stays_open_sql`.
+    pub(super) fn order_digests(&self) -> [Option<KeyDigest>; 2] {
+        [self.order.map(|order| order.own), self.order.and_then(|order| order.other_case)]
     }
 }
 

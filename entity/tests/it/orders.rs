@@ -7,7 +7,7 @@ use crate::on_both_databases;
 use crate::support::{
     LONG_MS, TestDatabase, claim, claim_in_mode, details, lease, new_key, response,
 };
-use entity::key::{Fingerprint, KeyDigest};
+use entity::key::{Fingerprint, KeyDigests};
 use entity::lifecycle::{ClaimMode, ClaimResult, NewKey, OrderId, ReservationEffect};
 use entity::tables::reservation::{Details, Reservation};
 use sea_orm::{ConnectionTrait as _, DatabaseBackend, Statement, TransactionTrait as _};
@@ -16,7 +16,8 @@ on_both_databases!(orders_and_keys_share_a_batch, only_a_failing_cancellation_al
 
 pub fn order(reference: &str) -> NewKey {
     let request = format!(r#"{{"client_reference":"{reference}"}}"#).into_bytes();
-    NewKey { digest: KeyDigest::of_order("local", reference), request, ..new_key("") }
+    let order = KeyDigests::of_order("local", reference);
+    NewKey { digest: order.own, order: Some(order), request, ..new_key("") }
 }
 
 pub async fn book(fresh: &TestDatabase, reference: &str) {

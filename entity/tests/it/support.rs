@@ -123,6 +123,7 @@ pub fn new_key(key: &str) -> NewKey {
     NewKey {
         digest: KeyDigest::of("local", Operation::Create, key),
         other_case: None,
+        order: None,
         account: "local".into(),
         operation: Operation::Create,
         fingerprints: vec![FINGERPRINT],

@@ -203,6 +203,7 @@ impl Settler {
         let key = Arc::new(NewKey {
             digest,
             other_case: None,
+            order: None,
             account: account.clone(),
             operation: Operation::Cancel,
             fingerprints,

@@ -3,8 +3,8 @@
 //! The request that closes the order makes the first check, and the release job the later ones.
 //! [`CancellationProgress::of_order`] decides for both whether another check follows.
 //!
-//! 1. The request closes the order, in a commit of its own. From then on `ensure` cannot claim its
-//!    key, and the release job takes steps 2 to 5 if the request does not finish them.
+//! 1. The request closes the order, in a commit of its own. From then on no creation with its
+//!    number is claimed, and the release job takes steps 2 to 5 if the request does not finish them.
 //! 2. It reads the order's own key, and the unsettled keys of `POST /reservations` with its number.
 //!    A key that was not sent gets a stored refusal. Any other unsettled key may still book.
 //! 3. It reads the confirmed reservations. They come after the keys, so a booking that is stored
@@ -75,8 +75,7 @@ impl CancellationProgress {
 impl Settler {
     /// Withdraws the keys of a closed order, and finds what is left to cancel.
     ///
-    /// This includes ordinary `POST /reservations` with the order's number. Closing does not block
-    /// their claims, so this check misses one that is claimed later.
+    /// This includes every `POST /reservations` with the order's number.
     pub async fn withdraw_and_find_remainder(
         &self,
         order: &OrderId,

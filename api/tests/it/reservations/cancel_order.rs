@@ -12,6 +12,8 @@ tests!(both [
     a_released_key_is_not_claimed_again,
     the_release_job_repeats_a_cancellation_until_it_is_refused: "slow",
     no_booking_follows_a_204_in_a_race,
+    no_keyed_booking_follows_a_204_in_a_race,
+    a_closed_order_refuses_a_new_or_released_key_and_replays_a_completed_one,
     a_keyed_request_with_the_number_is_withdrawn_or_cancelled,
     a_keyed_request_holds_the_204_back_until_it_is_settled,
     a_replayed_refusal_is_a_refusal,
@@ -191,6 +193,50 @@ async fn no_booking_follows_a_204_in_a_race(case: &Case) {
     };
     together(orders.iter().map(race)).await;
     assert!(upstream.bookings().iter().all(|booking| booking.cancelled));
+}
+
+/// Most requests still wait for their slot when their order is closed.
+async fn no_keyed_booking_follows_a_204_in_a_race(case: &Case) {
+    let upstream = case.upstream().await;
+    let (books, cancels) = (narrow(case, &upstream).await, case.api(&upstream).start().await);
+    let orders: Vec<_> = (0..30).map(|_| (case.key(), order(case))).collect();
+    let race = async |(key, body): &(String, Value)| {
+        upstream.on_post(body, [vec![Delay(20)]]);
+        tokio::join!(books.post(key, body).until_final(), async {
+            cancel(&cancels, body).until_final().await.expect_no_content();
+        })
+    };
+    together(orders.iter().map(race)).await;
+    assert!(upstream.bookings().iter().all(|booking| booking.cancelled));
+}
+
+async fn a_closed_order_refuses_a_new_or_released_key_and_replays_a_completed_one(case: &Case) {
+    let (upstream, service) = case.start_without_scheduler().await;
+    let number = case.key();
+    let body = changed(&case.body(), json!({"client_reference": number}));
+    let (completed, released) = (case.key(), case.key());
+    let first = service.post(&completed, &body).await;
+    // An order may have several equal reservations.
+    service.post(&case.key(), &body).await.expect_created();
+    upstream.on_post(&body, [vec![Silence], vec![Answer]]);
+    service.post(&released, &body).prefer("respond-async").await;
+    eventually("the call arrives", async || upstream.posts(&body).get(2).map(drop)).await;
+    service.kill_9();
+    let release = "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, \
+         next_look_at_ms = 1 WHERE state = 'in_progress'";
+    case.database.execute(release).await;
+    service.restart().await;
+
+    cancel(&service, &body).await.expect_problem(503, "outcome-pending");
+    // This process has never seen these keys, so only their claims can refuse.
+    let other = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    other.post(&released, &body).await.expect_problem(409, "reservation-busy");
+    let in_capitals = changed(&body, json!({"client_reference": number.to_uppercase()}));
+    for body in [&body, &in_capitals] {
+        other.post(&case.key(), body).await.expect_problem(422, "booking-rejected");
+    }
+    other.post(&completed, &body).await.expect_replay_of(&first);
+    assert_eq!((upstream.posts(&body).len(), standing(&upstream, &body)), (3, 0));
 }
 
 async fn the_body_names_one_order(case: &Case) {

@@ -63,7 +63,8 @@ impl ClaimRow {
         let mut rows = rows.to_vec();
         rows.sort_by_key(|row| row.new.digests().both().min());
         rows.dedup_by(|later, first| later.new.other_case == Some(first.new.digest));
-        let values = |Self { new, order, .. }: &&Self| -> [Value; 12] {
+        let values = |Self { new, order, .. }: &&Self| -> [Value; 14] {
+            let [order_digest, other_order_digest] = new.order_digests();
             [
                 new.digest.into(),
                 new.account.clone().into(),
@@ -77,10 +78,14 @@ impl ClaimRow {
                 order.clone().into(),
                 new.other_case.into(),
                 order.as_deref().and_then(other_case).into(),
+                order_digest.into(),
+                other_order_digest.into(),
             ]
         };
         let sql = if rows.iter().any(|row| row.order.is_some()) {
             &INSERT_ORDERS
+        } else if rows.iter().any(|row| row.new.order.is_some()) {
+            &INSERT_NUMBERED
         } else {
             &INSERT_CREATIONS
         };
@@ -88,7 +93,9 @@ impl ClaimRow {
     }
 }
 
-statement!(INSERT_CREATIONS as BatchSql<12>, insert_creations_sql(["true"; 2].map(String::from)));
+statement!(INSERT_CREATIONS as BatchSql<14>, insert_creations_sql(["true"; 2].map(String::from)));
+// Inserts a batch in which some `POST /reservations` has an order number.
+statement!(INSERT_NUMBERED as BatchSql<14>, insert_creations_sql(order_stays_open_sql()));
 // Inserts a batch that contains at least one order. The other rows have a null order number, which
 // matches no reservation.
 //
@@ -96,17 +103,20 @@ statement!(INSERT_CREATIONS as BatchSql<12>, insert_creations_sql(["true"; 2].ma
 // but detects conflicts with the current keys. After the snapshot, an earlier key of the order may
 // store its reservation, expire and be deleted. The insert would then see neither a reservation nor
 // a conflict, and book the order again. The snapshot still shows that key, so the key stops it.
-statement!(INSERT_ORDERS as BatchSql<12>, {
+statement!(INSERT_ORDERS as BatchSql<14>, {
     let had_no_key = ["new_digest", "other_digest"].map(has_no_key_sql).join(" AND ");
     let has_no_reservation = has_no_reservation_sql("batch.account", ["new_order", "other_order"]);
     let is_new = format!("{has_no_reservation} AND {had_no_key}");
-    let stays_open = stays_open_sql("new_order", "new_digest", "other_digest");
-    insert_creations_sql(stays_open.map(|is_open| format!("{is_new} AND {is_open}")))
+    insert_creations_sql(order_stays_open_sql().map(|is_open| format!("{is_new} AND {is_open}")))
 });
+
+fn order_stays_open_sql() -> [String; 2] {
+    stays_open_sql("order_digest", "other_order_digest")
+}
 
 /// Claims the keys of new bookings. `conditional_insert_sql` in `lifecycle/claim.rs` claims the key
 /// of a change or a cancellation.
-fn insert_creations_sql([on_postgres, on_sqlite]: [String; 2]) -> BatchSql<12> {
+fn insert_creations_sql([on_postgres, on_sqlite]: [String; 2]) -> BatchSql<14> {
     let columns = [
         ("new_digest", ColumnType::Bytes),
         ("account", ColumnType::Text),
@@ -120,6 +130,8 @@ fn insert_creations_sql([on_postgres, on_sqlite]: [String; 2]) -> BatchSql<12> {
         ("new_order", ColumnType::Text),
         ("other_digest", ColumnType::Bytes),
         ("other_order", ColumnType::Text),
+        ("order_digest", ColumnType::Bytes),
+        ("other_order_digest", ColumnType::Bytes),
     ];
     let [is_free_on_postgres, is_free_on_sqlite] =
         has_no_other_case_sql("new_digest", "other_digest");

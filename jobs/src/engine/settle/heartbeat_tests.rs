@@ -32,6 +32,7 @@ async fn leased() -> LeaseFixture {
     let new = NewKey {
         digest: KeyDigest::of("local", Operation::Create, "k"),
         other_case: None,
+        order: None,
         account: "local".into(),
         operation: Operation::Create,
         fingerprints: vec![Fingerprint { version: 1, sha256: [7; 32] }],

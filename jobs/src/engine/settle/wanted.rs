@@ -62,8 +62,8 @@ async fn load_send_conditions(
     Ok(conditions)
 }
 
-/// Returns when the order was last closed. For an ordinary key, only a closing after its claim
-/// counts.
+/// Returns when the order was last closed. Releases up to 0.18.0 claimed an ordinary key after
+/// its order was closed, so for such a key only a later closing counts.
 async fn closed_at_ms(
     attempt: &Attempt<'_>,
     order: &OrderId,
