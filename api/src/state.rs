@@ -91,7 +91,7 @@ impl Service {
             responses: ResponseCache::new(http.answer_cache.0),
             known: recent_keys(),
             metrics: Metrics::default(),
-            exposition: Exposition::new(settler.keys().clone(), settler.metrics().clone()),
+            exposition: settler.exposition(),
             patience,
             operator: Operator::of(&settler),
             storage_timeout,

@@ -3,7 +3,7 @@
 //! These facts never prove that a call is safe; the mark *not sent* does that. They only tell the
 //! release job to send the booking where it would otherwise release the key.
 
-use super::fragments::UNSENT;
+use super::fragments::{UNSENT, does_not_only_wait_sql};
 use super::{Keys, Lease, Transition};
 use crate::database::batch::{BatchSql, ColumnType, WriteBatches as _};
 use crate::database::group_commit::BatchRow;
@@ -39,9 +39,10 @@ statement!(
     OLDEST_AT_RISK = "read oldest promise at risk",
     "SELECT {{now}} - min(unsent_failed_at_ms) FROM (SELECT unsent_failed_at_ms \
      FROM idempotency_key WHERE state = 'in_progress' AND (operation = '{create}' OR {UNSENT}) \
-     UNION ALL SELECT unsent_failed_at_ms FROM idempotency_key WHERE state = 'outcome_unknown' \
-     AND operation = '{create}' AND next_look_at_ms IS NOT NULL) AS unsettled",
-    create = Operation::Create.as_str()
+     AND {is_due} UNION ALL SELECT unsent_failed_at_ms FROM idempotency_key WHERE state = 'outcome_unknown' \
+     AND operation = '{create}' AND next_look_at_ms IS NOT NULL AND {is_due}) AS unsettled",
+    create = Operation::Create.as_str(),
+    is_due = does_not_only_wait_sql("$1")
 );
 
 /// One 202 to store. Concurrent ones are batched into one statement.
@@ -90,8 +91,12 @@ impl Keys {
     }
 
     /// The longest time since the first failure of a request with a 202 that may still be given up.
-    pub async fn oldest_accepted_at_risk_ms(&self) -> Result<Option<i64>, StoreError> {
-        let Some(row) = self.db.read(&OLDEST_AT_RISK, Vec::new()).await?.pop() else {
+    /// It leaves out a key that only waits for the end of its in-flight window.
+    pub async fn oldest_accepted_at_risk_ms(
+        &self,
+        window_ms: i64,
+    ) -> Result<Option<i64>, StoreError> {
+        let Some(row) = self.db.read(&OLDEST_AT_RISK, vec![window_ms.into()]).await?.pop() else {
             return Ok(None);
         };
         Ok(row.try_get_by_index(0)?)

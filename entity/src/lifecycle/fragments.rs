@@ -38,6 +38,19 @@ pub(super) fn later_time_sql(column: &str, ago: &str) -> String {
     )
 }
 
+/// Matches an unsettled key unless it *only waits*: it is a creation whose call is inside the
+/// in-flight window of `window_ms`, and that recovery will settle afterwards. No person can help it.
+///
+/// Each window ends with a counted recheck, so a key whose calls keep failing matches from the end of
+/// its second window. Half a window more allows for the schedule of the release job.
+pub(super) fn does_not_only_wait_sql(window_ms: &str) -> String {
+    format!(
+        "(operation = 'createReservation' AND looks <= 1 AND obstacle IS NULL \
+         AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL) \
+         AND maybe_sent_until_ms + {window_ms} * 3 / 2 > {{now}}) IS NOT TRUE"
+    )
+}
+
 /// Matches a key with its row in `waiting_key`.
 pub(super) const JOIN_WAITING_KEY: &str = "waiting_key.digest = idempotency_key.digest \
      AND waiting_key.reference = idempotency_key.reference";

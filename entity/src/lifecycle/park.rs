@@ -6,7 +6,7 @@
 //! or releases it.
 
 use super::Keys;
-use super::fragments::{SAME_ATTEMPT, waiting_key_column};
+use super::fragments::{SAME_ATTEMPT, later_time_sql, waiting_key_column};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{COLUMNS, Record, RecoveryObstacle};
@@ -43,7 +43,8 @@ statement!(
     "UPDATE idempotency_key SET state = 'outcome_unknown', attempt = attempt + 1, \
      lease_token = NULL, lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, \
      accepted_at_ms = CASE WHEN state <> 'released' THEN accepted_at_ms END, \
-     maybe_sent_until_ms = {{now}}, parked_at_ms = {{now}} WHERE {} RETURNING {}",
+     maybe_sent_until_ms = {}, parked_at_ms = {{now}} WHERE {} RETURNING {}",
+    later_time_sql("maybe_sent_until_ms", "0"),
     may_be_parked(),
     *COLUMNS
 );

@@ -9,7 +9,7 @@ use sea_orm::{
 };
 
 use super::Keys;
-use super::fragments::waiting_key_column;
+use super::fragments::{does_not_only_wait_sql, waiting_key_column};
 use crate::database::batch::{BatchSql, ColumnType};
 use crate::database::group_commit::BatchRow;
 use crate::database::scan::{TableScan, keys_without_reservation_sql};
@@ -57,13 +57,25 @@ pub struct Backlog {
     pub now_ms: i64,
 }
 
-statement!(BACKLOG as Sql, {
-    let stale = "state = 'in_progress' AND lease_until_ms <= {now}";
-    let unknown = &format!(
+/// Matches an unknown key, unless it only waits for approval.
+fn is_unknown_sql() -> String {
+    format!(
         "state = 'outcome_unknown' AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL \
          OR {} IS NULL)",
         waiting_key_column("since_ms")
-    );
+    )
+}
+
+statement!(
+    OLDEST_UNKNOWN = "read oldest unknown key",
+    "SELECT {{now}} - min(created_at_ms) FROM idempotency_key WHERE {} AND {}",
+    is_unknown_sql(),
+    does_not_only_wait_sql("$1")
+);
+
+statement!(BACKLOG as Sql, {
+    let stale = "state = 'in_progress' AND lease_until_ms <= {now}";
+    let unknown = &is_unknown_sql();
     let count =
         |condition: &str| format!("(SELECT count(*) FROM idempotency_key WHERE {condition})");
     let oldest = |column: &str, condition: &str| {
@@ -93,8 +105,9 @@ statement!(FOR_A_PERSON as Sql, {
     let parts = [
         &format!(
             "state = 'outcome_unknown' AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL \
-             OR coalesce({}, created_at_ms + $2) <= {{now}})",
-            waiting_key_column("list_at_ms")
+             OR coalesce({}, CASE WHEN {} THEN created_at_ms + $2 END) <= {{now}})",
+            waiting_key_column("list_at_ms"),
+            does_not_only_wait_sql("$3")
         ),
         "state = 'in_progress' AND obstacle IS NOT NULL",
         "state = 'released' AND next_look_at_ms IS NOT NULL AND obstacle IS NOT NULL",
@@ -296,14 +309,16 @@ impl Keys {
     }
 
     /// Lists the keys that need an operator, oldest first: those without a recheck, those with an
-    /// obstacle, and unknown ones older than `patience_ms`. A key that waits for approval is listed
-    /// at its own `list_at_ms` instead.
+    /// obstacle, and unknown ones older than `patience_ms`, unless they only wait for the end of their
+    /// in-flight window. A key that waits for approval is listed at its own `list_at_ms` instead.
     pub async fn list_needing_operator(
         &self,
         patience_ms: i64,
+        window_ms: i64,
         limit: u32,
     ) -> Result<Vec<(Record, KeyMarks)>, StoreError> {
-        let rows = self.db.read(&FOR_A_PERSON, vec![i64::from(limit).into(), patience_ms.into()]);
+        let values = vec![i64::from(limit).into(), patience_ms.into(), window_ms.into()];
+        let rows = self.db.read(&FOR_A_PERSON, values);
         let read = |row| Some((Record::read(row).ok()?, KeyMarks::read(row).ok()?));
         Ok(rows.await?.iter().filter_map(read).collect())
     }
@@ -328,6 +343,16 @@ impl Keys {
             .map(|row| Backlog::from_query_result(row, ""))
             .transpose()?
             .unwrap_or_default())
+    }
+
+    /// Like [`Backlog::oldest_unknown_ms`], but leaves out a key that only waits for the end of its
+    /// in-flight window.
+    pub async fn oldest_overdue_unknown_ms(
+        &self,
+        window_ms: i64,
+    ) -> Result<Option<i64>, StoreError> {
+        let row = self.db.read(&OLDEST_UNKNOWN, vec![window_ms.into()]).await?.pop();
+        Ok(row.map(|row| row.try_get_by_index(0)).transpose()?.flatten())
     }
 
     async fn find_one(&self, name: &str, condition: Expr) -> Result<Option<Record>, StoreError> {

@@ -39,6 +39,7 @@ pub struct Model {
     /// When the worker ended its own lease, if it did.
     pub lease_ended_at_ms: Option<i64>,
     /// No request that may have had an effect was sent to the booking system after this time.
+    /// A booking call that has timed out counts as sent later, because it may still be running.
     pub maybe_sent_until_ms: Option<i64>,
     pub next_look_at_ms: Option<i64>,
     /// Number of lookups by the release job that settled nothing.

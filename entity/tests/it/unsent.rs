@@ -114,9 +114,9 @@ async fn a_202_outlives_its_worker_but_not_a_release(fresh: TestDatabase) {
     let first = lease(keys, &stale("k")).await.lease;
     assert!(!marks(&fresh, &first).await.is_accepted);
     assert_eq!(keys.accept(&first).await.unwrap(), Applied);
-    assert_eq!(keys.oldest_accepted_at_risk_ms().await.unwrap(), None);
+    assert_eq!(keys.oldest_accepted_at_risk_ms(0).await.unwrap(), None);
     keys.store_first_failure(&first).await.unwrap();
-    assert!(keys.oldest_accepted_at_risk_ms().await.unwrap().is_some());
+    assert!(keys.oldest_accepted_at_risk_ms(0).await.unwrap().is_some());
 
     let next = keys.take_over_stale("t", LONG_MS, 9).await.unwrap().remove(0).lease;
     assert_eq!(keys.accept(&first).await.unwrap(), NotApplied);
@@ -125,7 +125,7 @@ async fn a_202_outlives_its_worker_but_not_a_release(fresh: TestDatabase) {
 
     keys.release(&next, None, None, LONG_MS, true).await.unwrap();
     assert_eq!(keys.accept(&next).await.unwrap(), NotApplied);
-    assert_eq!(keys.oldest_accepted_at_risk_ms().await.unwrap(), None);
+    assert_eq!(keys.oldest_accepted_at_risk_ms(0).await.unwrap(), None);
     let retry = lease(keys, &new_key("k")).await.lease;
     assert_eq!(marks(&fresh, &retry).await, Default::default());
 }

@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use super::once;
 use super::programs::{Arguments, JobName};
 use crate::config::{self, EffectiveSettings, ServerSettingsReader};
-use crate::process::metrics::{Exposition, Metrics};
+use crate::process::metrics::Metrics;
 use crate::process::monitor::{self, Monitor};
 use crate::process::telemetry::worker_id;
 use crate::scheduled::delete_expired_keys::DeleteExpiredKeys;
@@ -53,7 +53,7 @@ async fn run_by_schedule(
         let monitor = Monitor {
             health: settler.health().clone(),
             patience: JobDeadlines::new(&arguments.schedule),
-            exposition: Exposition::new(settler.keys().clone(), settler.metrics().clone()),
+            exposition: settler.exposition(),
             stop: work.stop.clone(),
         };
         let bound = monitor::start(address, monitor)

@@ -159,7 +159,9 @@ impl Operator {
         let shown = MAX_ENTRIES as usize;
         let bookings = standing_booking::list(db, (MAX_ENTRIES + 1).into()).await?;
         let accepted_requests = broken_promise::list(db, (MAX_ENTRIES + 1).into()).await?;
-        let keys = self.keys.list_needing_operator(ESCALATE_AFTER_MS, MAX_ENTRIES + 1).await?;
+        let window_ms = self.settings.timing.in_flight_window_ms();
+        let keys =
+            self.keys.list_needing_operator(ESCALATE_AFTER_MS, window_ms, MAX_ENTRIES + 1).await?;
         let more = bookings.len().max(accepted_requests.len()).max(keys.len()) > shown;
         let all_accepted_requests =
             if accepted_requests.len() > shown { broken_promise::count(db).await? } else { 0 };

@@ -189,6 +189,7 @@ struct DatabaseGauges {
     backlog: Backlog,
     runs: Vec<LastSuccess>,
     oldest_event_ms: Option<i64>,
+    oldest_unknown_ms: Option<i64>,
     oldest_accepted_request_ms: Option<i64>,
     disabled_webhooks: usize,
     uncancelled_bookings: i64,
@@ -204,6 +205,8 @@ struct DatabaseGauges {
 pub struct Exposition {
     keys: Keys,
     metrics: Metrics,
+    /// The in-flight window. No gauge calls a person for a key that only waits for its end.
+    window_ms: i64,
     /// The last reading, for scrapes while the database is away.
     last: Arc<Mutex<Option<(BootInstant, DatabaseGauges)>>>,
     started: BootInstant,
@@ -213,10 +216,11 @@ pub struct Exposition {
 }
 
 impl Exposition {
-    pub fn new(keys: Keys, metrics: Metrics) -> Self {
+    pub fn new(keys: Keys, metrics: Metrics, window_ms: i64) -> Self {
         Self {
             keys,
             metrics,
+            window_ms,
             last: Arc::default(),
             started: BootInstant::now(),
             first_offset_ms: Arc::default(),
@@ -237,7 +241,7 @@ impl Exposition {
     }
 
     async fn refresh_database_gauges(&self) {
-        let keys = self.keys.clone();
+        let (keys, window_ms) = (self.keys.clone(), self.window_ms);
         // A statement must not be cancelled half-way, so it runs in a task of its own.
         let reading = tokio::spawn(async move {
             let backlog = keys.backlog().await?;
@@ -248,7 +252,8 @@ impl Exposition {
                 backlog,
                 runs,
                 oldest_event_ms,
-                oldest_accepted_request_ms: keys.oldest_accepted_at_risk_ms().await?,
+                oldest_unknown_ms: keys.oldest_overdue_unknown_ms(window_ms).await?,
+                oldest_accepted_request_ms: keys.oldest_accepted_at_risk_ms(window_ms).await?,
                 disabled_webhooks,
                 uncancelled_bookings: standing_booking::count(keys.db()).await?,
                 open_given_up_requests: broken_promise::count(keys.db()).await?,
@@ -394,6 +399,7 @@ impl Exposition {
                 backlog,
                 runs,
                 oldest_event_ms,
+                oldest_unknown_ms,
                 oldest_accepted_request_ms,
                 disabled_webhooks,
                 uncancelled_bookings,
@@ -439,7 +445,7 @@ impl Exposition {
             (
                 "oldest_unknown_key",
                 "Age of the oldest key whose outcome is unknown",
-                backlog.oldest_unknown_ms,
+                oldest_unknown_ms,
             ),
             (
                 "oldest_promise_at_risk",

@@ -10,7 +10,6 @@ use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{AttemptSetup, Outcome, Settler};
 use jobs::limiter::{CallKind, ConcurrencyLimiter, Lane, LimiterSettings, Priority};
 use jobs::process::boot_clock::{BootInstant, skip_for_test};
-use jobs::process::metrics::Exposition;
 use jobs::scheduled::release_stale_leases::{ReleaseReport, ReleaseStaleLeases};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -214,7 +213,7 @@ async fn an_order_that_is_closed_during_the_wait_for_a_slot_is_not_sent() {
         limiter(&mut world, "1").enqueue(Lane::new("a", "b", CallKind::Send), Priority::New);
     let leased = world.take_over(&world.claim_order(false).await, None).await;
     let settler = world.settler(NEITHER);
-    let metrics = Exposition::new(settler.keys().clone(), settler.metrics().clone());
+    let metrics = settler.exposition();
     let worker = start_worker(settler, leased, JOB);
     while !metrics.text(|_| ()).await.contains("booking_gate_waiting 1\n") {
         assert!(!worker.is_finished(), "it did not line up");

@@ -7,7 +7,6 @@ use entity::key::State;
 use jobs::booking::adapter::Fault;
 use jobs::engine::settle::Outcome;
 use jobs::engine::settle::policy::{Capabilities, Trigger};
-use jobs::process::metrics::Exposition;
 use sea_orm::ConnectionTrait as _;
 
 use super::booking::{NO_BOOKING, respond};
@@ -27,7 +26,7 @@ async fn a_booking_is_stored_with_its_reservation() {
     let worker = start_worker(settler.clone(), leased.clone(), Trigger::Request);
     world.booking.respond(&[(201, &booking_json(&leased.record.reference, 1))]).await;
     assert!(is_completed(&worker.await.unwrap(), 201));
-    let metrics = Exposition::new(world.keys.clone(), settler.metrics().clone()).text(|_| {}).await;
+    let metrics = settler.exposition().text(|_| {}).await;
     let counted =
         r#"attempts_total{operation="createReservation",outcome="completed",trigger="request"} 1"#;
     assert!(metrics.contains(counted), "{metrics}");

@@ -10,7 +10,6 @@ use jobs::engine::settle::{Outcome, Settler};
 use jobs::limiter::{CallKind, ConcurrencyLimiter, Lane, LimiterSettings, Priority, QueuePlace};
 use jobs::operator::{Finding, Operator};
 use jobs::process::boot_clock::skip_for_test;
-use jobs::process::metrics::Exposition;
 use sea_orm::ConnectionTrait as _;
 use tokio::task::JoinHandle;
 
@@ -39,7 +38,7 @@ async fn start_after(
     leased: LeasedKey,
     trigger: Trigger,
 ) -> JoinHandle<Outcome> {
-    let metrics = Exposition::new(settler.keys().clone(), settler.metrics().clone());
+    let metrics = settler.exposition();
     let worker = start_worker(settler, leased, trigger);
     while !metrics.text(|_| ()).await.contains("booking_gate_waiting 1\n") {
         assert!(!worker.is_finished(), "it did not line up");

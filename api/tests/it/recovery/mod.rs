@@ -6,6 +6,7 @@ mod crash_points;
 mod early_rechecks;
 mod failed_move;
 pub(crate) mod jobs;
+mod late_calls;
 mod leases;
 mod no_effect;
 mod old_system;

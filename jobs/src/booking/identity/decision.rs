@@ -7,7 +7,7 @@ use super::record::{SystemRecord, WithoutFind};
 use super::samples::SampleResult::{
     Denied, Empty, Failed, Found, FoundInOtherState, FoundOnlyOlder, NotAsked,
 };
-use super::samples::{Sample, SampleResult, is_outage};
+use super::samples::{Sample, SampleResult};
 use Verdict::{Accept, Refuse, Warn};
 
 /// What the process is about to do.
@@ -170,7 +170,7 @@ fn at_start(facts: &Facts) -> Result<Verdict, MissingFact> {
             after_gaining_lookups(facts, earlier)?
         }
         Empty | NotAsked | Found | FoundOnlyOlder => Accept,
-        Failed { why, .. } if is_outage(&why) => Refuse(Mismatch::EditUnverified(earlier, why)),
+        Failed { why, .. } if why.is_outage() => Refuse(Mismatch::EditUnverified(earlier, why)),
         _ if contents.is_of_sandbox => Refuse(Mismatch::MappingAfterSandbox),
         // A system of another protocol may respond with anything.
         FoundInOtherState | Denied { .. } | Failed { .. } => {
@@ -197,7 +197,7 @@ const fn new_claim(stored: &WithoutFind, own: &WithoutFind) -> Option<Mismatch> 
 fn after_gaining_lookups(facts: &Facts, earlier: EarlierUse) -> Result<Verdict, MissingFact> {
     Ok(match facts.lookup(Sample::OldestCurrent)? {
         Empty | NotAsked | Found | FoundOnlyOlder | FoundInOtherState => Accept,
-        Failed { why, .. } if is_outage(&why) => Refuse(Mismatch::EditUnverified(earlier, why)),
+        Failed { why, .. } if why.is_outage() => Refuse(Mismatch::EditUnverified(earlier, why)),
         Denied { id } | Failed { id, .. } => Refuse(Mismatch::OldestNotFound { id }),
     })
 }

@@ -2,7 +2,6 @@
 
 use thiserror::Error;
 
-use super::samples::is_outage;
 use crate::booking::adapter::Fault;
 
 pub(super) const NEW_DATABASE_ADVICE: &str = "use a new database, such as \
@@ -212,7 +211,7 @@ pub enum EarlierUse {
 
 /// The bookings may be real, so this gives no advice that would lose them.
 fn lookup_failed(doubt: &str, why: &Fault) -> String {
-    let failure = if is_outage(why) { "cannot be reached" } else { "gives no clear answer" };
+    let failure = if why.is_outage() { "cannot be reached" } else { "gives no clear answer" };
     format!(
         "the booking system at BOOKING_URL {failure} ({why}). This database {doubt}, so the start \
          must look its bookings up. Check the booking system and its settings, and start again"

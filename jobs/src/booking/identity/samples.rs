@@ -7,7 +7,7 @@ use tokio::sync::Mutex;
 
 use super::pace::StartupPace;
 use crate::booking::adapter::{Adapter, Fault};
-use crate::booking::{Context, Standing, Unknown};
+use crate::booking::{Context, Standing};
 
 /// One booking is not enough, because staff may have deleted it.
 const LATEST_BOOKINGS: u64 = 5;
@@ -120,7 +120,7 @@ async fn look_up(
             }
             Err(why) => why,
         };
-        let is_down = is_outage(&why);
+        let is_down = why.is_outage();
         if result != SampleResult::FoundInOtherState {
             result = SampleResult::Failed { id: reservation.id.clone(), why };
         }
@@ -133,12 +133,4 @@ async fn look_up(
         }
     }
     result
-}
-
-/// Whether a later lookup may succeed with the same settings.
-pub(super) fn is_outage(why: &Fault) -> bool {
-    matches!(
-        Unknown::from(why.clone()),
-        Unknown::TimedOut | Unknown::Disconnected | Unknown::Status(408 | 429 | 500..)
-    )
 }

@@ -57,7 +57,7 @@ pub(super) struct Attempt<'a> {
     /// have none.
     pub(super) waiting: Option<Box<waiting_key::Model>>,
     /// The last lookup failed. The release job then counts the key as unknown, even if it waits for
-    /// approval.
+    /// approval, and rechecks a creation sooner.
     pub(super) lookup_failed: bool,
     /// Whether the last call was a lookup that got an answer. `None` before the first call.
     pub(super) ended_with_answered_lookup: Option<bool>,
@@ -115,8 +115,9 @@ impl<'a> Attempt<'a> {
         self.last_sent.take();
     }
 
+    /// It is negative soon after a timeout, because that call counts as having begun later.
     pub(super) fn last_sent_ms_ago(&self) -> Option<i64> {
-        self.last_sent.map(BootInstant::elapsed_ms)
+        self.last_sent.map(|sent| sent.elapsed_ms() - millis(sent.left()))
     }
 
     /// Whether every call got a response that named the pending booking, so that none is still in
@@ -160,10 +161,8 @@ impl<'a> Attempt<'a> {
         capabilities.idempotent &= self.replacement_reference.is_none();
         let recorded =
             KeySituation::of(&self.record, self.started.elapsed_ms(), capabilities, self.timing());
-        KeySituation {
-            unknown_send_age_ms: self.last_sent_ms_ago().or(recorded.unknown_send_age_ms),
-            ..recorded
-        }
+        let ages = self.last_sent_ms_ago().into_iter().chain(recorded.unknown_send_age_ms);
+        KeySituation { unknown_send_age_ms: ages.min(), ..recorded }
     }
 
     /// Waits for a slot from the concurrency limiter. Minutes may pass, so check the lease, the

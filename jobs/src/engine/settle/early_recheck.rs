@@ -11,6 +11,9 @@ use super::policy::{KeySituation, Timing};
 use crate::engine::retry::max_jitter_ms;
 
 const MIN_PAUSE_MS: i64 = 10_000;
+/// While lookups fail, a key comes back sooner, so that it asks soon after the system's return. The
+/// circuit breaker lets only its probes through, however many keys wait.
+const MIN_PAUSE_IN_OUTAGE_MS: i64 = 4000;
 /// In a long window, the pause grows to this fraction of the call's age. Otherwise a key would get
 /// hundreds of lookups, and each would make an operator's decision about it outdated.
 const AGE_PER_PAUSE: i64 = 10;
@@ -24,7 +27,7 @@ pub(super) struct RecheckFacts {
     pub(super) recheck_count: i64,
     /// This attempt has made a call with an unknown outcome.
     pub(super) has_sent: bool,
-    /// The circuit breaker for lookups is open.
+    /// The last lookup has failed, or their circuit breaker is open.
     pub(super) lookups_are_down: bool,
 }
 
@@ -35,10 +38,11 @@ pub(super) fn next(
     facts: RecheckFacts,
     add_jitter: fn(i64) -> i64,
 ) -> Option<NextRecheck> {
-    if !situation.capabilities.lookup || facts.lookups_are_down {
+    if !situation.capabilities.lookup {
         return None;
     }
-    let pause_ms = add_jitter(pause_ms(situation.unknown_send_age_ms?, timing)?);
+    let min_ms = if facts.lookups_are_down { MIN_PAUSE_IN_OUTAGE_MS } else { MIN_PAUSE_MS };
+    let pause_ms = add_jitter(pause_ms(situation.unknown_send_age_ms?, min_ms, timing)?);
     match (situation.capabilities.idempotent, facts.recheck_count) {
         (false, _) => Some(NextRecheck::Early(pause_ms)),
         // With deduplication, a recheck may repeat the call, which starts a new window. So this one
@@ -49,8 +53,8 @@ pub(super) fn next(
     }
 }
 
-fn pause_ms(call_age_ms: i64, timing: &Timing) -> Option<i64> {
-    let pause_ms = MIN_PAUSE_MS.max(call_age_ms / AGE_PER_PAUSE);
+fn pause_ms(call_age_ms: i64, min_ms: i64, timing: &Timing) -> Option<i64> {
+    let pause_ms = min_ms.max(call_age_ms / AGE_PER_PAUSE);
     let window_left_ms = timing.in_flight_window_ms() - call_age_ms;
     // Allow for the jitter. A later recheck would delay the one at the end of the window.
     (window_left_ms > pause_ms + max_jitter_ms(pause_ms)).then_some(pause_ms)
@@ -61,7 +65,8 @@ fn pause_ms(call_age_ms: i64, timing: &Timing) -> Option<i64> {
 /// up its retries.
 pub fn retry_after_ms(record: &Record, timing: &Timing) -> Option<i64> {
     let last_call_ms = record.maybe_sent_until_ms.filter(|_| record.recheck_count == 0)?;
-    Some(until_middle_or_end_ms(record.now_ms - last_call_ms, timing))
+    // A call that has timed out counts as beginning in the future, but its booking may come sooner.
+    Some(until_middle_or_end_ms((record.now_ms - last_call_ms).max(0), timing))
 }
 
 const fn until_middle_or_end_ms(call_age_ms: i64, timing: &Timing) -> i64 {
@@ -86,19 +91,22 @@ mod tests {
 
     #[test]
     fn an_early_recheck_never_falls_after_the_end_of_the_window() {
-        let pauses = [0, 57_499, 57_500].map(|call_age_ms| pause_ms(call_age_ms, &DEFAULTS));
+        let pauses =
+            [0, 57_499, 57_500].map(|call_age_ms| pause_ms(call_age_ms, MIN_PAUSE_MS, &DEFAULTS));
         assert_eq!(pauses, [Some(10_000), Some(10_000), None]);
     }
 
     #[test]
-    fn an_early_recheck_needs_working_lookups_and_never_defeats_the_backoff() {
+    fn an_early_recheck_needs_lookups_and_never_defeats_the_backoff() {
         let first = RecheckFacts::default();
         let sent = RecheckFacts { has_sent: true, ..first };
+        let down = RecheckFacts { lookups_are_down: true, ..first };
         let early = Some(NextRecheck::Early(10_000));
         for (idempotent, lookup, call_age_ms, facts, expected) in [
             (false, true, Some(0), first, early),
             (false, true, Some(0), RecheckFacts { recheck_count: 1, ..sent }, early),
-            (false, true, Some(0), RecheckFacts { lookups_are_down: true, ..first }, None),
+            (false, true, Some(-200_000), first, early),
+            (false, true, Some(0), down, Some(NextRecheck::Early(4000))),
             (false, true, None, first, None),
             (false, false, Some(0), first, None),
             (true, false, Some(0), first, None),
@@ -119,7 +127,7 @@ mod tests {
     #[test]
     fn a_long_window_gets_few_lookups() {
         let timing = Timing { absent_after_ms: 7_200_000, ..DEFAULTS };
-        let pause = |call_age_ms| pause_ms(call_age_ms, &timing);
+        let pause = |call_age_ms| pause_ms(call_age_ms, MIN_PAUSE_MS, &timing);
         assert_eq!([100_000, 600_000, 6_500_000].map(pause), [Some(10_000), Some(60_000), None]);
         let ages = std::iter::successors(Some(0), |age_ms| Some(age_ms + pause(*age_ms)?));
         assert_eq!(ages.count(), 55);

@@ -12,6 +12,9 @@ use entity::lifecycle::LeaseOrigin;
 use crate::booking::adapter::WriteReply;
 use crate::booking::freshness::LookupStamp;
 
+/// An operator who has raised `ABSENT_AFTER` has allowed for slow calls already.
+const MAX_DELAY_AFTER_TIMEOUT_MS: i64 = 300_000;
+
 /// What the booking system can do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Capabilities {
@@ -42,6 +45,12 @@ impl Timing {
     /// Returns the in-flight window: how long after its start a call can still take effect.
     pub const fn in_flight_window_ms(&self) -> i64 {
         self.booking_timeout_ms.saturating_add(self.absent_after_ms)
+    }
+
+    /// Returns how much later a booking call that has timed out counts as having begun. So it gets
+    /// four in-flight windows in all, and every reader of its time waits that long, also 0.18.0.
+    pub(crate) fn delay_after_timeout_ms(&self) -> i64 {
+        self.in_flight_window_ms().saturating_mul(3).min(MAX_DELAY_AFTER_TIMEOUT_MS)
     }
 }
 
@@ -120,7 +129,7 @@ pub struct KeySituation {
     /// What the booking system can do for this key now.
     pub capabilities: Capabilities,
     /// Age of the last request that may have had an effect, counted from the latest time at which
-    /// it could have begun. `None` if there was none.
+    /// it could have begun. It is negative soon after a timeout, and `None` if there was no request.
     pub unknown_send_age_ms: Option<i64>,
 }
 
@@ -398,6 +407,15 @@ mod tests {
         assert!(seen(LOOKUP, Some(70)).absence_is_trusted(&TIMING));
         assert!(seen(BOTH, Some(0)).absence_is_trusted(&TIMING));
         assert!(seen(LOOKUP, None).absence_is_trusted(&TIMING));
+    }
+
+    #[test]
+    fn a_timeout_gets_four_windows_but_at_most_five_minutes_more_than_one() {
+        let delay_ms = |absent_after_ms| {
+            Timing { booking_timeout_ms: 10_000, absent_after_ms, ..TIMING }
+                .delay_after_timeout_ms()
+        };
+        assert_eq!([60_000, 90_000, 91_000].map(delay_ms), [210_000, 300_000, 300_000]);
     }
 
     #[test]

@@ -129,7 +129,8 @@ impl Attempt<'_> {
         let facts = RecheckFacts {
             recheck_count: self.record.recheck_count,
             has_sent: self.last_sent_ms_ago().is_some(),
-            lookups_are_down: limiter.breaker_open_for(self.lane(CallKind::Lookup)).is_some(),
+            lookups_are_down: self.lookup_failed
+                || limiter.breaker_open_for(self.lane(CallKind::Lookup)).is_some(),
         };
         early_recheck::next(situation, self.timing(), facts, add_jitter_ms)
     }

@@ -1,0 +1,149 @@
+//! A booking call that times out is probably still running, so it gets four in-flight windows.
+
+use super::other_origin::{RELEASE, count_keys, run};
+use crate::support::prelude::*;
+use crate::support::service::Setup;
+
+tests!(both [
+    only_a_timeout_without_deduplication_gets_four_windows,
+    a_crash_after_the_timeout_and_parking_keep_the_later_time,
+    a_key_that_only_waits_calls_no_person,
+] sqlite [
+    a_commit_in_the_fourth_window_books_once,
+    retry_after_stays_within_one_window,
+    rechecks_go_on_while_lookups_fail,
+]);
+
+/// The in-flight window is 100 s.
+fn with_long_window(setup: Setup) -> Setup {
+    setup.set("BOOKING_TIMEOUT", "2s").set("ABSENT_AFTER", "98s").set("SCHEDULER", "off")
+}
+
+/// Returns a key whose only call has met this script, and whose worker has ended.
+async fn fail_once(
+    case: &Case,
+    upstream: &Upstream,
+    script: Vec<Step>,
+) -> (Service, String, Value) {
+    let service = with_long_window(case.api(upstream)).set("ANSWER_WITHIN", "3s").start().await;
+    let (key, body) = (case.key(), case.body());
+    upstream.on_post(&body, [script, vec![Answer]]);
+    service.post(&key, &body).prefer("respond-async").await;
+    upstream.wait_for_post(&body).await;
+    case.wait_for_workers().await;
+    (service, key, body)
+}
+
+/// Returns how much later than its claim the newest key counts as sent, in whole windows.
+async fn windows_added(case: &Case) -> i64 {
+    let sql = "SELECT (maybe_sent_until_ms - created_at_ms + 1000) / 100000 AS n \
+         FROM idempotency_key ORDER BY reference DESC LIMIT 1";
+    case.database.number(sql).await
+}
+
+async fn let_pass(case: &Case, seconds: i64) {
+    let sql = format!(
+        "UPDATE idempotency_key SET maybe_sent_until_ms = maybe_sent_until_ms - {seconds} * 1000, \
+         next_look_at_ms = CASE WHEN next_look_at_ms IS NOT NULL THEN 1 END"
+    );
+    case.database.execute(&sql).await;
+}
+
+async fn release(case: &Case, upstream: &Upstream) {
+    run(with_long_window(case.jobs(upstream)), RELEASE).await;
+}
+
+async fn only_a_timeout_without_deduplication_gets_four_windows(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    for (step, expected) in [(Silence, 3), (Page(504), 3), (Status(500), 0), (Reset, 0)] {
+        fail_once(case, &upstream, vec![step.clone()]).await;
+        assert_eq!(windows_added(case).await, expected, "{step:?}");
+    }
+    case.database.execute("DELETE FROM idempotency_key").await;
+    let deduplicates = case.upstream().await;
+    deduplicates.on_lookup([vec![Status(500)]]);
+    fail_once(case, &deduplicates, vec![Page(504)]).await;
+    assert_eq!(windows_added(case).await, 0);
+}
+
+async fn a_commit_in_the_fourth_window_books_once(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let (service, key, body) = fail_once(case, &upstream, vec![Barrier("lock"), Book]).await;
+    let_pass(case, 310).await;
+    release(case, &upstream).await;
+    assert_eq!(upstream.posts(&body).len(), 1);
+    upstream.open_barrier("lock");
+    upstream.wait_for_booking(&body).await;
+    let_pass(case, 0).await;
+    release(case, &upstream).await;
+    service.post(&key, &body).await.expect_reserved();
+    assert_eq!(upstream.bookings().len(), 1);
+
+    // After the fourth window, a call that has booked nothing is sent again.
+    let (service, key, body) = fail_once(case, &upstream, vec![Page(504)]).await;
+    let_pass(case, 401).await;
+    release(case, &upstream).await;
+    service.post(&key, &body).await.expect_reserved();
+}
+
+async fn a_crash_after_the_timeout_and_parking_keep_the_later_time(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let setup = case.api(&upstream).set("ABSENT_AFTER", "80s").set("SCHEDULER", "off");
+    let (service, body) = (setup.start().await, case.body());
+    upstream.on_post(&body, [vec![Page(504)]]);
+    upstream.on_lookup([vec![Silence]]);
+    let _caller = service.post(&case.key(), &body).send().await.unwrap();
+    eventually("the lookup hangs", async || upstream.requests("GET").pop()).await;
+    service.kill_9();
+    assert_eq!(windows_added(case).await, 3);
+    run(case.jobs(&upstream), "keys park --reason restore").await.expect_success();
+    assert_eq!(windows_added(case).await, 3);
+}
+
+async fn retry_after_stays_within_one_window(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let (service, key, body) = fail_once(case, &upstream, vec![Page(504)]).await;
+    release(case, &upstream).await;
+    assert_eq!(
+        service.post(&key, &body).await.expect_problem(409, "outcome-unknown").retry_after(),
+        50
+    );
+}
+
+async fn a_key_that_only_waits_calls_no_person(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let (service, ..) = fail_once(case, &upstream, vec![Page(504)]).await;
+    release(case, &upstream).await;
+    let long_ago = "UPDATE idempotency_key SET created_at_ms = created_at_ms - 700000, \
+         unsent_failed_at_ms = unsent_failed_at_ms - 700000";
+    case.database.execute(long_ago).await;
+    let alarms = async || {
+        let metrics = service.metrics().await;
+        let rings = |name: &str| {
+            let name = format!("reservation_api_oldest_{name}_seconds ");
+            let age = metrics.lines().find_map(|line| line.strip_prefix(&name)).expect(&metrics);
+            age.parse::<f64>().unwrap() > 600.0
+        };
+        let listed = service.get("/operator/attention").unchecked().await.json();
+        [rings("unknown_key"), rings("promise_at_risk"), listed["items"] != json!([])]
+    };
+    assert_eq!(alarms().await, [false; 3]);
+    let_pass(case, 390).await;
+    assert_eq!(alarms().await, [false; 3]);
+    // A key whose calls keep failing is always inside some window.
+    case.database.execute("UPDATE idempotency_key SET looks = 2").await;
+    assert_eq!(alarms().await, [true; 3]);
+    case.database.execute("UPDATE idempotency_key SET looks = 1").await;
+    let_pass(case, 70).await;
+    assert_eq!(alarms().await, [true; 3]);
+}
+
+async fn rechecks_go_on_while_lookups_fail(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    fail_once(case, &upstream, vec![Page(504)]).await;
+    // A failed connection opens the circuit breaker.
+    upstream.close().await;
+    release(case, &upstream).await;
+    let is_soon = "looks = 0 AND next_look_at_ms <= unixepoch('subsec') * 1000 + 5001";
+    assert_eq!(count_keys(case, is_soon).await, 1);
+}
