@@ -201,7 +201,7 @@ tests:
         exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: More than half of the calls to webhooks fail } }]
       - eval_time: 15m
         alertname: ReservationWebhookOff
-        exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: A webhook answered 410 and is switched off } }]
+        exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: A 410 or a move to another booking system has disabled a webhook } }]
       - eval_time: 15m
         alertname: ReservationWebhookLate
         exp_alerts:

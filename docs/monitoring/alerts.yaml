@@ -87,7 +87,7 @@ groups:
         annotations: { summary: More than a fifth of the calls to the booking system fail }
 
       - alert: ReservationPromiseAtRisk
-        # Keep this well below RETRY_ACCEPTED_FOR, and above BOOKING_TIMEOUT + ABSENT_AFTER, which one lost call takes.
+        # Keep this well below RETRY_ACCEPTED_FOR. The gauge leaves out a request that only waits for the end of one lost call.
         expr: max(reservation_api_oldest_promise_at_risk_seconds) > 120
         labels: { severity: page }
         annotations: { summary: Requests with a 202 have failed for two minutes and will be given up or need an operator }
@@ -144,7 +144,7 @@ groups:
       - alert: ReservationWebhookOff
         expr: max(reservation_api_disabled_webhooks) > 0
         labels: { severity: ticket }
-        annotations: { summary: A webhook answered 410 and is switched off }
+        annotations: { summary: A 410 or a move to another booking system has disabled a webhook }
 
       - alert: ReservationClockJumped
         expr: max(abs(delta(reservation_api_database_clock_jump_seconds[30m]))) > 5

@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::booking::adapter::Adapter;
+use crate::booking::denials::Denials;
 use crate::booking::http_advice;
 use crate::booking::identity::{IdentityCheck, IdentityError, Occasion, StartupPace};
 use crate::config::{self, BookingArgs, KeyArgs, ScheduleArgs, ServerSettingsReader};
@@ -113,8 +114,11 @@ impl WorkerRuntime {
         let call_log = CallLog::start(keys.db().clone(), worker.clone());
         let limiter = config::limiter(booking);
         let settings = config::settle_settings(booking, key_settings);
+        let denials = booking.booking_url.as_ref().map(|url| Denials::new(keys.db().clone(), url));
+        let settler =
+            Settler::new(keys, system, denials, limiter, settings, call_log.clone(), tasks.clone());
         Ok(Self {
-            settler: Settler::new(keys, system, limiter, settings, call_log.clone(), tasks.clone()),
+            settler,
             stop: CancellationToken::new(),
             call_log,
             worker,
@@ -132,7 +136,7 @@ impl WorkerRuntime {
     pub async fn check_booking_system(&self) -> Result<(), IdentityError> {
         let Some(identity) = &self.identity else { return Ok(()) };
         let keys = self.settler.keys();
-        let system: &dyn Adapter = &self.settler.limited_adapter(Priority::Settling);
+        let system: &dyn Adapter = &self.settler.unguarded_adapter(Priority::Settling);
         let has_lookups = self.settler.settings().capabilities.lookup;
         identity.run(Occasion::ServerStart, keys, has_lookups.then_some(system)).await
     }

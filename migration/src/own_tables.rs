@@ -14,6 +14,7 @@ const NAMES: &[&str] = &[
     "job_run",
     "operator_action",
     "origin_change",
+    "origin_period",
     "reservation",
     "seaql_migrations",
     "server_settings",

@@ -11,6 +11,7 @@ import { setHidden, update } from "./update.js";
  * @property {string} since
  * @property {string} account
  * @property {string} reservation_id
+ * @property {number} [webhook]
  * @property {string | null} client_reference
  * @property {string | null} item_code
  * @property {string | null} key
@@ -63,15 +64,15 @@ function item(entry, listed, changed) {
     const why = explain(entry.cause, entry.text);
     const text = element("div");
     text.append(
-        element("a", nameOf(entry), { href }),
+        entry.webhook ? `${t("webhook")} ${entry.webhook}:` : element("a", nameOf(entry), { href }),
         " ",
         element("strong", t(`needs_${entry.kind}`)),
         element("small", [capitalized(why), changes, entry.item_code, entry.account, time(entry.since)].filter(Boolean).join(" · ")),
     );
     const row = element("li");
-    row.dataset.id = `${entry.kind} ${entry.key ?? entry.reservation_id}`;
+    row.dataset.id = `${entry.kind} ${entry.webhook ?? entry.key ?? entry.reservation_id}`;
     row.append(text);
-    if (!entry.key) {
+    if (!entry.key && !entry.webhook) {
         const onclick = () => dismiss(entry, listed, changed);
         row.append(element("button", t("dismiss"), { type: "button", onclick }));
     }

@@ -95,8 +95,8 @@ export const TEXTS = {
   noDeliveries: ["None.", "ありません。"], event: ["Event", "イベント"], webhook: ["Webhook", "Webhook"], lastAnswer: ["Last answer", "最後の応答"],
   nextTry: ["next try: {when}", "次の試行: {when}"], changed: ["changed", "変更済み"], delivered: ["delivered", "配信済み"], "given up": ["given up", "断念"],
   webhookDisabled: [
-    "The webhook is disabled, because its receiver answered 410. To resume it, run: reservation-ctl webhook enable {id}",
-    "受信側が 410 を返したため、Webhook は無効になっています。再開するには reservation-ctl webhook enable {id} を実行してください",
+    "The webhook is disabled, because its receiver answered 410 or the booking system has changed. Unless this is a practice copy, run: reservation-ctl webhook enable {id}",
+    "受信側が 410 を返したか、予約システムが変わったため、Webhook は無効になっています。練習用のコピーでなければ reservation-ctl webhook enable {id} で再開してください",
   ],
   webhookPaused: [
     "The webhook is paused for {left}, because its receiver is busy or down. To resume it now, run: reservation-ctl webhook enable {id}",
@@ -143,6 +143,7 @@ export const TEXTS = {
     "キャンセルがまだ完了していません。サービスが再試行を続けます。",
   ],
   needs_broken_promise: ["The request was accepted with a 202, but it was given up.", "202 で受け付けたリクエストを、実行できないまま打ち切りました。"],
+  needs_webhook_disabled: ["The webhook is disabled, so its events wait.", "Webhook が無効のため、イベントの配信を保留しています。"],
   needs_waiting: [
     "The booking starts soon, or has waited a day for approval. Ask the staff of the booking system to decide.",
     "開始が近いか、1 日以上待っています。予約システムの担当者に判断を依頼してください。",

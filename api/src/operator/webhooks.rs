@@ -32,7 +32,7 @@ pub(crate) struct DeliveryBody {
     next_attempt_at: Option<String>,
     /// A status, or why there is none.
     last_answer: Option<String>,
-    /// Present if a 410 has disabled the webhook. Its events wait for `webhook enable`.
+    /// Present if a 410 or a move has disabled the webhook. Its events wait for `webhook enable`.
     #[oai(skip_serializing_if_is_none)]
     webhook_disabled_at: Option<String>,
     /// Present while the webhook is paused. No event is sent before this time.

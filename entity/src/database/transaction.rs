@@ -22,6 +22,11 @@ pub(super) enum TransactionConnection {
 }
 
 impl Transaction<'_> {
+    /// See [`Database::now`].
+    pub(crate) fn now(&self) -> sea_orm::sea_query::Expr {
+        self.database.now()
+    }
+
     /// Returns the number of rows that changed.
     pub(crate) async fn execute(&self, sql: &Sql, values: Vec<Value>) -> Result<u64, StoreError> {
         Ok(self.run(sql.name, &sql.with_values(self.database.backend(), values)).await?.changed)

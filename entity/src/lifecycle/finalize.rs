@@ -391,8 +391,8 @@ pub(super) async fn insert_reservation(
     let mut insert = Query::insert();
     insert
         .into_table(reservation::Entity)
-        .columns(columns)
-        .values_panic(values.into_iter().map(Expr::val));
+        .columns(columns.into_iter().chain(["confirmed_at_ms"]))
+        .values_panic(values.into_iter().map(Expr::val).chain([tx.now()]));
     insert.on_conflict(OnConflict::new().do_nothing().to_owned());
     Ok(tx.execute_built(WRITE_RESERVATION, &insert).await? > 0)
 }

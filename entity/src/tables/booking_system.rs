@@ -6,8 +6,7 @@ use sea_orm::sea_query::OnConflict;
 use sea_orm::{ActiveValue::Set, Condition, QuerySelect as _, QueryTrait as _};
 
 use super::operator_action::{AuditSubject, OperatorAction};
-use super::origin_change;
-use super::reservation;
+use super::{origin_change, origin_period, reservation};
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 
@@ -44,6 +43,7 @@ pub async fn note(db: &Database, origin: &str, mapping: Option<String>) -> Resul
     }
     // The time comes first. After a crash in between, the next start still sees a change.
     if before.is_some_and(|noted| noted.origin != origin) {
+        db.execute(&origin_period::KEEP_BEGINNING, Vec::new()).await?;
         db.execute_uncounted("note origin change", &origin_change::upsert(db, origin)).await?;
     }
     let insert = Entity::insert(ActiveModel {
@@ -86,6 +86,7 @@ pub async fn store_move(
     let is_moved = tx.execute(&MOVE, values).await? == 1;
     if is_moved {
         if old_origin != after.origin {
+            tx.execute(&origin_period::KEEP_BEGINNING, Vec::new()).await?;
             tx.execute_built("note origin change", &origin_change::upsert(db, &after.origin))
                 .await?;
         }

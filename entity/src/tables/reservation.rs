@@ -1,6 +1,8 @@
 //! The table `reservation`: what the booking system has confirmed or cancelled. Only `finalize`
 //! writes it, together with the response.
 
+use std::ops::Range;
+
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::{ExprTrait as _, SelectStatement};
 use sea_orm::{FromQueryResult, Iterable as _, QueryOrder as _, QuerySelect as _, QueryTrait as _};
@@ -56,6 +58,9 @@ pub struct Model {
     pub differences_version: Option<i64>,
     /// When a `PATCH` last stored another note.
     pub note_changed_at_ms: Option<i64>,
+    /// When the booking was confirmed, unless the key's first attempt did that. A key from before a
+    /// move may have booked after it.
+    pub confirmed_at_ms: Option<i64>,
 }
 
 #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
@@ -401,6 +406,47 @@ pub async fn latest_confirmed(db: &Database, limit: u64) -> Result<Vec<Reservati
         .iter()
         .map(Reservation::read)
         .collect()
+}
+
+/// Returns at most `limit` reservations that were requested and confirmed in this period, newest
+/// first. It returns cancelled ones only if it finds no other.
+pub async fn latest_of_period(
+    db: &Database,
+    period: &Range<i64>,
+    limit: u64,
+) -> Result<Vec<Reservation>, StoreError> {
+    // An id begins with its time, so its index skips the later periods.
+    let end_ms = Ord::min(period.end, (1 << 48) - 1);
+    let end_id = format!("{:08x}-{:04x}", end_ms >> 16, end_ms & 0xffff);
+    let all = base_select()
+        .filter(db.bytewise(Column::Id).lt(end_id))
+        .filter(Expr::cust(CONFIRMED_AT).lt(period.end))
+        .order_by_desc(db.bytewise(Column::Id))
+        .limit(limit);
+    let mut latest = Vec::new();
+    for query in [all.clone().filter(Column::Status.eq(Status::Confirmed)), all] {
+        let query = select_full_row(db, query);
+        let rows = db.in_index_order().select("read reservations of period", &query).await?;
+        latest = rows.iter().map(Reservation::read).collect::<Result<_, _>>()?;
+        latest.retain(|reservation| reservation.created_at_ms >= period.start);
+        if !latest.is_empty() {
+            break;
+        }
+    }
+    Ok(latest)
+}
+
+const CONFIRMED_AT: &str = "coalesce(confirmed_at_ms, created_at_ms)";
+
+statement!(
+    READ_CONFIRMED_AT = "read time of confirmation",
+    "SELECT {CONFIRMED_AT} FROM reservation WHERE id{{by_bytes}} = $1"
+);
+
+/// Returns when the booking of this reservation was confirmed.
+pub async fn confirmed_at_ms(db: &Database, id: &str) -> Result<Option<i64>, StoreError> {
+    let row = db.read(&READ_CONFIRMED_AT, vec![id.into()]).await?.pop();
+    Ok(row.map(|row| row.try_get_by_index(0)).transpose()?)
 }
 
 statement!(

@@ -196,6 +196,7 @@ fn push_worker_starts(settings: &Settings, state: &State, actions: &mut Vec<Acti
     // A closed order stops claims, but no takeover.
     let is_closed = state.order.is_closed()
         && !state.found_open
+        && !settings.has_mutation(Mutation::PostIgnoresClosing)
         && state.key.is_none_or(|key| key.state == KeyState::Released);
     if may_request && !order_has_reservation && !is_closed && state.budget.requests > 0 {
         actions.push(Action::Request);
@@ -277,10 +278,10 @@ fn push_worker_actions(
                     {
                         continue;
                     }
-                    // Assumption: a lookup shows what a copy did. Without lookups, there are no
-                    // copies.
+                    // Assumption: a lookup shows what a copy did. Without working lookups, there are
+                    // no copies.
                     if reply == (Reply::Refused { copy_books: true })
-                        && !settings.capabilities.lookup
+                        && (!settings.capabilities.lookup || settings.denies_all)
                         && !settings.hidden_copies
                     {
                         continue;

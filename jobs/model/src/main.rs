@@ -13,7 +13,8 @@
 //! `unsent.rs` adds an unsent request with a 202, which must be booked without its caller.
 //! `closing.rs` cancels an order at any moment. `holds.rs` models systems that hold first and
 //! confirm later, and `waiting.rs` a booking that waits for approval. `reports.rs` adds a system
-//! that books, responds unreadably and denies the booking.
+//! that books, responds unreadably and denies the booking, and `denies_all` one whose lookups find
+//! nothing.
 #![expect(clippy::print_stdout, reason = "the tests print figures and counter-examples")]
 
 mod actions;

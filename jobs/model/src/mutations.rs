@@ -65,6 +65,10 @@ pub enum Mutation {
     ReservationsReadBeforeKey,
     /// An unreadable response that reports a booking counts like a timeout.
     NoReportRule,
+    /// The claim of a `POST /reservations` does not check that its order is open.
+    PostIgnoresClosing,
+    /// "No such booking" is believed although no lookup has found a booking.
+    EveryDenialBelieved,
 }
 
 /// The rules of one run.

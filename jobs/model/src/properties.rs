@@ -283,8 +283,8 @@ impl ModelCheck {
     }
 
     /// Whether only an operator can settle the key: there may be a booking, but the booking system
-    /// offers no lookup and does not deduplicate, or no longer does. A system whose booking is
-    /// reported but never shown needs an operator too.
+    /// offers no lookup and does not deduplicate, or no longer does. A system that never shows
+    /// its booking needs an operator too.
     fn needs_operator(&self, state: &State) -> bool {
         let Some(key) = &state.key else { return false };
         let reference = &state.references[usize::from(key.reference)];
@@ -292,7 +292,9 @@ impl ModelCheck {
         let service_can_settle = capabilities.lookup
             || (capabilities.idempotent && crate::booking::deduplicates(&self.settings, reference));
         key.state == KeyState::OutcomeUnknown
-            && (key.has_report || (key.next_check.is_none() && !service_can_settle))
+            && (key.has_report
+                || self.settings.denies_all
+                || (key.next_check.is_none() && !service_can_settle))
     }
 }
 

@@ -235,6 +235,23 @@ fn every_broken_rule_of_a_cancelled_order_breaks_its_guarantee() {
 
 #[test]
 #[ignore = "slow"]
+fn a_post_with_an_order_number_leaves_no_booking_after_its_cancellation() {
+    let keyed = Settings { order: false, marks: false, ..with_order_cancellation(LOOKUP) };
+    assert_guarantees_hold(keyed);
+    assert_mutation_breaks(Mutation::PostIgnoresClosing, keyed, CANCELLED_PERMANENTLY);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_system_whose_lookups_find_nothing_books_once() {
+    let blind = Settings { denies_all: true, operator: true, ..LOOKUP };
+    assert_guarantees_hold(blind);
+    assert_guarantees_hold(Settings { marks: true, resends: true, references: 1, ..blind });
+    assert_mutation_breaks(Mutation::EveryDenialBelieved, blind, ONE_BOOKING);
+}
+
+#[test]
+#[ignore = "slow"]
 fn every_broken_rule_breaks_a_guarantee() {
     assert_mutation_breaks(Mutation::FinalizeWithoutToken, LOOKUP, NO_ORPHAN);
     assert_mutation_breaks(Mutation::UnclaimAfterUnknownCall, BOTH, NO_ORPHAN);

@@ -60,6 +60,8 @@ pub struct Settings {
     pub resends: bool,
     /// The system does not speak our protocol, whatever `capabilities` claims (`reports.rs`).
     pub unreadable: Option<UnreadableSystem>,
+    /// The system has confirmed a booking of another key, but its lookups deny every booking.
+    pub denies_all: bool,
     /// Number of workers at the same time, of all kinds and in all processes.
     pub workers: usize,
     /// Number of references. Each belongs to one life of the key.
@@ -89,6 +91,7 @@ impl Settings {
             marks: false,
             resends: false,
             unreadable: None,
+            denies_all: false,
             workers: 2,
             references: 2,
             budget: FaultBudget { requests: 2, crashes: 1, faults: 1 },
@@ -131,6 +134,7 @@ impl Settings {
         }
         let parts = [
             (self.unreadable.is_some(), ", unreadable"),
+            (self.denies_all, ", denies all"),
             (self.order, ", order"),
             (self.closes, ", cancelled"),
             (self.marks, ", 202"),

@@ -7,6 +7,7 @@ use entity::key::KeyState;
 use entity::lifecycle::LeaseOrigin;
 use jobs::booking::Refusal;
 use jobs::booking::adapter::{Fault, WriteReply};
+use jobs::booking::denials::policy::DenialFacts;
 use jobs::engine::settle::accepted_policy::{
     AfterNoEffect, PossibleEffects, RetryContext, SendConditions, SendVerdict, StopAction,
 };
@@ -112,8 +113,12 @@ fn if_not_found(settings: &Settings, worker: &Worker, state: &State) -> IfNotFou
     let rules = rules(settings);
     let began = situation(settings, worker, state);
     let has_report = worker.has_report && !began.no_call_in_doubt();
-    if reports::action(settings, ResponseKind::NotFound, has_report) == ReportAction::DistrustLookup
-    {
+    let facts = DenialFacts { has_confirmed: true, has_found: !settings.denies_all };
+    let is_believed = facts.is_believed()
+        || began.no_call_in_doubt()
+        || settings.has_mutation(Mutation::EveryDenialBelieved);
+    let action = reports::action(settings, ResponseKind::NotFound, has_report);
+    if !is_believed || action == ReportAction::DistrustLookup {
         // The worker of a request may first repeat the lookup, which only lets time pass.
         return IfNotFound { certain: false, then: StepAfterNotFound::Stop };
     }
@@ -179,7 +184,7 @@ pub fn after_inconclusive(
 pub fn read_booking(settings: &Settings, worker: Worker, state: &State) -> Worker {
     let WorkerStage::LookingUp { if_not_found } = worker.stage else { return worker };
     let is_booked = state.references[usize::from(worker.reference)].bookings > 0;
-    let found = is_booked && settings.unreadable.is_none();
+    let found = is_booked && settings.unreadable.is_none() && !settings.denies_all;
     Worker { stage: WorkerStage::LookupRead { found, if_not_found }, ..worker }
 }
 

@@ -45,6 +45,8 @@ pub struct Context<'a> {
     pub(crate) before_change: BeforeChange,
     /// A reservation exists. An operator who adopts a booking names a `booking_id` without one.
     pub(crate) has_reservation: bool,
+    /// The id of the reservation, and when it was requested.
+    pub(crate) reservation: Option<(&'a str, i64)>,
     /// The account of the reservation. Empty until the booking is confirmed.
     pub(crate) account: &'a str,
     /// A search may not show the last `PATCH` yet. Without the `history`, every alteration counts.
@@ -84,6 +86,7 @@ impl<'a> Context<'a> {
             is_waiting: false,
             before_change: BeforeChange::Booked,
             has_reservation: false,
+            reservation: None,
             account: "",
             was_changed: false,
             history: None,
@@ -105,6 +108,8 @@ impl<'a> Context<'a> {
     ) -> Self {
         match reservation {
             Some(Reservation {
+                id,
+                created_at_ms,
                 account,
                 details,
                 extras,
@@ -115,6 +120,7 @@ impl<'a> Context<'a> {
             }) => Self {
                 differences: *differences,
                 has_reservation: true,
+                reservation: Some((id, *created_at_ms)),
                 account,
                 was_changed: *version > 1,
                 details: Some(details),

@@ -55,6 +55,7 @@ impl From<Fault> for Unknown {
             | Fault::UnknownStatus(_)
             | Fault::Exists
             | Fault::Missing
+            | Fault::UnverifiedDenial { .. }
             | Fault::OtherBooking
             | Fault::EarlierChangeUndecided
             | Fault::NotListedYet

@@ -13,7 +13,7 @@ use crate::operator::attention::{AttentionEntry, AttentionList, DismissibleKind}
 #[derive(Debug, Subcommand)]
 pub enum AttentionCommand {
     /// List the bookings that closed orders still have, the requests with a 202 that were given
-    /// up, and the keys that do not settle
+    /// up, the keys that do not settle, and the webhooks that a move has disabled
     List,
     /// Remove a failed cancellation or a dropped request from the list
     Dismiss {
@@ -57,7 +57,8 @@ pub(super) async fn run(
 fn table(items: Vec<AttentionEntry>) -> String {
     let head = ["SINCE", "KIND", "ID", "ACCOUNT", "ORDER", "WHY"].map(String::from).to_vec();
     let row = |entry: AttentionEntry| {
-        let id = entry.key.unwrap_or(entry.reservation_id);
+        let webhook = entry.webhook.map(|id| id.to_string());
+        let id = webhook.or(entry.key).unwrap_or(entry.reservation_id);
         let order = entry.client_reference.unwrap_or_else(|| "-".into());
         vec![format_time(entry.since), entry.kind, id, entry.account, order, entry.text]
     };

@@ -21,6 +21,7 @@ use super::reservations::{self, ReservationsCommand};
 use super::tokens::{self, TokenCommand};
 use super::webhooks::{self, WebhookCommand};
 use crate::booking::adapter::Adapter;
+use crate::booking::denials::Denials;
 use crate::booking::identity::Occasion;
 use crate::config::{self, BookingArgs, DatabaseArgs, KeyArgs, ServerSettingsReader};
 use crate::limiter::Priority;
@@ -277,11 +278,11 @@ impl Command {
         };
         let settings = config::settle_settings(used.booking, used.keys);
         let pace = booking.as_ref().map(|booking| booking.pace.clone()).unwrap_or_default();
-        let booking = booking.map(|booking| {
-            let limiter = config::limiter(used.booking);
-            limiter.limited_adapter(booking.adapter, Priority::Settling, settings.answer_within)
-        });
-        if let Some(system) = &booking
+        let limiter = config::limiter(used.booking);
+        let limited =
+            |system| limiter.limited_adapter(system, Priority::Settling, settings.answer_within);
+        let mut booking = booking.map(|booking| booking.adapter);
+        if let Some(system) = &booking.clone().map(limited)
             && self.may_call_booking_system()
         {
             let occasion =
@@ -290,7 +291,12 @@ impl Command {
             let identity = config::identity_check(used.booking).with_pace(&pace);
             stop.unless("the booking system", identity.run(occasion, &keys, system)).await?;
         }
-        let operator = Operator::new(keys, booking, settings);
+        if let Some(url) =
+            used.booking.booking_url.as_ref().filter(|_| settings.capabilities.lookup)
+        {
+            booking = booking.map(|system| Denials::new(keys.db().clone(), url).guard(system));
+        }
+        let operator = Operator::new(keys, booking.map(limited), settings);
         Ok((stop.unless(self.awaited(), command(&operator, used)).await?, None))
     }
 }

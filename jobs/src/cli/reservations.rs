@@ -16,6 +16,7 @@ use tokio_util::task::TaskTracker;
 use unicode_width::UnicodeWidthStr as _;
 
 use super::{Action, Settings, operator_name, time_or_date};
+use crate::booking::denials::Denials;
 use crate::config::{self, account};
 use crate::engine::settle::call_log::CallLog;
 use crate::engine::settle::{SettleSettings, Settler};
@@ -185,15 +186,23 @@ fn build_settler(
     Settings { booking, .. }: Settings<'_>,
 ) -> Result<(Settler, CallLog), Box<dyn Error>> {
     let url = booking.booking_url.clone().ok_or(OperatorError::NoBookingSystem)?;
-    let system = config::adapter(booking, url, None)?;
     let keys = operator.keys.clone();
+    let denials = Some(Denials::new(keys.db().clone(), &url));
+    let system = config::adapter(booking, url, None)?;
     // No caller has a 202 from this process.
     let settings =
         SettleSettings { retry_accepted_for: Duration::ZERO, ..operator.settings.clone() };
     let call_log = CallLog::start(keys.db().clone(), worker_id());
     let limiter = config::limiter(booking);
-    let settler =
-        Settler::new(keys, system, limiter, settings, call_log.clone(), TaskTracker::new());
+    let settler = Settler::new(
+        keys,
+        system,
+        denials,
+        limiter,
+        settings,
+        call_log.clone(),
+        TaskTracker::new(),
+    );
     Ok((settler, call_log))
 }
 

@@ -42,7 +42,7 @@ pub enum WebhookCommand {
         /// Number of the webhook, from `list`
         id: i64,
     },
-    /// Enable a webhook that was disabled by a 410
+    /// Enable a webhook that was disabled by a 410, or by a move to another booking system
     Enable {
         /// Number of the webhook, from `list`
         id: i64,

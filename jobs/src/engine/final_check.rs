@@ -43,7 +43,13 @@ impl Settler {
             });
         };
         let lookup = lookups::look_up(self.raw_adapter().as_ref(), &context, record.now_ms);
-        let (found, stamp) = slot.call(lookup).await;
+        let (mut found, stamp) = slot.call(lookup).await;
+        // No call is in doubt if nothing was sent, or if an operator has said "not booked".
+        if found.fault().is_some_and(Fault::is_unverified_denial)
+            && record.maybe_sent_until_ms.is_none()
+        {
+            found = Lookup::NotFound;
+        }
         let window_ms = self.settings().timing.in_flight_window_ms();
         match found {
             Lookup::Found(_) | Lookup::Pending(_) | Lookup::Unknown(_) => found,

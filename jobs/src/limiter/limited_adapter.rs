@@ -12,7 +12,7 @@ use entity::tables::reservation::Details;
 
 use super::{CallKind, CallResult, ConcurrencyLimiter, Lane, Priority, Slot};
 use crate::booking::adapter::{
-    Adapter, AdapterProperties, Fault, InspectedBooking, Lookup, WriteReply,
+    Adapter, AdapterProperties, Fault, InspectedBooking, Lookup, WriteReply, forward_settings,
 };
 use crate::booking::{Booking, CheckError, Context, Created, NewBooking, Standing};
 
@@ -67,33 +67,7 @@ impl LimitedAdapter {
 #[deny(clippy::missing_trait_methods)]
 #[async_trait]
 impl Adapter for LimitedAdapter {
-    fn properties(&self) -> AdapterProperties {
-        self.booking.properties()
-    }
-
-    fn form_of(&self, reference: &str) -> String {
-        self.booking.form_of(reference)
-    }
-
-    fn lacks_item(&self, item_code: &str) -> bool {
-        self.booking.lacks_item(item_code)
-    }
-
-    fn can_look_up_item(&self, item_code: &str) -> bool {
-        self.booking.can_look_up_item(item_code)
-    }
-
-    fn item_forbids(&self, item_code: &str, field: &str) -> bool {
-        self.booking.item_forbids(item_code, field)
-    }
-
-    fn item_requires(&self, item_code: &str, field: &str) -> bool {
-        self.booking.item_requires(item_code, field)
-    }
-
-    fn item_aliases(&self, item_code: &str) -> Vec<String> {
-        self.booking.item_aliases(item_code)
-    }
+    forward_settings!(booking);
 
     /// The startup check needs no slot, because no other call runs yet.
     async fn check(&self) -> Result<(), CheckError> {

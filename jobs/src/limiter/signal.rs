@@ -94,6 +94,7 @@ impl CallOutcome {
             // "Pending" and "exists" come from a working system, so they reset the count of
             // failures.
             Some(why) if why.is_undecided() || *why == Fault::Exists => LoadSignal::Answered(took),
+            Some(Fault::UnverifiedDenial { .. }) => LoadSignal::Answered(took),
             _ => result.signal(took),
         };
         match (signal, result.fault()) {

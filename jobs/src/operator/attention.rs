@@ -8,7 +8,7 @@ use entity::spelling::operator_id;
 use entity::tables::audit_word::AuditWord;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::standing_booking::{self, UncancelledBooking};
-use entity::tables::{broken_promise, reservation};
+use entity::tables::{broken_promise, reservation, webhook};
 use entity::timestamp::Timestamp;
 use poem_openapi::Object;
 use serde_json::Value;
@@ -23,8 +23,8 @@ const MAX_ENTRIES: u32 = 50;
 /// An unknown key that is older than this will hardly settle by itself.
 const ESCALATE_AFTER_MS: i64 = 600_000;
 
-/// What needs a person: refused cancellations, failing ones, broken promises, and then keys. The
-/// oldest of each kind come first.
+/// What needs a person: webhooks that a move has disabled, refused cancellations, failing ones,
+/// broken promises, and then keys. The oldest of each kind come first.
 #[derive(Debug, Object)]
 #[oai(rename = "AttentionList")]
 pub struct AttentionList {
@@ -36,17 +36,21 @@ pub struct AttentionList {
     pub more_broken_promises: Option<i64>,
 }
 
-/// A booking that a closed order still has, a request with a 202 that was given up, or a key that
-/// does not settle.
+/// A booking that a closed order still has, a request with a 202 that was given up, a key that
+/// does not settle, or a webhook that a move has disabled.
 #[derive(Debug, Object)]
 #[oai(rename = "AttentionEntry")]
 pub struct AttentionEntry {
     /// `not_cancelled` (the service has given up), `cancellation_failing` (the service goes on),
-    /// `broken_promise`, `outcome_unknown` or `waiting`. The first three can be dismissed.
+    /// `broken_promise`, `outcome_unknown`, `waiting` or `webhook_disabled`. The first three can be dismissed.
     pub kind: String,
     pub since: DateTime<Utc>,
     pub account: String,
+    /// Empty for a webhook.
     pub reservation_id: String,
+    /// The id of the disabled webhook.
+    #[oai(skip_serializing_if_is_none)]
+    pub webhook: Option<i64>,
     pub client_reference: Option<String>,
     pub item_code: Option<String>,
     /// The reference of the key whose outcome is unknown.
@@ -63,6 +67,7 @@ impl AttentionEntry {
             since: Timestamp::from_millis(listed.listed_at_ms).into(),
             account: listed.account,
             reservation_id: listed.reservation_id,
+            webhook: None,
             client_reference: listed.client_reference,
             item_code: Some(listed.item_code),
             key: None,
@@ -77,8 +82,30 @@ impl AttentionEntry {
             since: Timestamp::from_millis(broken.broken_at_ms).into(),
             account: broken.account,
             reservation_id: broken.reservation_id,
+            webhook: None,
             client_reference: broken.client_reference,
             item_code: broken.item_code,
+            key: None,
+            cause: (&cause).into(),
+            text: cause.text,
+        }
+    }
+
+    fn of_webhook(webhook::Model { id, account, disabled_at_ms, .. }: webhook::Model) -> Self {
+        let text = format!(
+            "a server started at a booking system that has none of our latest bookings, so the \
+             events wait. Leave the webhook off in a practice copy. After a real move, run \
+             `reservation-ctl webhook enable {id}`"
+        );
+        let cause = Cause::with_value(CauseCode::DisabledByMove, &id, text);
+        Self {
+            kind: "webhook_disabled".into(),
+            since: Timestamp::from_millis(disabled_at_ms.unwrap_or_default()).into(),
+            account,
+            reservation_id: String::new(),
+            webhook: Some(id),
+            client_reference: None,
+            item_code: None,
             key: None,
             cause: (&cause).into(),
             text: cause.text,
@@ -127,6 +154,7 @@ impl AttentionEntry {
             since: Timestamp::from_millis(key.created_at_ms).into(),
             account: key.account,
             reservation_id: key.reservation_id,
+            webhook: None,
             client_reference: field("client_reference"),
             item_code: field("item_code"),
             key: Some(key.reference),
@@ -167,7 +195,8 @@ impl Operator {
             if accepted_requests.len() > shown { broken_promise::count(db).await? } else { 0 };
         let more_given_up_requests =
             Some(all_accepted_requests - i64::from(MAX_ENTRIES)).filter(|more| *more > 0);
-        let mut items = Vec::new();
+        let webhooks = webhook::disabled_for_move(db).await?;
+        let mut items = Vec::from_iter(webhooks.into_iter().map(AttentionEntry::of_webhook));
         for listed in bookings.into_iter().take(shown) {
             let cause = self.why_not_cancelled(&listed).await?;
             items.push(AttentionEntry::of_booking(listed, cause));

@@ -57,6 +57,7 @@ pub enum CauseCode {
     RequestUnderWay,
     ChangedSince,
     AskAfterRestore,
+    DisabledByMove,
 
     // The booking system says otherwise.
     BookingExists,

@@ -473,7 +473,7 @@ impl Exposition {
         let disabled = gauge(i64::try_from(disabled_webhooks).unwrap_or(i64::MAX));
         registry.register(
             "disabled_webhooks",
-            "Webhooks that are switched off, because they answered 410",
+            "Webhooks that a 410 or a move has switched off",
             disabled,
         );
         registry.register(

@@ -184,7 +184,7 @@ impl ReleaseStaleLeases {
         &self,
         identity: &IdentityCheck,
     ) -> Result<(), IdentityError> {
-        let system: &dyn Adapter = &self.settler.limited_adapter(Priority::Settling);
+        let system: &dyn Adapter = &self.settler.unguarded_adapter(Priority::Settling);
         let has_lookups = self.settler.settings().capabilities.lookup;
         identity.run(Occasion::Action, self.settler.keys(), has_lookups.then_some(system)).await
     }

@@ -145,7 +145,7 @@ impl World {
         };
         let (keys, limiter) = (self.keys.clone(), self.limiter.clone().unwrap_or_else(open));
         let tasks = TaskTracker::new();
-        Settler::new(keys, booking, limiter, settings, call_log, tasks)
+        Settler::new(keys, booking, None, limiter, settings, call_log, tasks)
     }
 
     /// Claims a key with the order number 17, whose caller has a 202. `is_ensure`: it is the

@@ -48,6 +48,7 @@ mod m20270104_000063_keep_guests_out_of_statistics;
 mod m20270104_000064_index_events_by_state;
 mod m20270104_000067_create_key_is_free;
 mod m20270104_000069_add_differences;
+mod m20270105_000070_create_origin_period;
 mod m20270105_000072_add_change_settings;
 mod m20270105_000074_add_refusal_words;
 
@@ -108,6 +109,7 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20270104_000064_index_events_by_state::Migration),
         Box::new(m20270104_000067_create_key_is_free::Migration),
         Box::new(m20270104_000069_add_differences::Migration),
+        Box::new(m20270105_000070_create_origin_period::Migration),
         Box::new(m20270105_000072_add_change_settings::Migration),
         Box::new(m20270105_000074_add_refusal_words::Migration),
     ]

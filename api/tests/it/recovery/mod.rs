@@ -3,6 +3,7 @@
 mod bare_404;
 mod crash;
 mod crash_points;
+mod denials;
 mod early_rechecks;
 mod failed_move;
 pub(crate) mod jobs;
@@ -13,6 +14,7 @@ mod old_system;
 mod ordinary_systems;
 mod other_origin;
 mod paced_start;
+mod practice_copy;
 mod reported_created;
 mod restore_chaos;
 mod restore_drill;

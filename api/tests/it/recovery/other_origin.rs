@@ -30,7 +30,7 @@ tests!(both [
 pub(super) const RELEASE: &str = "--once --job release";
 const DENIED: &str = "has none of our latest bookings";
 const WARNING: &str = "make sure that both are the same booking system";
-pub(super) const MAY_MISS: &str = "DELETE may miss earlier bookings";
+pub(super) const MAY_MISS: &str = "changed and cancelled only in the old system";
 
 pub(super) async fn start(server: Setup) -> Service {
     server.set("SCHEDULER", "off").start().await

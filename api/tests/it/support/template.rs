@@ -35,5 +35,9 @@ async fn migrated(engine: Engine, folder: &Path) -> Database {
     migrate.args(["up", "--database-acquire-timeout=60s", "--database-url", &database.url(None)]);
     let output = migrate.output().unwrap();
     assert!(output.status.success(), "{output:?}");
+    // A server would look up its first booking at a moment that no test controls, and so use up a
+    // scripted response. `recovery/denials.rs` deletes this row. Earlier releases lack the table.
+    let _ = database.try_rows("INSERT INTO origin_period VALUES (0, 0)").await;
+    database.close_idle_connection().await;
     database
 }

@@ -89,8 +89,9 @@ statement!(COMPLETE_BATCH as BatchSql<COLUMNS>, {
     let fields = FIELDS.map(|(name, _)| name).join(", ");
     let book = |completed: &str| {
         format!(
-            "INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, {fields}) \
-             SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, {fields} \
+            "INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, \
+             confirmed_at_ms, {fields}) SELECT reservation_id, account, 'confirmed', \
+             created_at_ms, created_at_ms, CASE WHEN attempt > 1 THEN {{now}} END, {fields} \
              FROM {completed} AND booking_id IS NOT NULL ON CONFLICT DO NOTHING"
         )
     };
@@ -98,7 +99,7 @@ statement!(COMPLETE_BATCH as BatchSql<COLUMNS>, {
     // and needs a second one.
     let postgres = format!(
         ", completed AS ({update} RETURNING leased_digest, leased_token, reservation_id, account, \
-         created_at_ms), booked AS ({}) SELECT leased_digest, leased_token FROM completed",
+         created_at_ms, attempt), booked AS ({}) SELECT leased_digest, leased_token FROM completed",
         book("completed JOIN batch USING (leased_digest, leased_token) WHERE true")
     );
     // CROSS JOIN keeps SQLite from reading all keys for each row.

@@ -42,6 +42,8 @@ pub struct Model {
     pub disabled_at_ms: Option<i64>,
     /// Its receiver asked to be left alone until then.
     pub paused_until_ms: Option<i64>,
+    /// It equals `disabled_at_ms` if a server at another booking system has disabled the webhook.
+    pub disabled_by_move_at_ms: Option<i64>,
 }
 
 #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
@@ -62,7 +64,7 @@ pub struct Webhook {
     /// 1 if the name in `url` may lead to a private address.
     pub allows_private: i64,
     pub created_at_ms: i64,
-    /// Its receiver answered 410. Its events wait until it is switched on again.
+    /// Its receiver answered 410, or a server has moved. Its events wait until it is switched on again.
     pub disabled_at_ms: Option<i64>,
     /// Events that wait.
     pub waiting: i64,
@@ -186,6 +188,23 @@ pub async fn disable(db: &Database, id: i64) -> Result<(), StoreError> {
     let disable =
         update(id).col_expr(Column::DisabledAtMs, db.now()).filter(Column::DisabledAtMs.is_null());
     db.execute_uncounted("disable webhook", &disable.into_query()).await.map(drop)
+}
+
+/// Switches all webhooks off, because this database may be a copy of the one that their receivers
+/// belong to. Returns how many were on.
+pub async fn disable_for_move(db: &Database) -> Result<u64, StoreError> {
+    let disable = Entity::update_many()
+        .col_expr(Column::DisabledAtMs, db.now())
+        .col_expr(Column::DisabledByMoveAtMs, db.now())
+        .filter(Column::DisabledAtMs.is_null());
+    db.execute_uncounted("disable webhooks", &disable.into_query()).await
+}
+
+/// Lists the webhooks that [`disable_for_move`] has switched off, and nobody has enabled since.
+pub async fn disabled_for_move(db: &Database) -> Result<Vec<Model>, StoreError> {
+    let is_by_move = Expr::col(Column::DisabledAtMs).equals(Column::DisabledByMoveAtMs);
+    let query = Entity::find().filter(is_by_move).order_by_asc(Column::Id);
+    db.select_as("list moved webhooks", &query.into_query()).await
 }
 
 /// Sends nothing to the webhook for a while. A longer pause stays, because concurrent calls may ask

@@ -8,7 +8,7 @@ use super::samples::SampleResult::{
     Denied, Empty, Failed, Found, FoundInOtherState, FoundOnlyOlder, NotAsked,
 };
 use super::samples::{Sample, SampleResult};
-use Verdict::{Accept, Refuse, Warn};
+use Verdict::{Accept, DisableWebhooks, Refuse, Warn};
 
 /// What the process is about to do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,6 +72,9 @@ pub(super) enum MissingFact {
 pub(super) enum Verdict {
     Accept,
     Warn(Warning),
+    /// The server may start, but it has another booking system. So its database may be a practice
+    /// copy, whose events the live receivers must not get.
+    DisableWebhooks(Origins),
     Refuse(Mismatch),
 }
 
@@ -107,7 +110,9 @@ fn when_leaving_sandbox(occasion: Occasion, facts: &Facts) -> Result<Verdict, Mi
             Refuse(Mismatch::MappingAfterFallback)
         }
         // A trial may have no booking to look up, but its unsettled orders would book for real.
-        Warn(_) if may_book && !facts.has_fallen_back()? && facts.contents()?.has_unparked_keys => {
+        Warn(_) | DisableWebhooks(_)
+            if may_book && !facts.has_fallen_back()? && facts.contents()?.has_unparked_keys =>
+        {
             Refuse(Mismatch::KeysOfSandbox)
         }
         verdict => verdict,
@@ -222,9 +227,9 @@ fn at_new_origin(facts: &Facts, origins: Origins) -> Result<Verdict, MissingFact
         Failed { why, .. } if facts.contents()?.has_unparked_keys => {
             Refuse(Mismatch::MoveUnverified(origins, why))
         }
-        Denied { .. } | Failed { .. } | NotAsked | FoundOnlyOlder => {
-            Warn(Warning::MayMissBookings(origins))
-        }
+        Denied { .. } => DisableWebhooks(origins),
+        NotAsked => Warn(Warning::CannotLookUp(origins)),
+        Failed { .. } | FoundOnlyOlder => Warn(Warning::MayMissBookings(origins)),
         Empty | Found | FoundInOtherState => Warn(Warning::OtherOrigin(origins)),
     })
 }

@@ -10,6 +10,9 @@ pub(super) const NEW_DATABASE_ADVICE: &str = "use a new database, such as \
 pub(super) const NEW_PROJECT_ADVICE: &str = "stop this Compose project, and start one with a new project \
      name (docs/operate/containers.md#compose). Its database knows no earlier keys, so retries of \
      real orders would book again";
+pub(super) const WEBHOOKS_DISABLED: &str = "the system at BOOKING_URL has none of our latest \
+     bookings, so the webhooks are disabled, and their events wait. Leave them off if this database \
+     is a practice copy. After a real move, run `reservation-ctl webhook enable ID`";
 const FALLEN_BACK: &str = "this real database has fallen back to the sandbox \
      (docs/operate/containers.md#if-compose-has-fallen-back-to-the-sandbox)";
 const FORCE: &str =
@@ -176,7 +179,12 @@ pub(super) enum Warning {
     OtherOrigin(Origins),
     #[error(
         "{0}; make sure that both are the same booking system. Otherwise DELETE may miss earlier \
-         bookings: it reports success, and they stay active in the old system"
+         bookings: without lookups it reports success, and they stay active in the old system"
+    )]
+    CannotLookUp(Origins),
+    #[error(
+        "{0}; make sure that both are the same booking system. Otherwise earlier bookings can be \
+         changed and cancelled only in the old system"
     )]
     MayMissBookings(Origins),
     #[error("the reservations of this database look like those of the sandbox")]

@@ -18,13 +18,13 @@ mod tests;
 use entity::database::{Database, StoreError};
 use entity::lifecycle::Keys;
 use entity::tables::operator_action::OperatorAction;
-use entity::tables::{booking_system, reservation};
+use entity::tables::{booking_system, reservation, webhook};
 use reqwest::Url;
 use tokio::sync::{Mutex, OnceCell};
 
 pub(crate) use decision::Occasion;
 use decision::{BookingIds, Contents, Facts, MissingFact, Verdict, decide};
-use messages::{Mismatch, NEW_DATABASE_ADVICE, NEW_PROJECT_ADVICE, Warning};
+use messages::{Mismatch, NEW_DATABASE_ADVICE, NEW_PROJECT_ADVICE, WEBHOOKS_DISABLED, Warning};
 pub(crate) use pace::StartupPace;
 use record::SystemRecord;
 pub(super) use record::{MappingRecord, WithoutFind};
@@ -140,6 +140,14 @@ impl IdentityCheck {
                     self.warn_once(warning).await;
                     return Ok(());
                 }
+                // A failure refuses the start, because no later one compares a recorded origin.
+                Ok(Verdict::DisableWebhooks(origins)) => {
+                    if webhook::disable_for_move(keys.db()).await? > 0 {
+                        tracing::warn!("{WEBHOOKS_DISABLED}");
+                    }
+                    self.warn_once(Warning::MayMissBookings(origins)).await;
+                    return Ok(());
+                }
                 Ok(Verdict::Refuse(mismatch)) if mismatch.is_after_sandbox() => {
                     let database = keys.db().location();
                     // In Compose, a SQLite file would be lost with its container.
@@ -184,7 +192,7 @@ impl IdentityCheck {
     }
 }
 
-fn origin_of(url: &Url) -> String {
+pub(super) fn origin_of(url: &Url) -> String {
     url.origin().ascii_serialization()
 }
 

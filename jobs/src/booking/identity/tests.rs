@@ -1,6 +1,6 @@
 //! The table of the decision. Each row has only the facts that its verdict may cost.
 
-use super::decision::Verdict::{Accept, Refuse, Warn};
+use super::decision::Verdict::{Accept, DisableWebhooks, Refuse, Warn};
 use super::decision::{BookingIds, Contents, Facts, Occasion, Verdict, decide};
 use super::messages::Mismatch::*;
 use super::messages::Warning::*;
@@ -147,10 +147,10 @@ fn a_server_compares_the_origins() {
             moved(FoundOnlyOlder).and(LatestSinceMove, failed(OUTAGE)).with(UNSETTLED),
             Refuse(MoveUnverified(origins(), OUTAGE)),
         ),
-        (moved(NotAsked), Warn(MayMissBookings(origins()))),
+        (moved(NotAsked), Warn(CannotLookUp(origins()))),
         (moved(failed(OUTAGE)).with(UNSETTLED), Refuse(MoveUnverified(origins(), OUTAGE))),
         (moved(failed(OUTAGE)).with(PARKED), Warn(MayMissBookings(origins()))),
-        (moved(denied()).with(PARKED), Warn(MayMissBookings(origins()))),
+        (moved(denied()).with(PARKED), DisableWebhooks(origins())),
         (
             moved(denied()).with(UNSETTLED),
             Refuse(UnparkedKeys(origins(), Counted::Latest("1".into()))),
@@ -232,7 +232,7 @@ fn a_separate_sandbox_is_kept_apart_from_real_bookings() {
     let rows = [
         (trial(denied()), Refuse(BookingsOfSandbox)),
         (trial(NotAsked), Warn(LooksLikeSandbox)),
-        (returning(BOOKED), Warn(MayMissBookings(origins()))),
+        (returning(BOOKED), DisableWebhooks(origins())),
         (returning(UNSETTLED), Refuse(KeysAfterFallback)),
     ];
     expect(ServerStart, rows);

@@ -114,6 +114,7 @@ impl SendConditions {
 /// opens for these errors, because other requests should fail immediately.
 pub(super) fn misconfiguration_backoff(fault: &Fault, failing_for: Duration) -> Option<Duration> {
     (fault.is_access_denied()
+        || fault.is_unverified_denial()
         || matches!(fault, Fault::Status { status: 401 | 403..=405 | 407, .. }))
     .then(|| (failing_for / 2).clamp(Duration::from_secs(1), Duration::from_secs(15)))
 }
@@ -164,7 +165,9 @@ impl RetryContext {
         }
         // Retry after a rejected token or a missing route, which somebody may soon fix. Do not
         // retry a request that the mapping cannot build.
-        let may_pass = why.class() != FaultClass::Misconfigured || why.is_access_denied();
+        let may_pass = why.class() != FaultClass::Misconfigured
+            || why.is_access_denied()
+            || why.is_unverified_denial();
         if !self.has_202 || self.is_overdue || !may_pass {
             return AfterNoEffect::Unclaim;
         }
