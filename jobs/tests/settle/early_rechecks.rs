@@ -91,7 +91,7 @@ async fn a_lost_response_of_the_release_job_is_rechecked_early() {
 }
 
 #[tokio::test]
-async fn an_outage_of_lookups_gets_no_early_recheck() {
+async fn early_rechecks_go_on_behind_an_open_breaker() {
     let mut world = World::new().await;
     limiter(&mut world, "auto");
     let settler = settler(&world, LOOKUP);
@@ -100,5 +100,5 @@ async fn an_outage_of_lookups_gets_no_early_recheck() {
         let leased = world.take_over(&world.claim_key(new_key(key)).await, Some(0)).await;
         rechecks.push(recheck_by(&mut world, settler.clone(), leased, &[502]).await.is_early);
     }
-    assert_eq!(rechecks, [true, true, true, true, false]);
+    assert_eq!(rechecks, [true; 5]);
 }
