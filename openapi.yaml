@@ -799,7 +799,7 @@ paths:
         - "Reservations"
   /reservations/cancel:
     post:
-      description: "The counterpart of `ensure`: it needs only the order number, and works in any state\nof the order. **204 means that the order has no active booking, and that `ensure` will\nnever make one.** Send the same request until you get a final response. If a booking is\nstill in progress, the service cancels it when it appears, even if you stop retrying.\n\nA `POST /reservations` with this `client_reference` is cancelled too, once it has a 202 or has\nreached the booking system. One that you send or retry later still books, and so may one\nthat is still queued without a 202. Then cancel the order again.\n\nThe number is closed permanently, even if no order has it. A mistyped number gets 204 too."
+      description: "The counterpart of `ensure`: it needs only the order number, and works in any state\nof the order. **204 means that the order has no active booking, and that no request\nwill make one.** Send the same request until you get a final response. If a booking is\nstill in progress, the service cancels it when it appears, even if you stop retrying.\n\nA `POST /reservations` with this `client_reference` is cancelled too, and a later one gets 422.\n\nThe number is closed permanently, even if no order has it. A mistyped number gets 204 too."
       operationId: "cancelOrder"
       requestBody:
         content:

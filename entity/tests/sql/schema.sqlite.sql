@@ -180,6 +180,11 @@ CREATE TABLE origin_change (
     changed_at_ms integer NOT NULL
 ) STRICT;
 
+CREATE TABLE origin_period (
+    began_at_ms integer PRIMARY KEY NOT NULL,
+    found_in_ms integer
+) STRICT;
+
 CREATE TABLE reservation (
     id            text PRIMARY KEY NOT NULL,
     account       text NOT NULL,
@@ -194,7 +199,7 @@ CREATE TABLE reservation (
     version       integer NOT NULL DEFAULT 1,
     busy_until_ms integer,
     created_at_ms integer NOT NULL,
-    updated_at_ms integer NOT NULL, client_reference text DEFAULT '', extras text, noted_changes integer, changed_members integer, changed_at_ms integer, earlier_versions text, differences text, differences_version integer, note_changed_at_ms integer,
+    updated_at_ms integer NOT NULL, client_reference text DEFAULT '', extras text, noted_changes integer, changed_members integer, changed_at_ms integer, earlier_versions text, differences text, differences_version integer, note_changed_at_ms integer, confirmed_at_ms integer,
     CONSTRAINT reservation_status CHECK (status IN ('confirmed', 'cancelled')),
     CONSTRAINT reservation_quantity CHECK (quantity BETWEEN 1 AND 2147483647),
     CONSTRAINT reservation_period CHECK (starts_at_us IS NULL OR ends_at_us IS NULL OR ends_at_us > starts_at_us),
@@ -254,7 +259,7 @@ CREATE TABLE webhook (
         created_at_ms       integer NOT NULL,
         disabled_at_ms      integer,
         paused_until_ms     integer
-    ) STRICT;
+    , disabled_by_move_at_ms integer) STRICT;
 
 CREATE TABLE webhook_event (
         id                 integer PRIMARY KEY AUTOINCREMENT,

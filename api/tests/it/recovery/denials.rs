@@ -3,7 +3,7 @@
 use super::other_origin::{RELEASE, count_keys, run, second_name, start, wait_for_log};
 use crate::booking_systems::adapters::{SYSTEMS, Supplier};
 use crate::support::prelude::*;
-use crate::support::rooms::Rooms;
+use crate::support::rooms::{Rooms, ScriptedAction};
 use crate::support::service::Setup;
 
 tests!(both [
@@ -101,7 +101,7 @@ async fn a_system_that_denies_everything_gets_one_booking_and_no_false_204(case:
     assert_eq!(by_command.status, Some(1), "{by_command:?}");
     for (method, action) in [("POST", "refresh"), ("GET", "booking")] {
         let reply = service.request(method, &format!("/reservations/{id}/{action}")).await;
-        assert!(reply.status == 502 && reply.text().contains(CAUSE), "{reply:?}");
+        assert!(reply.status == 503 && reply.text().contains(CAUSE), "{reply:?}");
     }
 
     upstream.on_lookup([vec![Answer]]);
@@ -161,7 +161,8 @@ async fn a_request_without_a_call_in_doubt_is_sent_refused_and_released(case: &C
 
 async fn a_new_booking_is_looked_up_before_staff_delete_it(case: &Case) {
     let upstream = unverified(case).await;
-    let id = book(case, &start(case.api(&upstream)).await).await;
+    let service = start(case.api(&upstream)).await;
+    let id = book(case, &service).await;
     until_verified(case).await;
     upstream.edit(&id, |booking| booking.cancelled = true);
     case.age_reservations().await;
@@ -292,6 +293,7 @@ async fn a_mapping_whose_search_finds_nothing_cancels_nothing(case: &Case) {
     unverified(case).await;
     let rooms = Rooms::start().await;
     rooms.state().search = Some(Vec::new());
+    rooms.on("POST", ScriptedAction::Set(json!({"state": "booked"})));
     let service = start(rooms.program(case, "api")).await;
     let body = json!({"item_code": "ROOM", "quantity": 1, "reserved_by": "hanako"});
     let id = service.post(&case.key(), &body).await.expect_reserved().id();
