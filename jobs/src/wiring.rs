@@ -85,6 +85,7 @@ pub struct WorkerRuntime {
     pub(crate) settings_reader: Option<Arc<ServerSettingsReader>>,
     /// Absent with the built-in sandbox.
     identity: Option<Arc<IdentityCheck>>,
+    denials: Option<Arc<Denials>>,
     tasks: TaskTracker,
     recovery_calls: usize,
     key_retention: Duration,
@@ -115,10 +116,18 @@ impl WorkerRuntime {
         let limiter = config::limiter(booking);
         let settings = config::settle_settings(booking, key_settings);
         let denials = booking.booking_url.as_ref().map(|url| Denials::new(keys.db().clone(), url));
-        let settler =
-            Settler::new(keys, system, denials, limiter, settings, call_log.clone(), tasks.clone());
+        let settler = Settler::new(
+            keys,
+            system,
+            denials.clone(),
+            limiter,
+            settings,
+            call_log.clone(),
+            tasks.clone(),
+        );
         Ok(Self {
             settler,
+            denials,
             stop: CancellationToken::new(),
             call_log,
             worker,
@@ -149,6 +158,9 @@ impl WorkerRuntime {
             tracing::warn!(
                 %error, "cannot note the booking system in the database; the next start tries again"
             );
+        }
+        if let Some(denials) = &self.denials {
+            denials.load().await;
         }
     }
 

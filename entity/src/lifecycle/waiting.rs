@@ -22,7 +22,8 @@ const UNSETTLED: &str = "state IN ('in_progress', 'outcome_unknown')";
 // first failure.
 statement!(
     NOTE_SEND = "note waiting",
-    "UPDATE idempotency_key SET maybe_sent_until_ms = {}, unsent_attempt = NULL, \
+    "UPDATE idempotency_key SET maybe_sent_until_ms = CASE WHEN maybe_sent_until_ms > {{now}} \
+     AND $3 IS NOT NULL THEN {{now}} - $3 ELSE {} END, unsent_attempt = NULL, \
      unsent_failed_at_ms = NULL WHERE digest = $1 AND lease_token = $2 AND {UNSETTLED} \
      RETURNING maybe_sent_until_ms",
     later_time_sql("maybe_sent_until_ms", "$3")
@@ -94,6 +95,7 @@ pub enum CallsAnswered {
 
 impl Keys {
     /// Stores that the key waits for approval, in one commit with the time of its last call.
+    /// A call time in the future, which a timeout has left, is replaced by the given one.
     /// Returns the stored row and the key's `maybe_sent_until_ms`, or `None` if the lease is lost.
     ///
     /// # Errors

@@ -388,9 +388,10 @@ async fn a_dry_run_asks_the_old_system_after_a_move(case: &Case) {
     let (old, service) = start(case).await;
     let id = service.post(&case.key(), &case.body()).await.id();
     service.kill_9();
-    let (_new, service) = start(case).await;
+    let (new, service) = start(case).await;
     service.post(&case.key(), &case.body()).await.expect_created();
-    service.delete(&id).await.expect_no_content();
+    let cancel = format!("reservations cancel {id} --here-only --reason move");
+    run(case.jobs(&new), &cancel).await.expect_success();
     let_an_hour_pass(case).await;
     run(case.jobs(&old), "bookings refresh").await.expect_refusal();
     let report = run(case.jobs(&old), "bookings refresh --dry-run").await;

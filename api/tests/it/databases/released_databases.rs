@@ -253,7 +253,8 @@ async fn opens_whole(case: &Case) -> (Upstream, Service) {
     let mut written = case.database.columns().await;
     // Each start saves its booking system and its settings, and the test has other ones.
     written.retain(|(table, _)| {
-        !["booking_system", "origin_change", "server_settings"].contains(&table.as_str())
+        !["booking_system", "origin_change", "origin_period", "server_settings"]
+            .contains(&table.as_str())
     });
     let rows = case.database.rows_of(&written).await;
     assert!(rows.len() >= 15, "{rows:?}");

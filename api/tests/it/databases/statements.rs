@@ -16,8 +16,8 @@ const CALL_LOG: &str = "SELECT count(*) AS n FROM attempt_journal";
 
 /// Statements that `/metrics` itself sends. It reads the job runs, the number of unknown keys, the
 /// oldest event for a webhook, the webhooks that are off, the bookings of closed orders, the oldest
-/// accepted request at risk, the given-up requests, and the keys that wait for approval.
-const METRICS: u64 = 8;
+/// unknown key and accepted request at risk, the given-up requests, and the keys that wait for approval.
+const METRICS: u64 = 9;
 
 /// The number of statements since the process started. Each call adds [`METRICS`].
 pub(crate) async fn statements(service: &Service) -> u64 {
@@ -41,6 +41,10 @@ pub(crate) async fn until_statement_after(mut before: u64, service: &Service) {
 async fn each_request_path_sends_the_documented_number_of_statements(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("SCHEDULER", "off").set("LEASE", "60s").start().await;
+    // The first booking of a database is looked up in the background.
+    service.post(&case.key(), &case.body()).await.expect_created();
+    let found = "SELECT count(found_in_ms) AS n FROM origin_period";
+    eventually("it is found", async || (case.database.number(found).await > 0).then_some(())).await;
     let (key, body) = (case.key(), case.body());
 
     let before = statements(&service).await;

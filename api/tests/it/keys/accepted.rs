@@ -446,7 +446,8 @@ async fn the_202_of_a_change_is_reported_as_broken_by_the_next_worker(case: &Cas
     let (upstream, order) = (case.upstream().await, json!({"client_reference": "17"}));
     let service = case.api(&upstream).set("RETRY_ACCEPTED_FOR", "0s").start().await;
     assert_eq!(service.request("POST", "/reservations/cancel").json(&order).await.status, 204);
-    let made = service.post(&case.key(), &changed(&case.body(), order)).await.expect_reserved();
+    let post = service.post(&case.key(), &changed(&case.body(), order));
+    let made = case.despite_closed_orders(post).await.expect_reserved();
     upstream.on_change([vec![Barrier("never"), Status(502)], vec![Status(401)]]);
     let change = service.patch(&made.id(), &case.key(), "*", &json!({"quantity": 2}));
     assert_eq!(change.prefer("respond-async").await.status, 202);
@@ -465,14 +466,15 @@ async fn the_202_of_a_change_is_reported_as_broken_by_the_next_worker(case: &Cas
     assert_eq!(list().await, "nothing needs a person\n");
 }
 
-/// A request that comes after the cancellation is a new wish.
+/// A request that 0.18.0 has accepted after the cancellation is a new wish.
 async fn a_202_whose_order_is_closed_during_a_call_is_not_sent_again(case: &Case) {
     let (upstream, order) = (case.upstream().await, json!({"client_reference": "17"}));
     let service = one_at_a_time(case, &upstream).set("SCHEDULER", "off").start().await;
     for is_later in [false, true] {
         let (key, body) = (case.key(), changed(&case.body(), order.clone()));
         upstream.on_post(&body, [vec![Barrier("answer"), Busy(429, "1")], vec![Answer]]);
-        assert_eq!(service.post(&key, &body).prefer("respond-async").await.status, 202);
+        let post = service.post(&key, &body).prefer("respond-async");
+        assert_eq!(case.despite_closed_orders(post).await.status, 202);
         if !is_later {
             upstream.wait_for_post(&body).await;
             let cancel = service.request("POST", "/reservations/cancel").json(&order);

@@ -40,8 +40,10 @@ async fn a_202_is_reported_if_its_order_was_closed_before_it(case: &Case) {
     let service = case.api(&upstream).set("RETRY_ACCEPTED_FOR", "0s").start().await;
     assert_eq!(service.request("POST", "/reservations/cancel").json(&order()).await.status, 204);
     let (key, body) = (case.key(), changed(&case.body(), order()));
-    upstream.on_post(&body, [vec![Status(502)]]);
-    assert_eq!(service.post(&key, &body).prefer("respond-async").await.status, 202);
+    upstream.on_post(&body, [vec![Barrier("go on"), Status(502)]]);
+    let post = service.post(&key, &body).prefer("respond-async");
+    assert_eq!(case.despite_closed_orders(post).await.status, 202);
+    upstream.open_barrier("go on");
     service.wait_for_state(&key, "released").await;
     assert_eq!(reports(&service).await, 1);
 }

@@ -31,7 +31,14 @@ const CAUSE: &str = "whose lookups have found none of our bookings";
 
 /// Returns a system without deduplication, and lets the database forget what any lookup has found.
 async fn unverified(case: &Case) -> Upstream {
-    case.database.refuses("DELETE FROM origin_period").await;
+    // Each statement fails on the other database, or with an earlier release.
+    for undo in [
+        "DROP TRIGGER verify_insert; DROP TRIGGER verify_update",
+        "DROP FUNCTION verify CASCADE",
+        "DELETE FROM origin_period",
+    ] {
+        case.database.refuses(undo).await;
+    }
     case.upstream_with(false, true).await
 }
 
@@ -302,6 +309,7 @@ async fn a_mapping_whose_search_finds_nothing_cancels_nothing(case: &Case) {
 }
 
 async fn a_new_octo_supplier_cancels_nothing(case: &Case) {
+    unverified(case).await;
     let (old, new) =
         (Supplier::start(case, SYSTEMS[1]).await, Supplier::start(case, SYSTEMS[1]).await);
     let body = json!({"item_code": "ROOM-101", "quantity": 1, "reserved_by": "hanako"});

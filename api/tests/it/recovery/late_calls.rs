@@ -104,9 +104,14 @@ async fn retry_after_stays_within_one_window(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
     let (service, key, body) = fail_once(case, &upstream, vec![Page(504)]).await;
     release(case, &upstream).await;
-    assert_eq!(
-        service.post(&key, &body).await.expect_problem(409, "outcome-unknown").retry_after(),
-        50
+    let began = std::time::Instant::now();
+    let twenty_s_after_the_call = "UPDATE idempotency_key SET maybe_sent_until_ms = CAST(unixepoch('subsec') * 1000 AS INTEGER) + 280000";
+    case.database.execute(twenty_s_after_the_call).await;
+    let reply = service.post(&key, &body).await;
+    let retry_after = reply.expect_problem(409, "outcome-unknown").retry_after();
+    assert!(
+        (29_u64.saturating_sub(began.elapsed().as_secs())..=30).contains(&retry_after),
+        "{reply:?}"
     );
 }
 

@@ -194,7 +194,8 @@ async fn without_deduplication_a_404_is_trusted_only_after_absent_after(case: &C
         eventually(&what, async || (recheck_after(0).await == states).then_some(())).await;
     };
     wait_for_states(["outcome_unknown"; 2]).await;
-    assert_eq!(recheck_after(5).await, ["outcome_unknown"; 2]);
+    // The timeout has added five minutes.
+    assert_eq!(recheck_after(10).await, ["outcome_unknown"; 2]);
     // The jitter adds up to a quarter to the five minutes that are left.
     let rechecked_in_time = "SELECT count(*) AS n FROM idempotency_key \
          WHERE next_look_at_ms BETWEEN created_at_ms AND maybe_sent_until_ms + 12 * 60000";

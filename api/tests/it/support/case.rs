@@ -255,6 +255,17 @@ impl Case {
         self.database.execute(keys).await;
     }
 
+    /// Hides the closed orders from this request. Releases up to 0.18.0 claimed a `POST` for such an
+    /// order, and their keys and reservations remain.
+    pub async fn despite_closed_orders<T>(&self, request: impl IntoFuture<Output = T>) -> T {
+        let hide = "CREATE TABLE hidden AS SELECT * FROM closed_order; DELETE FROM closed_order";
+        self.database.execute(hide).await;
+        let reply = request.await;
+        let show = "INSERT INTO closed_order SELECT * FROM hidden; DROP TABLE hidden";
+        self.database.execute(show).await;
+        reply
+    }
+
     /// Pauses the process at a moment at which it locks no SQLite file.
     pub async fn pause(&self, service: &Service) {
         service.pause();

@@ -35,9 +35,31 @@ async fn migrated(engine: Engine, folder: &Path) -> Database {
     migrate.args(["up", "--database-acquire-timeout=60s", "--database-url", &database.url(None)]);
     let output = migrate.output().unwrap();
     assert!(output.status.success(), "{output:?}");
-    // A server would look up its first booking at a moment that no test controls, and so use up a
-    // scripted response. `recovery/denials.rs` deletes this row. Earlier releases lack the table.
-    let _ = database.try_rows("INSERT INTO origin_period VALUES (0, 0)").await;
+    // Earlier releases lack the table.
+    if database.try_rows("SELECT 1 FROM origin_period").await.is_ok() {
+        database.execute(&verify_every_origin(engine)).await;
+    }
     database.close_idle_connection().await;
     database
+}
+
+/// A server looks up its first booking at each origin, at a moment that no test controls, and would
+/// use up a scripted response. So in this database, a lookup has always found a booking already.
+/// `recovery/denials.rs` undoes that.
+fn verify_every_origin(engine: Engine) -> String {
+    let verify = "INSERT INTO origin_period VALUES (new.changed_at_ms, NULL) ON CONFLICT DO NOTHING; \
+         UPDATE origin_period SET found_in_ms = new.changed_at_ms;";
+    let triggers = match engine {
+        Engine::Sqlite => ["INSERT", "UPDATE"]
+            .map(|event| {
+                format!("CREATE TRIGGER verify_{event} AFTER {event} ON origin_change BEGIN {verify} END;")
+            })
+            .concat(),
+        Engine::Postgres => format!(
+            "CREATE FUNCTION verify() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {verify} \
+             RETURN NULL; END $$; CREATE TRIGGER verify AFTER INSERT OR UPDATE ON origin_change \
+             FOR EACH ROW EXECUTE FUNCTION verify();"
+        ),
+    };
+    format!("INSERT INTO origin_period VALUES (0, 0); {triggers}")
 }

@@ -92,6 +92,12 @@ impl Denials {
         Arc::new(adapter::GuardedAdapter { system, denials: Arc::clone(self) })
     }
 
+    /// Reads what earlier processes have found, so that the first booking starts no task. If that
+    /// fails, the task reads it.
+    pub(crate) async fn load(&self) {
+        let _ = self.read_periods().await;
+    }
+
     /// Looks up the latest bookings in the background, unless a lookup has found one. Call it once a
     /// new reservation is stored. A stop does not wait for that task, and loses only its sample.
     pub(crate) fn check_new_booking<A: Adapter + 'static>(

@@ -444,7 +444,7 @@ impl<'a, 'b> ApprovalWorker<'a, 'b> {
             return Continue(());
         }
         let keys = self.attempt.settler.keys();
-        let ago = || self.attempt.last_sent_ms_ago();
+        let ago = || self.attempt.shown_call_ms_ago();
         let store = || keys.store_waiting(&self.attempt.lease, row.clone(), ago(), calls);
         match self.attempt.retry_statement(store).await.ok_or(DatabaseFailed) {
             Ok(Some((row, maybe_sent_until_ms))) => {

@@ -66,7 +66,12 @@ fn pause_ms(call_age_ms: i64, min_ms: i64, timing: &Timing) -> Option<i64> {
 pub fn retry_after_ms(record: &Record, timing: &Timing) -> Option<i64> {
     let last_call_ms = record.maybe_sent_until_ms.filter(|_| record.recheck_count == 0)?;
     // A call that has timed out counts as beginning in the future, but its booking may come sooner.
-    Some(until_middle_or_end_ms((record.now_ms - last_call_ms).max(0), timing))
+    // Until then, the caller returns after every half window.
+    let age_ms = match record.now_ms - last_call_ms {
+        age_ms @ ..0 => age_ms.rem_euclid((timing.in_flight_window_ms() / 2).max(1)),
+        age_ms => age_ms,
+    };
+    Some(until_middle_or_end_ms(age_ms, timing))
 }
 
 const fn until_middle_or_end_ms(call_age_ms: i64, timing: &Timing) -> i64 {
