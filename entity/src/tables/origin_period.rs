@@ -21,6 +21,9 @@ pub struct Model {
     /// The beginning of the period in which a lookup found one of this period's bookings. It counts
     /// only while that period lasts, so every move voids it, also one that 0.18.0 stores.
     pub found_in_ms: Option<i64>,
+    /// A reservation that was confirmed in this period. Its key may be from an earlier one, and
+    /// then it is not among the latest reservations.
+    pub confirmed_id: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
@@ -43,31 +46,37 @@ statement!(
      WHERE coalesce(origin_period.found_in_ms, -1) < excluded.found_in_ms"
 );
 
+statement!(
+    STORE_CONFIRMED = "store confirmed period",
+    "INSERT INTO origin_period (began_at_ms, confirmed_id) VALUES ($1, $2) \
+     ON CONFLICT (began_at_ms) DO UPDATE SET confirmed_id = excluded.confirmed_id"
+);
+
 /// The periods as they were read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Periods {
     /// The origin of the current period. `None`: no server has stored one.
     pub origin: Option<String>,
-    /// [`Model::found_in_ms`], by the beginning of each period.
-    found_in_ms: BTreeMap<i64, Option<i64>>,
+    /// The beginning of each period, and its row if it has one.
+    rows: BTreeMap<i64, Option<Model>>,
 }
 
 impl Periods {
     pub async fn read(db: &Database) -> Result<Self, StoreError> {
         let rows: Vec<Model> = db.select_as("read periods", &Entity::find().into_query()).await?;
-        let mut found_in_ms =
-            BTreeMap::from_iter(rows.into_iter().map(|row| (row.began_at_ms, row.found_in_ms)));
+        let mut rows =
+            BTreeMap::from_iter(rows.into_iter().map(|row| (row.began_at_ms, Some(row))));
         for began_at_ms in [0, origin_change::changed_at_ms(db).await?.unwrap_or(0)] {
-            found_in_ms.entry(began_at_ms).or_default();
+            rows.entry(began_at_ms).or_default();
         }
         // The origin comes last. If a server moves meanwhile, the old origin must not get the new
         // period.
-        Ok(Self { origin: booking_system::noted(db).await?.map(|row| row.origin), found_in_ms })
+        Ok(Self { origin: booking_system::noted(db).await?.map(|row| row.origin), rows })
     }
 
     /// Returns the period that has this time.
     pub fn at(&self, at_ms: i64) -> Range<i64> {
-        let beginnings = || self.found_in_ms.keys().copied();
+        let beginnings = || self.rows.keys().copied();
         let start = beginnings().rfind(|began| *began <= at_ms).unwrap_or(0);
         start..beginnings().find(|began| *began > start).unwrap_or(i64::MAX)
     }
@@ -78,7 +87,21 @@ impl Periods {
 
     /// Whether a lookup at the stored origin has found a booking of this period.
     pub fn has_found(&self, period: &Range<i64>) -> bool {
-        self.found_in_ms.get(&period.start) == Some(&Some(self.current().start))
+        self.row(period).and_then(|row| row.found_in_ms) == Some(self.current().start)
+    }
+
+    /// See [`Model::confirmed_id`].
+    pub fn confirmed_id(&self, period: &Range<i64>) -> Option<&str> {
+        self.row(period)?.confirmed_id.as_deref()
+    }
+
+    fn row(&self, period: &Range<i64>) -> Option<&Model> {
+        self.rows.get(&period.start)?.as_ref()
+    }
+
+    /// Stores that the current period has confirmed this reservation.
+    pub async fn store_confirmed(&self, db: &Database, id: &str) -> Result<(), StoreError> {
+        db.execute(&STORE_CONFIRMED, vec![self.current().start.into(), id.into()]).await.map(drop)
     }
 
     /// Stores that a lookup at [`Periods::origin`] has found a booking of this period. It has no

@@ -9,6 +9,7 @@ use sea_orm::{FromQueryResult, Iterable as _, QueryOrder as _, QuerySelect as _,
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr};
 
+use super::audit_word::AuditWord;
 pub use super::reservation_list::{Cursor, ListSelection, select, select_with_queue};
 use crate::database::batch::{BatchSql, ColumnType};
 use crate::database::scan::TableScan;
@@ -439,14 +440,18 @@ pub async fn latest_of_period(
 const CONFIRMED_AT: &str = "coalesce(confirmed_at_ms, created_at_ms)";
 
 statement!(
-    READ_CONFIRMED_AT = "read time of confirmation",
-    "SELECT {CONFIRMED_AT} FROM reservation WHERE id{{by_bytes}} = $1"
+    READ_BOOKED_BETWEEN = "read time of booking",
+    "SELECT CASE WHEN (SELECT 1 FROM operator_action WHERE reference = $1 AND said LIKE '{}%' \
+     LIMIT 1) IS NULL THEN {CONFIRMED_AT} ELSE created_at_ms END, {CONFIRMED_AT} \
+     FROM reservation WHERE id{{by_bytes}} = $1",
+    AuditWord::BookedAs.as_str()
 );
 
-/// Returns when the booking of this reservation was confirmed.
-pub async fn confirmed_at_ms(db: &Database, id: &str) -> Result<Option<i64>, StoreError> {
-    let row = db.read(&READ_CONFIRMED_AT, vec![id.into()]).await?.pop();
-    Ok(row.map(|row| row.try_get_by_index(0)).transpose()?)
+/// Returns two times, between which the booking system of this reservation was ours. They differ if
+/// an operator has entered the booking, who may have found it in the system before a move.
+pub async fn booked_between_ms(db: &Database, id: &str) -> Result<Option<(i64, i64)>, StoreError> {
+    let row = db.read(&READ_BOOKED_BETWEEN, vec![id.into()]).await?.pop();
+    Ok(row.map(|row| row.try_get_many_by_index()).transpose()?)
 }
 
 statement!(

@@ -7,8 +7,9 @@ use sea_orm_migration::prelude::*;
 pub(crate) struct Migration;
 
 const TABLE: &str = "CREATE TABLE origin_period (
-    began_at_ms {int} PRIMARY KEY NOT NULL,
-    found_in_ms {int}
+    began_at_ms  {int} PRIMARY KEY NOT NULL,
+    found_in_ms  {int},
+    confirmed_id text
 ){table_end}";
 
 const ADD: [&str; 2] = [

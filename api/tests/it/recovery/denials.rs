@@ -11,6 +11,8 @@ tests!(both [
     a_new_booking_is_looked_up_before_staff_delete_it,
     after_a_move_an_old_reservation_is_not_cancelled_by_a_denial,
     a_key_that_books_after_the_move_says_nothing_about_older_bookings,
+    a_key_that_books_after_the_move_counts_as_confirmed_there,
+    a_booking_that_an_operator_found_in_the_old_system_stays_there,
     the_system_before_the_last_does_not_speak_for_the_one_between,
 ] sqlite [
     the_first_request_of_a_system_is_believed,
@@ -24,6 +26,7 @@ tests!(both [
     a_new_name_of_the_same_system_is_believed,
     without_lookups_the_rule_does_not_apply,
     a_mapping_whose_search_finds_nothing_cancels_nothing,
+    the_search_before_a_mapped_cancellation_counts,
     a_new_octo_supplier_cancels_nothing,
 ]);
 
@@ -253,20 +256,50 @@ async fn after_a_move_an_old_reservation_is_not_cancelled_by_a_denial(case: &Cas
     run(case.jobs(&new), &cancel).await.expect_success();
 }
 
-async fn a_key_that_books_after_the_move_says_nothing_about_older_bookings(case: &Case) {
-    let (old, new) = (unverified(case).await, unverified(case).await);
-    let (service, earlier) = move_and_book(case, &old).await;
+/// Leaves a parked key and a newer reservation at an old system, and starts a server at the `new`
+/// one. Returns that server, the key with its body, and the id of the reservation.
+async fn park_and_move(case: &Case, new: &Upstream) -> (Service, (String, Value), String) {
+    let old = unverified(case).await;
+    let service = start(quick(case.api(&old))).await;
     let (key, body) = (case.key(), case.body());
     old.on_post(&body, [vec![Page(504)]]);
     service.post(&key, &body).await.expect_problem(503, "outcome-pending");
+    let earlier = book(case, &service).await;
     service.kill_9();
     run(case.jobs(&old), "keys park --reason move").await.expect_success();
     case.end_in_flight_window("state = 'outcome_unknown'").await;
-    let service = start(case.api(&new)).await;
+    (start(quick(case.api(new)).set("ABSENT_AFTER", "1ms")).await, (key, body), earlier)
+}
+
+async fn a_key_that_books_after_the_move_says_nothing_about_older_bookings(case: &Case) {
+    let new = unverified(case).await;
+    let (service, (key, body), earlier) = park_and_move(case, &new).await;
     run(case.jobs(&new), &format!("keys release {key} --reason r")).await.expect_success();
     let id = service.post(&key, &body).await.expect_reserved().id();
     assert_eq!(service.get(&format!("/reservations/{id}/booking")).await.status, 200);
     expect_no_cancellation(&service, &earlier).await;
+    new.edit(&id, |booking| booking.cancelled = true);
+    service.delete(&id).until_final().await.expect_no_content();
+}
+
+async fn a_key_that_books_after_the_move_counts_as_confirmed_there(case: &Case) {
+    let new = blind(case).await;
+    let (service, (key, body), _) = park_and_move(case, &new).await;
+    run(case.jobs(&new), &format!("keys release {key} --reason r")).await.expect_success();
+    service.post(&key, &body).await.expect_reserved();
+    let (key, body) = fail_and_recover(case, &new, &service, vec![Book, Status(500)]).await;
+    service.post(&key, &body).await.expect_problem(409, "outcome-unknown");
+}
+
+async fn a_booking_that_an_operator_found_in_the_old_system_stays_there(case: &Case) {
+    let new = unverified(case).await;
+    let (service, (key, body), _) = park_and_move(case, &new).await;
+    let resolve = format!("keys resolve {key} --booking-id OLD-1 --force --reason old");
+    run(case.jobs(&new), &resolve).await.expect_success();
+    let (service, id) = (&service, service.post(&key, &body).await.id());
+    let later = book(case, service).await;
+    assert_eq!(service.get(&format!("/reservations/{later}/booking")).await.status, 200);
+    expect_no_cancellation(service, &id).await;
 }
 
 async fn the_system_before_the_last_does_not_speak_for_the_one_between(case: &Case) {
@@ -306,6 +339,19 @@ async fn a_mapping_whose_search_finds_nothing_cancels_nothing(case: &Case) {
     let id = service.post(&case.key(), &body).await.expect_reserved().id();
     case.age_reservations().await;
     expect_no_cancellation(&service, &id).await;
+}
+
+/// The cancellation deletes the only booking, so no later lookup could find one.
+async fn the_search_before_a_mapped_cancellation_counts(case: &Case) {
+    let rooms = Rooms::start().await;
+    rooms.on("POST", ScriptedAction::Set(json!({"state": "booked"})));
+    let body = json!({"item_code": "ROOM", "quantity": 1, "reserved_by": "hanako"});
+    let id = start(rooms.program(case, "api")).await.post(&case.key(), &body).await.id();
+    unverified(case).await;
+    case.age_reservations().await;
+    rooms.on("DELETE", ScriptedAction::Set(json!({"state": "deleted"})));
+    start(rooms.program(case, "api")).await.delete(&id).await.expect_no_content();
+    assert_eq!(case.database.number("SELECT count(found_in_ms) AS n FROM origin_period").await, 1);
 }
 
 async fn a_new_octo_supplier_cancels_nothing(case: &Case) {

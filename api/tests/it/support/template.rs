@@ -47,7 +47,7 @@ async fn migrated(engine: Engine, folder: &Path) -> Database {
 /// use up a scripted response. So in this database, a lookup has always found a booking already.
 /// `recovery/denials.rs` undoes that.
 fn verify_every_origin(engine: Engine) -> String {
-    let verify = "INSERT INTO origin_period VALUES (new.changed_at_ms, NULL) ON CONFLICT DO NOTHING; \
+    let verify = "INSERT INTO origin_period VALUES (new.changed_at_ms, NULL, NULL) ON CONFLICT DO NOTHING; \
          UPDATE origin_period SET found_in_ms = new.changed_at_ms;";
     let triggers = match engine {
         Engine::Sqlite => ["INSERT", "UPDATE"]
@@ -61,5 +61,5 @@ fn verify_every_origin(engine: Engine) -> String {
              FOR EACH ROW EXECUTE FUNCTION verify();"
         ),
     };
-    format!("INSERT INTO origin_period VALUES (0, 0); {triggers}")
+    format!("INSERT INTO origin_period VALUES (0, 0, NULL); {triggers}")
 }

@@ -51,6 +51,13 @@ impl Adapter for GuardedAdapter {
 
     /// A mapping searches first, and sends nothing if it finds nothing.
     async fn cancel(&self, context: &Context<'_>, key: &str) -> WriteReply {
+        // We do not see that search, and the call may delete the last booking that one could find.
+        if self.system.properties().is_mapping
+            && !self.denials.has_found_period_of(context)
+            && self.system.standing(context).await.is_ok_and(|it| it != Standing::NotFound)
+        {
+            self.denials.record_found(context).await;
+        }
         let reply = self.system.cancel(context, key).await;
         if matches!(&reply, WriteReply::Done { result, .. } if result.was_absent)
             && let Err(why) = self.check_denial(context).await

@@ -18,6 +18,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use entity::database::{Database, StoreError};
+use entity::key::Record;
 use entity::tables::origin_period::Periods;
 use entity::tables::reservation::{self, Reservation};
 use reqwest::Url;
@@ -60,6 +61,8 @@ struct Known {
     /// The beginnings of the periods of which this process has found a booking.
     found: HashSet<i64>,
     samples_left: u8,
+    /// A new reservation whose key may be from before a move. The background task stores it.
+    retried_id: Option<String>,
     /// `None` while the background task runs, which then has it.
     background_pace: Option<SamplePace>,
 }
@@ -75,7 +78,7 @@ impl Known {
     }
 }
 
-/// Returns a time in the period of this booking. A key without a reservation belongs to the latest.
+/// Returns when this booking was requested. A key without a reservation belongs to the latest.
 fn time_of(context: &Context<'_>) -> i64 {
     context.reservation.map_or(i64::MAX, |(_, created_at_ms)| created_at_ms)
 }
@@ -102,6 +105,7 @@ impl Denials {
     /// new reservation is stored. A stop does not wait for that task, and loses only its sample.
     pub(crate) fn check_new_booking<A: Adapter + 'static>(
         self: &Arc<Self>,
+        record: &Record,
         system: impl FnOnce() -> A,
     ) {
         let mut known = self.known();
@@ -109,6 +113,10 @@ impl Denials {
             return;
         }
         known.samples_left = SAMPLES_PER_BOOKING;
+        // A key's first attempt cannot outlast a move.
+        if record.attempt > 1 {
+            known.retried_id = Some(record.reservation_id.clone());
+        }
         if let Some(pace) = known.background_pace.take() {
             tokio::spawn(Arc::clone(self).sample_in_background(system(), pace));
         }
@@ -124,22 +132,37 @@ impl Denials {
                 }
                 known.samples_left -= 1;
             }
-            if let Err(error) = self.gather_facts(i64::MAX, &system, &mut pace).await {
+            let sample = async {
+                self.store_retried_id().await?;
+                self.gather_facts(i64::MAX, &system, &mut pace).await
+            };
+            if let Err(error) = sample.await {
                 tracing::warn!(%error, "cannot check whether lookups find our bookings");
             }
             tokio::time::sleep(pace.left().max(Duration::from_secs(1))).await;
         }
     }
 
+    async fn store_retried_id(&self) -> Result<(), StoreError> {
+        let Some(id) = self.known().retried_id.take() else { return Ok(()) };
+        self.read_periods().await?.store_confirmed(&self.db, &id).await
+    }
+
+    fn has_found_period_of(&self, context: &Context<'_>) -> bool {
+        self.known().has_found_at(time_of(context))
+    }
+
     /// Fails unless the denial of this booking counts. The sample's lookups belong to the denied
     /// call, and use its slot. So a correct system is believed at once, also by a command.
     async fn check_denial(&self, system: &dyn Adapter, context: &Context<'_>) -> Result<(), Fault> {
-        let at_ms = time_of(context);
-        if self.known().has_found_at(at_ms) {
+        if self.has_found_period_of(context) {
             return Ok(());
         }
-        let mut pace = self.after_denial.lock().await;
-        let is_before_move = match self.gather_facts(at_ms, system, &mut pace).await {
+        let facts = async {
+            let (earliest_ms, _) = self.booked_between_ms(context).await?;
+            self.gather_facts(earliest_ms, system, &mut *self.after_denial.lock().await).await
+        };
+        let is_before_move = match facts.await {
             Ok((facts, is_before_move)) => {
                 let has_confirmed = facts.has_confirmed || context.reservation.is_some();
                 if (DenialFacts { has_confirmed, ..facts }).is_believed() {
@@ -173,7 +196,11 @@ impl Denials {
         if facts.has_found {
             return Ok((facts, is_before_move));
         }
-        let latest = reservation::latest_of_period(&self.db, &period, SAMPLE_SIZE as u64).await?;
+        let mut latest =
+            reservation::latest_of_period(&self.db, &period, SAMPLE_SIZE as u64).await?;
+        if let Some(id) = periods.confirmed_id(&period).filter(|_| latest.is_empty()) {
+            latest.extend(reservation::find_any(&self.db, id).await?);
+        }
         facts.has_confirmed = !latest.is_empty();
         let is_first = !pace.has_begun(&period);
         let Some(sample) = pace.next_sample(&period, latest, SAMPLE_SIZE) else {
@@ -195,7 +222,7 @@ impl Denials {
 
     /// Records that a lookup has found this booking.
     async fn record_found(&self, context: &Context<'_>) {
-        if !self.known().has_found_at(time_of(context))
+        if !self.has_found_period_of(context)
             && let Err(error) = self.try_record_found(context).await
         {
             tracing::warn!(%error, "cannot note that a lookup has found a booking");
@@ -204,17 +231,19 @@ impl Denials {
 
     async fn try_record_found(&self, context: &Context<'_>) -> Result<(), StoreError> {
         let periods = self.read_periods().await?;
-        let mut period = periods.at(time_of(context));
-        // A key from before a move may have booked after it. Its booking then says nothing about
-        // those in the old system.
-        if let Some((id, _)) = context.reservation.filter(|_| period != periods.current()) {
-            let confirmed_at_ms = reservation::confirmed_at_ms(&self.db, id).await?;
-            if !confirmed_at_ms.is_some_and(|at_ms| period.contains(&at_ms)) {
-                period = periods.current();
-            }
-        }
-        self.store_found(&periods, period).await;
+        let (_, latest_ms) = self.booked_between_ms(context).await?;
+        self.store_found(&periods, periods.at(latest_ms)).await;
         Ok(())
+    }
+
+    /// A key from before a move may have booked after it. Its booking is then in the new system, and
+    /// says nothing about those in the old one.
+    async fn booked_between_ms(&self, context: &Context<'_>) -> Result<(i64, i64), StoreError> {
+        let stored = match context.reservation {
+            Some((id, _)) => reservation::booked_between_ms(&self.db, id).await?,
+            None => None,
+        };
+        Ok(stored.unwrap_or((time_of(context), i64::MAX)))
     }
 
     /// Any find also verifies the current period, because it shows that the lookups work.
