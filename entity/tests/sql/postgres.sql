@@ -39,11 +39,21 @@ UPDATE idempotency_key
 SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(unsent_failed_at_ms) FROM (SELECT unsent_failed_at_ms FROM idempotency_key
   WHERE state = 'in_progress'
   AND (operation = 'createReservation' OR state = 'in_progress'
-  AND unsent_attempt = attempt) UNION ALL
+  AND unsent_attempt = attempt)
+  AND (operation = 'createReservation'
+  AND looks <= 1
+  AND obstacle IS NULL
+  AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
+  AND maybe_sent_until_ms + $1 * 3 / 2 > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE UNION ALL
   SELECT unsent_failed_at_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND operation = 'createReservation'
-  AND next_look_at_ms IS NOT NULL) AS unsettled;
+  AND next_look_at_ms IS NOT NULL
+  AND (operation = 'createReservation'
+  AND looks <= 1
+  AND obstacle IS NULL
+  AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
+  AND maybe_sent_until_ms + $1 * 3 / 2 > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE) AS unsettled;
 
 -- entity::lifecycle::adopt::CORRECT
 UPDATE reservation
@@ -107,9 +117,9 @@ UPDATE idempotency_key
   AND attempt = $2
   AND (state IN ('released')) IS TRUE
   AND (expires_at_ms IS NULL OR expires_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
-  AND CASE WHEN $5 IS NULL THEN true ELSE order_is_open(idempotency_key.digest)
+  AND CASE WHEN $9 IS NULL THEN true ELSE order_is_open($9)
   AND (SELECT 1 FROM closed_order
-  WHERE closed_order.digest = $7) IS NULL END
+  WHERE closed_order.digest = $10) IS NULL END
   AND CASE WHEN $7 IS NULL THEN true ELSE (SELECT count(CASE WHEN spelling.digest = $7
   AND spelling.state <> 'released'
   AND (spelling.expires_at_ms IS NULL OR spelling.expires_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) THEN 1 END) FROM (SELECT digest, state, expires_at_ms FROM idempotency_key
@@ -180,6 +190,12 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1;
+
+-- entity::lifecycle::doubt::CALL_TIME
+UPDATE idempotency_key
+  SET maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END
+  WHERE digest = $1
+  AND lease_token = $2;
 
 -- entity::lifecycle::doubt::DOUBT
 UPDATE idempotency_key
@@ -604,7 +620,7 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::park::PARK
 UPDATE idempotency_key
-  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = CASE WHEN state <> 'released' THEN accepted_at_ms END, maybe_sent_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, parked_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = CASE WHEN state <> 'released' THEN accepted_at_ms END, maybe_sent_until_ms = CASE WHEN 0 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 0 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 0 END, parked_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   WHERE operation <> 'cancelReservation'
   AND (state = 'in_progress' OR state = 'outcome_unknown' OR (state = 'released'
   AND next_look_at_ms IS NOT NULL))
@@ -652,7 +668,11 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   WHERE state = 'outcome_unknown'
   AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL OR coalesce((SELECT list_at_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference), created_at_ms + $2) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) UNION ALL
+  AND waiting_key.reference = idempotency_key.reference), CASE WHEN (operation = 'createReservation'
+  AND looks <= 1
+  AND obstacle IS NULL
+  AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
+  AND maybe_sent_until_ms + $3 * 3 / 2 > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE THEN created_at_ms + $2 END) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) UNION ALL
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
@@ -675,6 +695,18 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND id COLLATE "C" < $2
   AND id <> $3 ORDER BY id COLLATE "C" DESC LIMIT 2000) AS made ORDER BY 1 DESC))
   AND reservation_id = $3;
+
+-- entity::lifecycle::read::OLDEST_UNKNOWN
+SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(created_at_ms) FROM idempotency_key
+  WHERE state = 'outcome_unknown'
+  AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL)
+  AND (operation = 'createReservation'
+  AND looks <= 1
+  AND obstacle IS NULL
+  AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
+  AND maybe_sent_until_ms + $1 * 3 / 2 > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE;
 
 -- entity::lifecycle::read::UNCOMPLETED
 WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::text[]) AS item)
@@ -796,8 +828,8 @@ WITH batch(leased_digest, leased_token, status, content_type, location, etag, bo
   WHERE digest = ANY (ARRAY[leased_digest])
   AND lease_token = leased_token
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
-  RETURNING leased_digest, leased_token, reservation_id, account, created_at_ms), booked AS (INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences)
-  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences FROM completed JOIN batch USING (leased_digest, leased_token)
+  RETURNING leased_digest, leased_token, reservation_id, account, created_at_ms, attempt), booked AS (INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, confirmed_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences)
+  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, CASE WHEN attempt > 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences FROM completed JOIN batch USING (leased_digest, leased_token)
   WHERE true
   AND booking_id IS NOT NULL
   ON CONFLICT DO NOTHING)
@@ -808,15 +840,15 @@ WITH batch(leased_digest, leased_token, status, content_type, location, etag, bo
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
-  RETURNING leased_digest, leased_token, reservation_id, account, created_at_ms), booked AS (INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences)
-  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences FROM completed JOIN batch USING (leased_digest, leased_token)
+  RETURNING leased_digest, leased_token, reservation_id, account, created_at_ms, attempt), booked AS (INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, confirmed_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences)
+  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, CASE WHEN attempt > 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences FROM completed JOIN batch USING (leased_digest, leased_token)
   WHERE true
   AND booking_id IS NOT NULL
   ON CONFLICT DO NOTHING)
   SELECT leased_digest, leased_token FROM completed;
 
 -- entity::lifecycle::shared_write::insert::INSERT_CREATIONS
-WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[], $10::text[], $11::bytea[], $12::text[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[], $10::text[], $11::bytea[], $12::text[], $13::bytea[], $14::bytea[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM batch
   WHERE true
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
@@ -826,7 +858,7 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
-WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text, $13::bytea, $14::bytea), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
   WHERE true
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
@@ -836,8 +868,33 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 
+-- entity::lifecycle::shared_write::insert::INSERT_NUMBERED
+WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[], $10::text[], $11::bytea[], $12::text[], $13::bytea[], $14::bytea[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM batch
+  WHERE CASE WHEN order_digest IS NULL THEN true ELSE order_is_open(order_digest)
+  AND (SELECT 1 FROM closed_order
+  WHERE closed_order.digest = other_order_digest) IS NULL END
+  AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
+  ON CONFLICT DO NOTHING
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  SELECT * FROM inserted UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
+-- for one row
+WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text, $13::bytea, $14::bytea), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
+  WHERE CASE WHEN order_digest IS NULL THEN true ELSE order_is_open(order_digest)
+  AND (SELECT 1 FROM closed_order
+  WHERE closed_order.digest = other_order_digest) IS NULL END
+  AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
+  ON CONFLICT DO NOTHING
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  SELECT * FROM inserted UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE digest IN (SELECT new_digest FROM batch);
+
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
-WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[], $10::text[], $11::bytea[], $12::text[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[], $10::text[], $11::bytea[], $12::text[], $13::bytea[], $14::bytea[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM batch
   WHERE (SELECT 1 FROM reservation
   WHERE reservation.account COLLATE "C" = batch.account
@@ -851,9 +908,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE digest = new_digest) IS NULL
   AND (SELECT 1 FROM idempotency_key
   WHERE digest = other_digest) IS NULL
-  AND CASE WHEN new_order IS NULL THEN true ELSE order_is_open(new_digest)
+  AND CASE WHEN order_digest IS NULL THEN true ELSE order_is_open(order_digest)
   AND (SELECT 1 FROM closed_order
-  WHERE closed_order.digest = other_digest) IS NULL END
+  WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
@@ -861,7 +918,7 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
-WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text, $13::bytea, $14::bytea), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
   WHERE (SELECT 1 FROM reservation
   WHERE reservation.account COLLATE "C" = batch.account
@@ -875,9 +932,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE digest = new_digest) IS NULL
   AND (SELECT 1 FROM idempotency_key
   WHERE digest = other_digest) IS NULL
-  AND CASE WHEN new_order IS NULL THEN true ELSE order_is_open(new_digest)
+  AND CASE WHEN order_digest IS NULL THEN true ELSE order_is_open(order_digest)
   AND (SELECT 1 FROM closed_order
-  WHERE closed_order.digest = other_digest) IS NULL END
+  WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
@@ -960,7 +1017,8 @@ DELETE FROM waiting_key
 
 -- entity::lifecycle::waiting::NOTE_SEND
 UPDATE idempotency_key
-  SET maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END, unsent_attempt = NULL, unsent_failed_at_ms = NULL
+  SET maybe_sent_until_ms = CASE WHEN maybe_sent_until_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND $3 IS NOT NULL THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 ELSE CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END END, unsent_attempt = NULL, unsent_failed_at_ms = NULL
   WHERE digest = $1
   AND lease_token = $2
   AND state IN ('in_progress', 'outcome_unknown')
@@ -1327,6 +1385,23 @@ WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::text)
 -- entity::tables::operator_action::WRITE
 INSERT INTO operator_action (id, at_ms, reference, account, attempt, said, reason, operator) OVERRIDING SYSTEM VALUE VALUES ((extract(epoch FROM statement_timestamp()) * 1000)::bigint * 1000000 + $1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $2, $3, $4, $5, $6, $7);
 
+-- entity::tables::origin_period::KEEP_BEGINNING
+INSERT INTO origin_period (began_at_ms)
+  SELECT changed_at_ms FROM origin_change
+  WHERE true
+  ON CONFLICT DO NOTHING;
+
+-- entity::tables::origin_period::STORE_CONFIRMED
+INSERT INTO origin_period (began_at_ms, confirmed_id) VALUES ($1, $2)
+  ON CONFLICT (began_at_ms) DO UPDATE
+  SET confirmed_id = excluded.confirmed_id;
+
+-- entity::tables::origin_period::STORE_FOUND
+INSERT INTO origin_period (began_at_ms, found_in_ms) VALUES ($1, $2)
+  ON CONFLICT (began_at_ms) DO UPDATE
+  SET found_in_ms = excluded.found_in_ms
+  WHERE coalesce(origin_period.found_in_ms, -1) < excluded.found_in_ms;
+
 -- entity::tables::reservation::BOOKING_IDS
 SELECT id, booking_id, status FROM reservation
   WHERE id COLLATE "C" >= $1
@@ -1338,6 +1413,12 @@ SELECT coalesce((SELECT booking_reference.reference FROM booking_reference
   WHERE id COLLATE "C" >= $1
   AND id COLLATE "C" < $2
   AND status = 'confirmed';
+
+-- entity::tables::reservation::READ_BOOKED_BETWEEN
+SELECT CASE WHEN (SELECT 1 FROM operator_action
+  WHERE reference = $1
+  AND said LIKE 'booked as %' LIMIT 1) IS NULL THEN coalesce(confirmed_at_ms, created_at_ms) ELSE created_at_ms END, coalesce(confirmed_at_ms, created_at_ms) FROM reservation
+  WHERE id COLLATE "C" = $1;
 
 -- entity::tables::reservation::SUMMARIES
 WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::text[]) AS item)

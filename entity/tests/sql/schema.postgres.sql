@@ -176,6 +176,13 @@ CREATE TABLE origin_change (
 );
 CREATE UNIQUE INDEX origin_change_pkey ON origin_change USING btree (id);
 
+CREATE TABLE origin_period (
+    began_at_ms bigint NOT NULL,
+    found_in_ms bigint,
+    confirmed_id text
+);
+CREATE UNIQUE INDEX origin_period_pkey ON origin_period USING btree (began_at_ms);
+
 CREATE TABLE reservation (
     id text NOT NULL,
     account text NOT NULL,
@@ -199,7 +206,8 @@ CREATE TABLE reservation (
     earlier_versions text,
     differences text,
     differences_version bigint,
-    note_changed_at_ms bigint
+    note_changed_at_ms bigint,
+    confirmed_at_ms bigint
 );
 CREATE INDEX reservation_account_c_idx ON reservation USING btree (account COLLATE "C", id COLLATE "C");
 CREATE INDEX reservation_cancelled_idx ON reservation USING btree (account COLLATE "C", id COLLATE "C") WHERE (status = 'cancelled'::text);
@@ -258,7 +266,8 @@ CREATE TABLE webhook (
     allows_private bigint NOT NULL,
     created_at_ms bigint NOT NULL,
     disabled_at_ms bigint,
-    paused_until_ms bigint
+    paused_until_ms bigint,
+    disabled_by_move_at_ms bigint
 );
 CREATE UNIQUE INDEX webhook_pkey ON webhook USING btree (id);
 -- trigger webhook_count

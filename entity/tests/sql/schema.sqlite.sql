@@ -181,8 +181,9 @@ CREATE TABLE origin_change (
 ) STRICT;
 
 CREATE TABLE origin_period (
-    began_at_ms integer PRIMARY KEY NOT NULL,
-    found_in_ms integer
+    began_at_ms  integer PRIMARY KEY NOT NULL,
+    found_in_ms  integer,
+    confirmed_id text
 ) STRICT;
 
 CREATE TABLE reservation (

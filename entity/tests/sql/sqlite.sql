@@ -33,11 +33,21 @@ UPDATE idempotency_key
 SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(unsent_failed_at_ms) FROM (SELECT unsent_failed_at_ms FROM idempotency_key
   WHERE state = 'in_progress'
   AND (operation = 'createReservation' OR state = 'in_progress'
-  AND unsent_attempt = attempt) UNION ALL
+  AND unsent_attempt = attempt)
+  AND (operation = 'createReservation'
+  AND looks <= 1
+  AND obstacle IS NULL
+  AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
+  AND maybe_sent_until_ms + $1 * 3 / 2 > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE UNION ALL
   SELECT unsent_failed_at_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND operation = 'createReservation'
-  AND next_look_at_ms IS NOT NULL) AS unsettled;
+  AND next_look_at_ms IS NOT NULL
+  AND (operation = 'createReservation'
+  AND looks <= 1
+  AND obstacle IS NULL
+  AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
+  AND maybe_sent_until_ms + $1 * 3 / 2 > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE) AS unsettled;
 
 -- entity::lifecycle::adopt::CORRECT
 UPDATE reservation
@@ -103,10 +113,10 @@ UPDATE idempotency_key
   AND attempt = $2
   AND (state IN ('released')) IS TRUE
   AND (expires_at_ms IS NULL OR expires_at_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
-  AND CASE WHEN $5 IS NULL THEN true ELSE (SELECT 1 FROM closed_order
-  WHERE closed_order.digest = idempotency_key.digest) IS NULL
+  AND CASE WHEN $9 IS NULL THEN true ELSE (SELECT 1 FROM closed_order
+  WHERE closed_order.digest = $9) IS NULL
   AND (SELECT 1 FROM closed_order
-  WHERE closed_order.digest = $7) IS NULL END
+  WHERE closed_order.digest = $10) IS NULL END
   AND CASE WHEN $7 IS NULL THEN true ELSE (SELECT count(CASE WHEN spelling.digest = $7
   AND spelling.state <> 'released'
   AND (spelling.expires_at_ms IS NULL OR spelling.expires_at_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) THEN 1 END) FROM (SELECT digest, state, expires_at_ms FROM idempotency_key
@@ -177,6 +187,12 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND account = $1
   AND operation = 'createReservation'
   AND instr(request, $2) = 1;
+
+-- entity::lifecycle::doubt::CALL_TIME
+UPDATE idempotency_key
+  SET maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 END
+  WHERE digest = $1
+  AND lease_token = $2;
 
 -- entity::lifecycle::doubt::DOUBT
 UPDATE idempotency_key
@@ -604,7 +620,7 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::park::PARK
 UPDATE idempotency_key
-  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = CASE WHEN state <> 'released' THEN accepted_at_ms END, maybe_sent_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), parked_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = CASE WHEN state <> 'released' THEN accepted_at_ms END, maybe_sent_until_ms = CASE WHEN 0 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 0 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 0 END, parked_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   WHERE operation <> 'cancelReservation'
   AND (state = 'in_progress' OR state = 'outcome_unknown' OR (state = 'released'
   AND next_look_at_ms IS NOT NULL))
@@ -649,7 +665,11 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   WHERE state = 'outcome_unknown'
   AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL OR coalesce((SELECT list_at_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference), created_at_ms + $2) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) UNION ALL
+  AND waiting_key.reference = idempotency_key.reference), CASE WHEN (operation = 'createReservation'
+  AND looks <= 1
+  AND obstacle IS NULL
+  AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
+  AND maybe_sent_until_ms + $3 * 3 / 2 > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE THEN created_at_ms + $2 END) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) UNION ALL
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
@@ -672,6 +692,18 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND id < $2
   AND id <> $3 ORDER BY id DESC LIMIT 2000) AS made ORDER BY 1 DESC)
   AND reservation_id = $3;
+
+-- entity::lifecycle::read::OLDEST_UNKNOWN
+SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(created_at_ms) FROM idempotency_key
+  WHERE state = 'outcome_unknown'
+  AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL)
+  AND (operation = 'createReservation'
+  AND looks <= 1
+  AND obstacle IS NULL
+  AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
+  AND maybe_sent_until_ms + $1 * 3 / 2 > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE;
 
 -- entity::lifecycle::read::UNCOMPLETED
 WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -783,8 +815,8 @@ WITH given(leased_digest, leased_token, status, content_type, location, etag, bo
   AND lease_token = leased_token
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   RETURNING digest, lease_token;WITH given(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences) AS (VALUES {rows}), batch AS (SELECT * FROM given
-  WHERE leased_digest IS NOT NULL) INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences)
-  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences FROM batch CROSS JOIN idempotency_key
+  WHERE leased_digest IS NOT NULL) INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, confirmed_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences)
+  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, CASE WHEN attempt > 1 THEN CAST(round(unixepoch('subsec') * 1000) AS INTEGER) END, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences FROM batch CROSS JOIN idempotency_key
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND state = 'completed'
@@ -792,7 +824,7 @@ WITH given(leased_digest, leased_token, status, content_type, location, etag, bo
   ON CONFLICT DO NOTHING;
 
 -- entity::lifecycle::shared_write::insert::INSERT_CREATIONS
-WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order) AS (VALUES {rows}), batch AS (SELECT * FROM given
+WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE new_digest IS NOT NULL) INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + lease_ms, 'in_progress', 1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), new_trace FROM batch
   WHERE true
@@ -801,8 +833,21 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
+-- entity::lifecycle::shared_write::insert::INSERT_NUMBERED
+WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (VALUES {rows}), batch AS (SELECT * FROM given
+  WHERE new_digest IS NOT NULL) INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + lease_ms, 'in_progress', 1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), new_trace FROM batch
+  WHERE CASE WHEN order_digest IS NULL THEN true ELSE (SELECT 1 FROM closed_order
+  WHERE closed_order.digest = order_digest) IS NULL
+  AND (SELECT 1 FROM closed_order
+  WHERE closed_order.digest = other_order_digest) IS NULL END
+  AND CASE WHEN other_digest IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
+  WHERE digest = other_digest) IS NULL END
+  ON CONFLICT DO NOTHING
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
-WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order) AS (VALUES {rows}), batch AS (SELECT * FROM given
+WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE new_digest IS NOT NULL) INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + lease_ms, 'in_progress', 1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), new_trace FROM batch
   WHERE (SELECT 1 FROM reservation
@@ -817,10 +862,10 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE digest = new_digest) IS NULL
   AND (SELECT 1 FROM idempotency_key
   WHERE digest = other_digest) IS NULL
-  AND CASE WHEN new_order IS NULL THEN true ELSE (SELECT 1 FROM closed_order
-  WHERE closed_order.digest = new_digest) IS NULL
+  AND CASE WHEN order_digest IS NULL THEN true ELSE (SELECT 1 FROM closed_order
+  WHERE closed_order.digest = order_digest) IS NULL
   AND (SELECT 1 FROM closed_order
-  WHERE closed_order.digest = other_digest) IS NULL END
+  WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
   WHERE digest = other_digest) IS NULL END
   ON CONFLICT DO NOTHING
@@ -884,7 +929,8 @@ DELETE FROM waiting_key
 
 -- entity::lifecycle::waiting::NOTE_SEND
 UPDATE idempotency_key
-  SET maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 END, unsent_attempt = NULL, unsent_failed_at_ms = NULL
+  SET maybe_sent_until_ms = CASE WHEN maybe_sent_until_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND $3 IS NOT NULL THEN CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 ELSE CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 END END, unsent_attempt = NULL, unsent_failed_at_ms = NULL
   WHERE digest = $1
   AND lease_token = $2
   AND state IN ('in_progress', 'outcome_unknown')
@@ -1240,6 +1286,23 @@ WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
 -- entity::tables::operator_action::WRITE
 INSERT INTO operator_action (id, at_ms, reference, account, attempt, said, reason, operator)  VALUES (CAST(round(unixepoch('subsec') * 1000) AS INTEGER) * 1000000 + $1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), $2, $3, $4, $5, $6, $7);
 
+-- entity::tables::origin_period::KEEP_BEGINNING
+INSERT INTO origin_period (began_at_ms)
+  SELECT changed_at_ms FROM origin_change
+  WHERE true
+  ON CONFLICT DO NOTHING;
+
+-- entity::tables::origin_period::STORE_CONFIRMED
+INSERT INTO origin_period (began_at_ms, confirmed_id) VALUES ($1, $2)
+  ON CONFLICT (began_at_ms) DO UPDATE
+  SET confirmed_id = excluded.confirmed_id;
+
+-- entity::tables::origin_period::STORE_FOUND
+INSERT INTO origin_period (began_at_ms, found_in_ms) VALUES ($1, $2)
+  ON CONFLICT (began_at_ms) DO UPDATE
+  SET found_in_ms = excluded.found_in_ms
+  WHERE coalesce(origin_period.found_in_ms, -1) < excluded.found_in_ms;
+
 -- entity::tables::reservation::BOOKING_IDS
 SELECT id, booking_id, status FROM reservation
   WHERE id >= $1
@@ -1251,6 +1314,12 @@ SELECT coalesce((SELECT booking_reference.reference FROM booking_reference
   WHERE id >= $1
   AND id < $2
   AND status = 'confirmed';
+
+-- entity::tables::reservation::READ_BOOKED_BETWEEN
+SELECT CASE WHEN (SELECT 1 FROM operator_action
+  WHERE reference = $1
+  AND said LIKE 'booked as %' LIMIT 1) IS NULL THEN coalesce(confirmed_at_ms, created_at_ms) ELSE created_at_ms END, coalesce(confirmed_at_ms, created_at_ms) FROM reservation
+  WHERE id = $1;
 
 -- entity::tables::reservation::SUMMARIES
 WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
