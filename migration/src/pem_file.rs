@@ -19,8 +19,17 @@ pub fn check(path: &Path, bytes: &[u8]) -> Result<(), String> {
 /// Checks a file that a library reads by itself. That library reports an unreadable file, and a
 /// pipe keeps its content for it.
 pub(crate) fn check_path(path: &Path) -> Result<(), String> {
-    let bytes = path.is_file().then(|| program::settings_file::read(path).ok()).flatten();
-    bytes.map_or(Ok(()), |bytes| check(path, &bytes))
+    read(path).map_or(Ok(()), |bytes| check(path, &bytes))
+}
+
+fn read(path: &Path) -> Option<Vec<u8>> {
+    path.is_file().then(|| program::settings_file::read(path).ok()).flatten()
+}
+
+/// A folder of CAs may also have keys and notes. A certificate has the word in two lines.
+fn has_certificate(path: &Path) -> bool {
+    let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).replace('\0', "");
+    read(path).is_some_and(|bytes| text(bytes).matches("CERTIFICATE").count() > 1)
 }
 
 /// Checks `SSL_CERT_FILE` and the files in `SSL_CERT_DIR`, which every HTTP client reads.
@@ -31,7 +40,8 @@ pub fn check_trusted_cas() -> Result<(), String> {
     let file = std::env::var_os("SSL_CERT_FILE").map(|it| ("SSL_CERT_FILE", PathBuf::from(it)));
     let folders = std::env::var_os("SSL_CERT_DIR").unwrap_or_default();
     let entries = std::env::split_paths(&folders).flat_map(std::fs::read_dir).flatten().flatten();
-    file.into_iter().chain(entries.map(|entry| ("SSL_CERT_DIR", entry.path()))).try_for_each(
+    let paths = entries.map(|entry| entry.path()).filter(|path| has_certificate(path));
+    file.into_iter().chain(paths.map(|path| ("SSL_CERT_DIR", path))).try_for_each(
         |(variable, path)| check_path(&path).map_err(|flaw| format!("{variable}: {flaw}")),
     )
 }
@@ -49,8 +59,10 @@ fn find_flaw(bytes: &[u8]) -> Option<String> {
     // People disable a certificate by making comments of its lines.
     for (number, line) in (1..).zip(text.split(['\r', '\n'])).filter(|(_, it)| !it.starts_with('#'))
     {
-        let is_retyped =
-            line.contains("BEGIN") && line.contains("CERTIFICATE") && !line.contains("-----BEGIN ");
+        let is_retyped = !line.trim_start().starts_with(char::is_alphanumeric)
+            && line.contains("BEGIN")
+            && line.contains("CERTIFICATE")
+            && !line.contains("-----BEGIN ");
         match line.rsplit_once(BEGIN).map(|(before, _)| before) {
             _ if is_retyped => {
                 return Some(format!(
@@ -135,11 +147,19 @@ mod tests {
     }
 
     #[test]
+    fn a_file_without_a_certificate_is_no_ca() {
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR"));
+        assert!(!has_certificate(&folder.join("Cargo.toml")));
+        assert!(has_certificate(&folder.join("src/pem_file.rs")));
+    }
+
+    #[test]
     fn what_rustls_reads_whole_passes() {
         for text in [
             String::new(),
             ONE.replace("CERT", "TRUSTED CERT"),
             format!("{ONE}\n{ONE}"),
+            format!("Copy from BEGIN CERTIFICATE on.\n{ONE}"),
             format!("{ONE}\n{ONE}\n").replace('\n', "\r\n"),
             format!("{ONE}\n{ONE}\n").replace('\n', "\r"),
             format!("\u{feff}Bag Attributes\n    friendlyName: 予約\n{ONE}\n"),

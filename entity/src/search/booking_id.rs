@@ -11,8 +11,17 @@ pub fn look_alike_form(booking_id: &str) -> String {
     let folded = fold(whole.unwrap_or(booking_id), Punctuation::Kept).plain;
     let mut form = String::with_capacity(folded.len());
     let mut has_leading_zero = false;
-    for c in folded.chars().filter(|c| !c.is_ascii() || c.is_ascii_alphanumeric()) {
-        if has_leading_zero && c.is_ascii_digit() {
+    let mut follows_separator = false;
+    for c in folded.chars() {
+        if c.is_ascii() && !c.is_ascii_alphanumeric() {
+            follows_separator |= "-/_:".contains(c);
+            continue;
+        }
+        // `1-23` and `12-3` have other numbers, and each number has its own leading zeros.
+        let joins_digits = c.is_ascii_digit() && form.ends_with(|it: char| it.is_ascii_digit());
+        if std::mem::take(&mut follows_separator) && joins_digits {
+            form.push('-');
+        } else if has_leading_zero && c.is_ascii_digit() {
             form.pop();
         }
         has_leading_zero = c == '0' && !form.ends_with(|last: char| last.is_ascii_digit());
@@ -34,6 +43,7 @@ mod tests {
                 "BK-1001",
                 &["bk-1001", "#BK-1001", "ＢＫ－１００１", "BKー1001", "BK 01001", "BK1001"],
             ),
+            ("R2027-7", &["R2027-007", "r2027/7"]),
             ("0", &["00", "０"]),
         ] {
             for other in look_alikes {
@@ -47,5 +57,6 @@ mod tests {
         let ids = ["0", "1", "10", "100", "101", "1001", "11", "A", "A0", "A1", "B1", "A0B", "AB"];
         let forms = std::collections::HashSet::from(ids.map(look_alike_form));
         assert_eq!(forms.len(), ids.len(), "{forms:?}");
+        assert_ne!(look_alike_form("1-23"), look_alike_form("12-3"));
     }
 }

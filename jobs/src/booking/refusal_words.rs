@@ -14,7 +14,10 @@ pub(super) fn of(body: &str, known: &dyn Fn(&str) -> bool) -> String {
             add_values(&json, &mut Vec::new(), known, &mut line);
             line
         }
-        Err(_) if body.trim_start().starts_with('<') => without_tags(body),
+        // XML may have all its words in attributes.
+        Err(_) if body.trim_start().starts_with('<') => {
+            Some(without_tags(body)).filter(|it| !it.trim().is_empty()).unwrap_or(body.into())
+        }
         Err(_) => body.into(),
     }
 }

@@ -852,6 +852,7 @@ async fn the_check_tries_a_name_in_ascii_after_a_refusal(case: &Case) {
     // This rule calls a booking a refusal.
     let rule = r#"{ status = 201, when = "= 'ö' in text", is = "refused" }, { status = 201,"#;
     let exit = check(case, &server, &[("{ status = 201,", rule)]).await;
-    assert!(exit.stderr.contains("a refusal, but the lookup does not confirm that"), "{exit:?}");
+    let says = ["the booking gave a refusal", "but the lookup does not confirm that"];
+    assert!(says.iter().all(|words| exit.stderr.contains(words)), "{exit:?}");
     assert!(server.rows().await.is_empty());
 }

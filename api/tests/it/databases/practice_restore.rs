@@ -51,7 +51,10 @@ async fn the_copy_reaches_nothing_live(case: &Case) {
     eventually("the sandbox listens", async || sandbox.output().contains("http").then_some(()))
         .await;
     let copy = terminal(second).set("LISTEN", api).start().await;
-    copy.delete(&id).await.expect_no_content();
+    copy.delete(&id).await.expect_problem(502, "booking-system-misconfigured");
+    let order = changed(&case.body(), json!({"item_code": "ROOM-101"}));
+    let practised = copy.post(&case.key(), &order).await.expect_reserved().id();
+    copy.delete(&practised).await.expect_no_content();
     terminal("copy --once --job webhooks").run().await.expect_success();
     assert_eq!((receiver.requests().len(), upstream.request_count()), (0, calls));
     assert_eq!(live.reservation(&id).await.json()["status"], "confirmed");

@@ -94,6 +94,10 @@ async fn a_change_is_settled_as_its_booking_shows_it(case: &Case) {
         case.api(&upstream).set("SCHEDULER", "off").set("ANSWER_WITHIN", "3s").start().await;
     let first = service.settle(&case.key(), &case.body()).await;
     upstream.on_change([vec![Book, Status(500)]]);
+    // A lookup that showed the change would settle it without an operator.
+    let old =
+        json!({"booking_id": first.json()["booking_id"], "reference": first.id(), "quantity": 1});
+    upstream.on_lookup([vec![Raw(200, "application/json", &[], old.to_string())]]);
     service
         .patch(&first.id(), &case.key(), "*", &json!({"quantity": 7}))
         .await
@@ -101,6 +105,7 @@ async fn a_change_is_settled_as_its_booking_shows_it(case: &Case) {
     case.wait_for_workers().await;
     case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await;
     let reference = unknown_reference(case, &upstream).await;
+    upstream.on_lookup([vec![Answer]]);
     let refused = once_nothing_arrives(async || {
         keys(case, &upstream, &["release", &reference, "--reason", "r"]).await
     })

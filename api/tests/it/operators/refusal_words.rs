@@ -14,7 +14,7 @@ async fn the_words_of_any_refusal_are_shown_until_they_are_erased(case: &Case) {
     let upstream = case.upstream().await;
     let setup =
         case.api(&upstream).set("BOOKING_TOKEN", TOKEN).set("RUST_LOG", "jobs=debug,api=debug");
-    let service = setup.start().await;
+    let service = setup.set("BOOKING_PARTIAL_PATCH", "true").start().await;
     let ctl = async |words: &str| {
         let ended = case.jobs(&upstream).arguments(words.split(' ')).run().await;
         ended.expect_success().stdout.clone()
@@ -24,6 +24,7 @@ async fn the_words_of_any_refusal_are_shown_until_they_are_erased(case: &Case) {
     for (media_type, said, shown) in [
         ("application/json", r#"{"starts_at":["Not for Yamada."]}"#, "starts_at: Not for Yamada."),
         ("text/html", "<h1>Not for Yamada</h1>", "Not for Yamada"),
+        ("text/xml", r#"<error text="Yamada"/>"#, r#"<error text="Yamada"/>"#),
         ("text/plain", &format!("Yamada? Bearer {TOKEN}"), "Yamada? Bearer ***"),
         (
             "application/json",
@@ -56,7 +57,13 @@ async fn the_words_of_any_refusal_are_shown_until_they_are_erased(case: &Case) {
 
     let stored = "SELECT count(refusal_words) + (SELECT count(detail) FROM failed_cancellation) \
          AS n FROM idempotency_key";
-    assert_eq!(case.database.number(stored).await, 6);
+    assert_eq!(case.database.number(stored).await, 7);
     ctl("person erase --reserved-by hanako --reason asked").await;
+    assert_eq!(case.database.number(stored).await, 0);
+
+    upstream.on_change(refuse("application/json", r#"{"quantity":["Yamada has one"]}"#));
+    let later = service.patch(&id, &case.key(), "*", &json!({"quantity": 7})).await;
+    later.expect_problem(422, "booking-rejected");
+    assert_eq!(upstream.requests("PATCH").len(), 2);
     assert_eq!(case.database.number(stored).await, 0);
 }

@@ -194,6 +194,11 @@ async fn a_202_is_at_risk_and_then_given_up(case: &Case) {
     let begin = async || {
         upstream.on_post(&body, [vec![Status(502)]]);
         assert_eq!(service.post(&key, &body).prefer("respond-async").await.status, 202);
+        // During its first in-flight window, the key only waits.
+        eventually("it is sent again", async || {
+            (upstream.requests("POST").len() > HEALTHY + 2).then_some(())
+        })
+        .await;
         age_by(125).await;
     };
     let mut scrapes = play(case, &service, begin, async || {}).await;

@@ -109,9 +109,9 @@ async fn a_system_that_denies_everything_gets_one_booking_and_no_false_204(case:
         run(case.jobs(&upstream), &format!("reservations cancel {id} --reason r")).await;
     assert!(by_command.stderr.contains("not by the system's own id"), "{by_command:?}");
     assert_eq!(by_command.status, Some(1), "{by_command:?}");
-    for (method, action) in [("POST", "refresh"), ("GET", "booking")] {
+    for (method, action, status) in [("POST", "refresh", 503), ("GET", "booking", 502)] {
         let reply = service.request(method, &format!("/reservations/{id}/{action}")).await;
-        assert!(reply.status == 503 && reply.text().contains(CAUSE), "{reply:?}");
+        assert!(reply.status == status && reply.text().contains(CAUSE), "{reply:?}");
     }
 
     upstream.on_lookup([vec![Answer]]);

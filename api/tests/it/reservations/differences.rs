@@ -89,6 +89,7 @@ async fn a_recorded_value_stays_until_a_change_ends_it(case: &Case) {
     booked.upstream.on_change([vec![Showing(json!({}))], vec![Answer]]);
     let repeated = json!({"note": "aisle", "ends_at": at("09:15")});
     assert_eq!(booked.change(repeated.clone()).await["differences"], until_ten());
+    booked.staff_set(json!({"note": "aisle"}));
     assert_eq!(booked.change(repeated).await.get("differences"), None);
 }
 

@@ -17,7 +17,9 @@ tests!(both [
     a_move_onto_our_old_value_is_made,
     a_change_that_is_made_in_part_is_not_refused,
     values_that_the_booking_had_before_end_no_call_in_flight,
-    a_lagging_lookup_before_the_call_does_not_hold_up_a_refusal,
+    a_lookup_that_may_lag_gives_no_old_values,
+    a_rewritten_note_does_not_hold_up_the_next_one,
+    a_key_of_the_last_release_reports_a_note_that_it_has_not_erased,
     a_refusal_holds_although_staff_edit_meanwhile,
     the_sandbox_gets_partial_patches,
 ]);
@@ -79,7 +81,7 @@ async fn a_patch_with_all_fields_overwrites_no_other_value(case: &Case) {
 
 async fn a_spelling_of_the_system_is_no_other_value(case: &Case) {
     let booked = Appointment::book_with(case, extras(), Answer).await;
-    let contact = json!({"email": "H@example.com", "phone": "031111", "fax": null});
+    let contact = json!({"email": "H@example.com", "phone": "031111", "fax": null, "zip": ""});
     booked.staff_set(json!({"reserved_by": "HANAKO", "contact": contact, "metadata": null}));
     booked.change(json!({"quantity": 2})).await;
 }
@@ -207,19 +209,40 @@ async fn values_that_the_booking_had_before_end_no_call_in_flight(case: &Case) {
     assert_eq!(booked.calls()[1], 2);
 }
 
-async fn a_lagging_lookup_before_the_call_does_not_hold_up_a_refusal(case: &Case) {
+/// The lookup still shows the quantity that the second change asks for and the system would refuse.
+async fn a_lookup_that_may_lag_gives_no_old_values(case: &Case) {
     let booked = Appointment::book(case).await;
     booked.change(json!({"quantity": 2})).await;
-    booked.upstream.on_lookup([booked.showing(json!({"quantity": 1})), vec![Answer]]);
-    booked.upstream.on_change([vec![Silence], vec![Status(409)]]);
-    let patch = booked.service.patch(&booked.id, &case.key(), "*", &json!({"quantity": 5}));
-    let _lost = patch.send().await.unwrap();
-    eventually("the PATCH arrives", async || (booked.calls()[1] == 2).then_some(())).await;
-    booked.service.kill_9();
-    case.expire_leases().await;
+    booked.upstream.on_lookup([booked.showing(json!({"quantity": 1}))]);
+    booked.upstream.on_change([vec![Status(409)]]);
+    assert_eq!(booked.patch(json!({"quantity": 1})).await.status, 503);
+    assert_eq!(booked.calls()[1], 1);
+}
+
+async fn a_rewritten_note_does_not_hold_up_the_next_one(case: &Case) {
+    let booked = Appointment::book(case).await;
+    let rewritten = json!({"note": "Web: aisle"});
+    booked.upstream.on_change([booked.showing(rewritten.clone()), vec![Answer]]);
+    assert_eq!(booked.change(json!({"note": "aisle"})).await["differences"], json!({"note": true}));
+    booked.staff_set(rewritten);
+    assert_eq!(booked.patch(json!({"note": "door"})).await.status, 200);
+}
+
+/// 0.18.0 stored no list of the cleared fields, so its key seems to set nothing.
+async fn a_key_of_the_last_release_reports_a_note_that_it_has_not_erased(case: &Case) {
+    let change = json!({"starts_at": null, "ends_at": null, "note": null, "clear": ["note"]});
+    let nulls = json!({"starts_at": null, "ends_at": null, "note": null});
+    let booked = Appointment::book_under(case, &[PARTIAL], nulls, Answer).await;
+    booked.staff_set(json!({"note": "must not eat nuts"}));
+    let key = crash_during(case, &booked, &change, vec![Silence]).await;
+    booked.staff_set(json!({"note": "must not eat nuts"}));
+    let as_before = "UPDATE idempotency_key SET change_to = \
+         CAST(json_remove(CAST(change_to AS TEXT), '$.clear') AS BLOB) WHERE change_to IS NOT NULL";
+    case.database.execute(as_before).await;
     booked.service.restart().await;
-    booked.settle_after_the_window().await;
-    patch.await.expect_problem(422, "booking-rejected");
+    let done = booked.service.patch(&booked.id, &key, "*", &change).until_final().await;
+    assert_eq!(done.json()["differences"], json!({"note": true}), "{done:?}");
+    assert_eq!(booked.calls()[1], 1);
 }
 
 /// 0.18.0 stored no list of the cleared fields, and sent the note of staff back.

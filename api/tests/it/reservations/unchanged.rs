@@ -95,6 +95,7 @@ async fn a_new_difference_has_an_event(case: &Case) {
     booked.upstream.on_change([vec![Showing(json!({"quantity": 2}))]]);
     for _ in 0..2 {
         booked.change(same()).await;
+        booked.staff_set(json!({"quantity": 2}));
         assert_eq!(events(case).await, 1);
     }
 }

@@ -18,8 +18,6 @@ pub struct OldValues {
     ends_at: Option<Timestamp>,
     /// The mark must not keep what staff have written about a guest.
     note_checksum: [u8; 4],
-    /// The lookup may have shown the booking before our last change.
-    pub(crate) may_lag: bool,
 }
 
 impl OldValues {
@@ -30,12 +28,7 @@ impl OldValues {
             starts_at: recorded.starts_at.unwrap_or(ours.starts_at),
             ends_at: recorded.ends_at.unwrap_or(ours.ends_at),
             note_checksum: checksum(ours.note.as_deref()),
-            may_lag: false,
         }
-    }
-
-    pub(crate) const fn with_lag(self, may_lag: bool) -> Self {
-        Self { may_lag, ..self }
     }
 
     /// Takes over what the booking shows in these fields.
@@ -147,9 +140,11 @@ impl Diff {
     }
 
     /// Whether the set fields show what they showed before the call, in place of a new value. Only
-    /// then may a caller hear that its change was not made.
+    /// then may a caller hear that its change was not made. Many systems drop notes, so an old note
+    /// says nothing about a field that is not shown.
     pub(crate) fn is_not_made(&self) -> bool {
-        self.has(FieldState::Old) && !self.has_moved()
+        let counts = |field| field != "note" || !self.has(FieldState::NotShown);
+        self.0.iter().any(|it| it.1 == FieldState::Old && counts(it.0)) && !self.has_moved()
     }
 
     /// Systems shorten texts, so the note decides only if the quantity and the times do not.
@@ -222,6 +217,7 @@ mod tests {
             ("2031-05-06T11:00:00.7Z", Requested),
             ("2031-05-06T11:00:00.750000000Z", Requested),
             ("2031-05-06T11:00:02Z", Other),
+            ("2031-05-06T11:00:00.700000Z", Other),
             ("2031-05-06T11:00:00.74Z", Other),
             ("2031-05-06T10:00:00Z", Old),
             ("2031-05-06T10:00:00.3Z", Old),
@@ -229,6 +225,9 @@ mod tests {
         ] {
             assert_eq!(compare(&json!({"starts_at": time}), &before, &after), expected, "{time}");
         }
+        let micros = json!({"starts_at": "2031-05-06T11:00:00.123456Z"});
+        let millis = json!({"starts_at": "2031-05-06T11:00:00.123000Z"});
+        assert_eq!(compare(&millis, &before, &micros), Requested);
         let before = json!({"ends_at": "2031-05-06T10:00:00.1Z"});
         let after = json!({"ends_at": "2031-05-06T10:00:00.2Z"});
         assert_eq!(compare(&json!({"ends_at": "2031-05-06T10:00:00Z"}), &before, &after), Nothing);
@@ -236,6 +235,20 @@ mod tests {
             [json!(null), json!("0001-01-01T00:00:00Z"), json!("0001-01-01T09:18:59+09:18")]
         {
             assert_eq!(compare(&json!({"ends_at": no_time}), &before, &json!({})), Requested);
+        }
+    }
+
+    #[test]
+    fn an_old_note_says_nothing_about_a_field_that_is_not_shown() {
+        let (before, after) = (details(&json!({})), details(&json!({"quantity": 2, "note": "x"})));
+        let old = OldValues::of(&before, Differences::default());
+        for (booking, is_not_made) in [
+            (json!({"note": null}), false),
+            (json!({"note": null, "quantity": 1}), true),
+            (json!({"quantity": 1}), true),
+        ] {
+            let diff = shown(&booking).diff(&old, (&before, &after), &["quantity", "note"]);
+            assert_eq!(diff.is_not_made(), is_not_made, "{booking}");
         }
     }
 

@@ -33,14 +33,14 @@ impl Shown {
     }
 }
 
-/// Returns a value without its letter case, white space and null fields.
+/// Returns a value without its letter case, white space, and null or empty fields.
 fn comparable_text(value: &Value) -> Option<String> {
     match value {
         Value::Null => None,
         Value::String(text) => Some(text.to_lowercase().split_whitespace().collect()),
         Value::Object(fields) => {
             let texts = fields.iter().filter_map(|(name, it)| Some((name, comparable_text(it)?)));
-            Some(format!("{:?}", BTreeMap::from_iter(texts)))
+            Some(format!("{:?}", BTreeMap::from_iter(texts.filter(|it| !it.1.is_empty()))))
         }
         other => Some(other.to_string()),
     }

@@ -28,6 +28,8 @@ async fn the_same_command_finishes_after_a_crash_at_any_step(case: &Case) {
     for point in BTreeSet::from_iter(points.lines()) {
         let (source, target) =
             (Source::of_release("0.7.0").await, Case::new(Engine::Postgres).await);
+        // The target must lack what `support/template.rs` adds.
+        target.database.execute("DROP FUNCTION verify CASCADE; DELETE FROM origin_period").await;
         for _ in 0..2 {
             let crashed = source.move_to(&target.database.url()).set("CRASH_AT", point).run().await;
             assert_eq!(crashed.status, None, "{point}: {crashed:?}");
