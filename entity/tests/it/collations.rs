@@ -94,6 +94,7 @@ async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
     let applied = "SELECT format('INSERT INTO seaql_migrations VALUES (%L, 0)', version) \
          FROM seaql_migrations \
          WHERE version ~ '_add_|_booking_reference|_broken_promise|_waiting_key|_key_is_free' \
+         OR version ~ '_origin_period' \
          UNION ALL SELECT pg_get_functiondef('key_is_free'::regproc)";
     let table = "CREATE TABLE booking_reference (id bigserial PRIMARY KEY, reference text, \
          reservation_id text, created_at_ms bigint)";

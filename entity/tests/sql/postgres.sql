@@ -768,7 +768,10 @@ UPDATE idempotency_key
   SET refusal_words = $3
   WHERE digest = $1
   AND lease_token = $2
-  AND answer_status = 422;
+  AND answer_status = 422
+  AND NOT EXISTS (SELECT 1 FROM reservation
+  WHERE id COLLATE "C" = idempotency_key.reservation_id
+  AND reserved_by = '(erased)');
 
 -- entity::lifecycle::reported_gone::CANCELLED
 SELECT id FROM reservation

@@ -134,8 +134,9 @@ async fn a_410_with_our_reference_is_an_ended_booking(case: &Case) {
     booked.service.delete(&booked.id).await.expect_no_content();
 
     // A creation whose booking has ended is not sent again.
+    booked.service.kill_9();
     let upstream = Upstream::start(false, true).await;
-    let service = case.api(&upstream).start().await;
+    let service = case.api(&upstream).set(QUICK[1].0, QUICK[1].1).start().await;
     let body = case.body();
     upstream.on_post(&body, [vec![Status(502)], vec![Answer]]);
     upstream.on_lookup([vec![Absent(410)]]);
