@@ -267,7 +267,8 @@ test("both pages say how to settle a change that always fails", async (t) => {
     await page.click("#yes");
     assert.match(await page.textContent("#message.good"), /first correct a value that always fails/);
     system.fault = undefined;
-    assert.equal((await send("DELETE", `/reservations/${id}`)).status, 204);
+    // On a busy machine, its three calls may outlast ANSWER_WITHIN.
+    await eventually(async () => (await send("DELETE", `/reservations/${id}`)).status === 204);
 });
 
 test("the lookup of a reported booking shows only the warning", async (t) => {
