@@ -96,6 +96,8 @@ async fn create_backlog(setup: &ProcessSetup<'_>, booking: &System, leases: usiz
         ("BOOKING_TIMEOUT", "100ms"),
         ("BOOKING_CONNECT_TIMEOUT", "100ms"),
         ("ANSWER_WITHIN", "100ms"),
+        // A call that times out gets three more windows of this server, and those are no work.
+        ("ABSENT_AFTER", "1ms"),
     ];
     let api = setup.api(&short).await;
     let callers = (0..CALLERS).map(|caller| {
