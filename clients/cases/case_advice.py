@@ -56,11 +56,12 @@ def advice_for_a_rolled_back_order_leaves_no_booking(c: Case) -> None:
 
 
 @faults(p.kill_before)
-def advice_to_stop_resuming_a_cancelled_order_is_needed(c: Case) -> None:
+def resuming_a_cancelled_order_books_nothing(c: Case) -> None:
     assert c.call()["result"] == "killed"
     assert c.call(operation="cancel-order")["result"] == "done"
     assert (c.call(operation="resume", wanted=[])["outcomes"], c.bookings()) == ({}, 0)
-    assert (c.call(operation="resume", wanted=["order/1"])["outcomes"], c.bookings()) == ({"order/1": "done"}, 1)
+    outcomes = c.call(operation="resume", wanted=["order/1"])["outcomes"]
+    assert (outcomes, c.bookings()) == ({"order/1": "rejected"}, 0), outcomes
 
 
 @faults()
