@@ -45,7 +45,7 @@ class InvalidSetting(Exception):
 
 
 def create_client(task: dict[str, Any]) -> Client:
-    store = None if task["operation"] in ("ensure", "cancel-order") else FileStore(task["store"])
+    store = None if task["operation"] in ("ensure", "hand-over", "cancel-order") else FileStore(task["store"])
     try:
         return Client(
             task["base_url"],
@@ -67,6 +67,8 @@ def outcome(task: dict[str, Any]) -> dict[str, Any]:
         match task["operation"]:
             case "ensure":
                 answer = client.ensure(task["intent"], task["body"])
+            case "hand-over":
+                answer = client.hand_over(task["intent"], task["body"], retry_for=task.get("retry_for"))
             case "cancel-order":
                 client.cancel_order(task["intent"])
                 return {"result": "done"}

@@ -1,15 +1,17 @@
-"""Tests of `ensure` in Python alone. ../../cases holds the tests that all helpers share."""
+"""Tests of `ensure` and `hand_over` in Python alone. ../../cases holds the tests that all helpers share."""
 
 import asyncio
 import json
 from importlib import import_module
 from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
 
 import httpx
 import pytest
-from server import NO_SERVER, ROOM, URL, http, problem, reservation
+from server import NO_SERVER, RESERVATION, ROOM, URL, http, problem, reservation
 
-from reservation_client import AsyncClient, Client, FileStore, KeyReused
+from reservation_client import AsyncClient, Client, FileStore, KeyReused, OutcomeUnknown
 
 
 def test_the_async_client_repeats_the_same_order() -> None:
@@ -25,6 +27,43 @@ def test_the_async_client_repeats_the_same_order() -> None:
 
     assert asyncio.run(ensure()) == 2
     assert [json.loads(request.content) for request in sent] == [ROOM | {"client_reference": "17"}] * 2
+
+
+def test_the_async_client_hands_an_order_over() -> None:
+    async def accept(request: httpx.Request) -> httpx.Response:
+        assert request.headers["Prefer"] == "respond-async, retry-for=600"
+        return httpx.Response(202, json=RESERVATION | {"status": "pending"})
+
+    async def hand_over() -> str:
+        async with AsyncClient(URL, http=http(accept)) as client:
+            return (await client.hand_over("17", ROOM, retry_for=600)).reservation["status"]
+
+    assert asyncio.run(hand_over()) == "pending"
+
+
+@pytest.mark.parametrize(("wall", "steady"), [(299.75, 0), (-3600, 299.75)], ids=["the machine sleeps", "the clock is set back"])
+def test_nothing_is_sent_after_retry_for(wall: float, steady: float, monkeypatch: pytest.MonkeyPatch) -> None:
+    sent: list[str] = []
+    clocks = SimpleNamespace(time=lambda: wall * len(sent), monotonic=lambda: steady * len(sent))
+    monkeypatch.setattr("reservation_client._retry_for.time", clocks)
+
+    async def busy(request: httpx.Request) -> httpx.Response:
+        sent.append(request.headers["Prefer"])
+        return problem(503, "outcome-pending", "same_key") if len(sent) < 3 else reservation(request)
+
+    with Client(URL, pause=0, http=http(busy)) as client, pytest.raises(OutcomeUnknown, match="retry_for has run out") as raised:
+        client.hand_over("17", ROOM, retry_for=600)
+    assert sent == ["respond-async, retry-for=600", "respond-async, retry-for=300"]
+    assert (raised.value.code, raised.value.attempts) == ("outcome-pending", 2)
+
+
+@pytest.mark.parametrize(
+    ("retry_for", "error"),
+    [("600", TypeError), (True, TypeError), (float("nan"), ValueError), (float("inf"), ValueError), (-5, OutcomeUnknown)],
+)
+def test_retry_for_is_checked(retry_for: Any, error: type[Exception]) -> None:
+    with Client(NO_SERVER, deadline=60) as client, pytest.raises(error, match="retry_for"):
+        client.hand_over("17", ROOM, retry_for=retry_for)
 
 
 def test_a_reused_reference_is_no_refusal() -> None:

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use reservation_client::{Answer, Client, Error, Extras, FileStore};
+use reservation_client::{Answer, Client, Error, Extras, FileStore, NewReservation};
 use serde_json::{Value, json};
 
 #[tokio::main(flavor = "current_thread")]
@@ -21,7 +21,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         }
     };
     let create_client = || {
-        let client = if matches!(text("operation"), "ensure" | "cancel-order") {
+        let client = if matches!(text("operation"), "ensure" | "hand-over" | "cancel-order") {
             Client::without_store(text("base_url"))
         } else {
             Client::new(text("base_url"), store)
@@ -44,11 +44,13 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     let outcome = match text("operation") {
         "ensure" => {
-            let (body, extras) = (
-                serde_json::from_value(task["body"].clone())?,
-                serde_json::from_value(task["body"].clone())?,
-            );
+            let (body, extras) = order(&task["body"])?;
             describe_with_extras(client.ensure_with_extras(text("intent"), &body, &extras).await)?
+        }
+        "hand-over" => {
+            let (body, extras) = order(&task["body"])?;
+            let outcome = client.hand_over(text("intent"), &body, &extras, seconds("retry_for"));
+            describe(outcome.await.map(Some))?
         }
         "cancel-order" => match client.cancel_order(text("intent")).await {
             Ok(()) => json!({"result": "done"}),
@@ -127,6 +129,10 @@ fn describe_with_extras(outcome: Result<(Answer, Extras), Error>) -> Result<Valu
         described[name] = extras[name].clone();
     }
     Ok(described)
+}
+
+fn order(body: &Value) -> serde_json::Result<(NewReservation, Extras)> {
+    Ok((serde_json::from_value(body.clone())?, serde_json::from_value(body.clone())?))
 }
 
 fn change(body: &Value) -> reservation_client::ChangeReservation {

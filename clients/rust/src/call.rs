@@ -1,6 +1,6 @@
 //! One call of a program: its requests, its pauses and its deadline.
 
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use backon::{
     BackoffBuilder as _, ExponentialBackoff, ExponentialBuilder, Sleeper as _, TokioSleeper,
@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use crate::client::Settings;
 use crate::response::{Failure, Inconclusive, Success, read};
+use crate::retry_for::RetryFor;
 use crate::{Error, IntentRecord, Problem};
 
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
@@ -29,10 +30,12 @@ pub(crate) struct Outgoing {
     pub if_match: Option<String>,
     pub prefer: Option<String>,
     pub body: Option<String>,
-    /// The only status that means success.
+    /// The status that means success.
     pub success: u16,
-    /// 200 means success too.
-    pub may_find: bool,
+    /// Further statuses that mean success.
+    pub also: &'static [u16],
+    /// The caller's limit for an order that it hands over.
+    pub retry_for: Option<Duration>,
     /// Checks the body of a success.
     pub is_expected: fn(&Value) -> bool,
 }
@@ -52,7 +55,8 @@ impl Outgoing {
             prefer: None,
             body: None,
             success,
-            may_find: false,
+            also: &[],
+            retry_for: None,
             is_expected,
         }
     }
@@ -67,7 +71,8 @@ impl Outgoing {
             prefer,
             body: Some(Value::Object(record.request.body.clone()).to_string()),
             success: if create { 201 } else { 200 },
-            may_find: false,
+            also: &[],
+            retry_for: None,
             is_expected: crate::models::is_reservation,
         }
     }
@@ -83,6 +88,7 @@ pub(crate) struct Received {
 pub(crate) struct Call<'a> {
     settings: &'a Settings,
     end: Instant,
+    retry_for: Option<RetryFor>,
     pauses: ExponentialBackoff,
     last_problem: Option<Box<Problem>>,
     has_warned: bool,
@@ -106,11 +112,18 @@ impl<'a> Call<'a> {
         Ok(Self {
             settings,
             end,
+            retry_for: None,
             pauses: pauses.build(),
             last_problem: None,
             has_warned: false,
             attempts: 0,
         })
+    }
+
+    /// Sends the rest of this time with each request, and ends the call with it.
+    pub(crate) fn limit_to(&mut self, retry_for: Duration) {
+        self.end = self.end.min(Instant::now() + retry_for.min(LONGEST_DEADLINE));
+        self.retry_for = Some(RetryFor::new(retry_for));
     }
 
     /// Waits before the next attempt.
@@ -134,14 +147,7 @@ impl<'a> Call<'a> {
         // A pause is never cut to fit the deadline: that last attempt could book with no time
         // left to hear it.
         if pause >= left {
-            return Err(Error::OutcomeUnknown {
-                intent: None,
-                reason: format!(
-                    "no final response before the deadline: {reason}; make the same call again later"
-                ),
-                problem: self.last_problem.take(),
-                attempts: self.attempts,
-            });
+            return Err(self.give_up(&format!("no final response before the deadline: {reason}")));
         }
         if !is_from_server && !self.has_warned {
             // Tells a waiting user that the address may be wrong, once for each call.
@@ -154,15 +160,34 @@ impl<'a> Call<'a> {
         Ok(())
     }
 
+    fn give_up(&mut self, reason: &str) -> Error {
+        // The same call would begin `retry_for` anew.
+        let advice = if self.retry_for.is_some() {
+            "the order may be accepted, so call again with the time that is left, or cancel the order"
+        } else {
+            "make the same call again later"
+        };
+        Error::OutcomeUnknown {
+            intent: None,
+            reason: format!("{reason}; {advice}"),
+            problem: self.last_problem.take(),
+            attempts: self.attempts,
+        }
+    }
+
     /// Sends a request once.
     pub(crate) async fn send(&mut self, outgoing: &mut Outgoing) -> Result<Success, Failure> {
+        if let Some(retry_for) = &mut self.retry_for {
+            let left = retry_for.seconds_left((SystemTime::now(), Instant::now()));
+            if left == 0 {
+                return Err(self.give_up("retry_for has run out").into());
+            }
+            outgoing.prefer = Some(format!("respond-async, retry-for={left}"));
+        }
         self.attempts += 1;
         let received = self.exchange(outgoing).await?;
-        let success = if outgoing.may_find && received.status == StatusCode::OK {
-            200
-        } else {
-            outgoing.success
-        };
+        let status = received.status.as_u16();
+        let success = if outgoing.also.contains(&status) { status } else { outgoing.success };
         let result = read(success, outgoing.is_expected, &received, self.attempts);
         if let Err(Failure::Inconclusive(Inconclusive { accepted: true, .. })) = &result {
             // From now on the server holds the connection until it has the result.

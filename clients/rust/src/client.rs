@@ -104,8 +104,8 @@ impl Client {
         })
     }
 
-    /// A client for [`Client::ensure`], [`Client::get`] and [`Client::cancel`]. The methods that
-    /// need a store fail with [`Error::Store`].
+    /// A client for [`Client::ensure`], [`Client::hand_over`], [`Client::get`] and
+    /// [`Client::cancel`]. The methods that need a store fail with [`Error::Store`].
     ///
     /// # Errors
     /// Like [`Client::new`].
@@ -399,6 +399,9 @@ impl Client {
         let located =
             |error: Error| error.with_location(&format!("{}{path}", self.settings.shown_url));
         let mut call = Call::new(&self.settings).map_err(located)?;
+        if let Some(retry_for) = outgoing.retry_for {
+            call.limit_to(retry_for);
+        }
         loop {
             match call.send(&mut outgoing).await {
                 Ok(done) => return Ok((done, call.attempts)),

@@ -1,4 +1,7 @@
-//! Books or cancels an order, without a store: the server recognises the order by its reference.
+//! Books, hands over or cancels an order, without a store: the server recognises the order by its
+//! reference.
+
+use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -43,20 +46,47 @@ impl Client {
         reservation: &NewReservation,
         extras: &Extras,
     ) -> Result<(Answer, Extras), Error> {
-        let mut body = to_map(reservation);
-        body.extend(to_map(extras));
-        body.insert("client_reference".to_owned(), reference.into());
         let outgoing = Outgoing {
-            body: Some(Value::Object(body).to_string()),
             prefer: self.respond_async.then(|| "respond-async".to_owned()),
-            may_find: true,
-            ..Outgoing::unkeyed(
-                Method::POST,
-                "/reservations/ensure".to_owned(),
-                201,
-                is_reservation,
-            )
+            ..order(reference, reservation, extras)
         };
+        self.send_order(reference, outgoing).await
+    }
+
+    /// Like [`Client::ensure`], but returns as soon as the server has accepted the order. The
+    /// server then books it in the background.
+    ///
+    /// An accepted order is [`Status::Pending`](crate::Status::Pending). Learn its outcome from a
+    /// webhook or with [`Client::get`]. An order that is already booked is confirmed or cancelled.
+    ///
+    /// `retry_for` is the time from now after which no booking is sent for the order. It can only
+    /// shorten the server's limit. It also limits this call, and below a second nothing is sent.
+    /// When you call again, pass the time that is left.
+    ///
+    /// # Errors
+    /// [`Error::Rejected`] if the order is already refused. After [`Error::OutcomeUnknown`] it may
+    /// or may not be accepted: call again, or cancel it. Otherwise like [`Client::ensure`].
+    pub async fn hand_over(
+        &self,
+        reference: &str,
+        reservation: &NewReservation,
+        extras: &Extras,
+        retry_for: Option<Duration>,
+    ) -> Result<Answer, Error> {
+        let outgoing = Outgoing {
+            prefer: Some("respond-async".to_owned()),
+            also: &[200, 202],
+            retry_for,
+            ..order(reference, reservation, extras)
+        };
+        self.send_order(reference, outgoing).await.map(|(answer, _)| answer)
+    }
+
+    async fn send_order(
+        &self,
+        reference: &str,
+        outgoing: Outgoing,
+    ) -> Result<(Answer, Extras), Error> {
         let (done, attempts) = self
             .settle_at(outgoing, &list_path(reference))
             .await
@@ -82,5 +112,16 @@ impl Client {
         };
         let done = self.settle_at(outgoing, &list_path(reference)).await;
         done.map(drop).map_err(|error| error.with_intent(reference))
+    }
+}
+
+fn order(reference: &str, reservation: &NewReservation, extras: &Extras) -> Outgoing {
+    let mut body = to_map(reservation);
+    body.extend(to_map(extras));
+    body.insert("client_reference".to_owned(), reference.into());
+    Outgoing {
+        body: Some(Value::Object(body).to_string()),
+        also: &[200],
+        ..Outgoing::unkeyed(Method::POST, "/reservations/ensure".to_owned(), 201, is_reservation)
     }
 }

@@ -11,6 +11,7 @@ mod outcome;
 mod record;
 mod request;
 mod response;
+mod retry_for;
 mod server;
 mod spelling;
 mod store;

@@ -64,7 +64,7 @@ pub(crate) fn read(
     let Received { status, headers, content } = received;
     let status = status.as_u16();
     let after = retry_after(headers);
-    if status == 202 {
+    if status == 202 && success != 202 {
         return Err(Inconclusive {
             accepted: true,
             ..Inconclusive::new("accepted but not finished", after)

@@ -29,7 +29,7 @@ const task = JSON.parse(await text(stdin));
 
 function createClient(): Client | undefined {
   try {
-    return new Client(task.base_url, ["ensure", "cancel-order"].includes(task.operation) ? null : new FileStore(task.store), {
+    return new Client(task.base_url, ["ensure", "hand-over", "cancel-order"].includes(task.operation) ? null : new FileStore(task.store), {
       token: task.token ?? undefined,
       deadline: task.deadline * 1000,
       attemptTimeout: task.attempt_timeout * 1000,
@@ -68,6 +68,8 @@ async function run(client: Client): Promise<object> {
   switch (task.operation) {
     case "ensure":
       return describe(() => client.ensure(task.intent, task.body));
+    case "hand-over":
+      return describe(() => client.handOver(task.intent, task.body, { retryFor: task.retry_for && task.retry_for * 1000 }));
     case "cancel-order":
       return client.cancelOrder(task.intent).then(() => ({ result: "done" }), describeError);
     case "get-booking":

@@ -4,6 +4,7 @@ import { DelegateBackoff, handleWhen, retry } from "cockatiel";
 import { OutcomeUnknown, refusal } from "./errors.js";
 import { isObject, type Problem } from "./models.js";
 import { Inconclusive, parse, read, type Check, type Received, type Success } from "./response.js";
+import type { RetryFor } from "./retry-for.js";
 import type { Settings } from "./settings.js";
 
 const LONGEST_PAUSE = 30_000;
@@ -19,10 +20,10 @@ export interface Outgoing<T> {
   path: string;
   headers?: Record<string, string>;
   body?: string;
-  /** The only status that means success. */
+  /** The status that means success. */
   success: number;
-  /** 200 means success too. */
-  mayFind?: boolean;
+  /** Further statuses that mean success. */
+  also?: number[];
   /** Checks the body of a success. */
   isExpected: Check<T>;
 }
@@ -32,18 +33,21 @@ export class Call {
   attempts = 0;
   readonly #settings: Settings;
   readonly #end: number;
+  readonly #retryFor: RetryFor | undefined;
+  #lastProblem: Problem | undefined;
   #hasWarned = false;
 
-  constructor(settings: Settings) {
+  constructor(settings: Settings, retryFor?: RetryFor) {
     this.#settings = settings;
-    this.#end = performance.now() + settings.deadline;
+    this.#retryFor = retryFor;
+    // With less than a second, the first attempt explains why nothing is sent.
+    this.#end = performance.now() + Math.min(settings.deadline, Math.max(retryFor?.milliseconds ?? Infinity, 1000));
   }
 
   /** Repeats the step while it throws `Inconclusive`, with pauses, until the deadline. */
   async repeat<T>(step: () => Promise<T>): Promise<T> {
     if (this.#settings.deadline <= 0) throw new OutcomeUnknown("the deadline left no time to send the request");
     let steps = 0;
-    let lastProblem: Problem | undefined;
     const inTime = (error: Error) => error instanceof Inconclusive && performance.now() + error.pause < this.#end;
     const policy = retry(handleWhen(inTime), {
       maxAttempts: Number.MAX_SAFE_INTEGER,
@@ -56,7 +60,7 @@ export class Call {
           return await step();
         } catch (error) {
           if (error instanceof Inconclusive) {
-            lastProblem = error.problem ?? lastProblem;
+            this.#lastProblem = error.problem ?? this.#lastProblem;
             error.pause = this.#pause(error.after, steps);
             if (inTime(error)) this.#warn(error);
           }
@@ -65,17 +69,21 @@ export class Call {
       });
     } catch (error) {
       if (!(error instanceof Inconclusive)) throw error;
-      const message = `no final response before the deadline: ${error.message}; make the same call again later`;
-      throw new OutcomeUnknown(message, lastProblem, this.attempts, { cause: error });
+      throw this.#unknown(`no final response before the deadline: ${error.message}`, { cause: error });
     }
   }
 
   /** Sends a request once. Throws `Inconclusive` if it may be sent again, and another error if the server refused it. */
   async send<T>(outgoing: Outgoing<T>): Promise<Success<T>> {
+    if (this.#retryFor !== undefined) {
+      const left = this.#retryFor.secondsLeft();
+      if (left < 1) throw this.#unknown("retryFor has run out");
+      outgoing.headers = { ...outgoing.headers, Prefer: `respond-async, retry-for=${left}` };
+    }
     this.attempts += 1;
     const received = await this.exchange(outgoing);
     try {
-      const outcome = read(outgoing.mayFind && received.status === 200 ? 200 : outgoing.success, outgoing.isExpected, received);
+      const outcome = read(outgoing.also?.includes(received.status) ? received.status : outgoing.success, outgoing.isExpected, received);
       if ("retry" in outcome) throw refusal(outcome, this.attempts);
       return outcome;
     } catch (error) {
@@ -113,6 +121,14 @@ export class Call {
       clearTimeout(timer);
       stop.abort(); // closes the connection if the response was not read to its end
     }
+  }
+
+  #unknown(reason: string, options?: ErrorOptions): OutcomeUnknown {
+    // The same call would begin `retryFor` anew.
+    const advice = this.#retryFor
+      ? "the order may be accepted, so call again with the time that is left, or cancel the order"
+      : "make the same call again later";
+    return new OutcomeUnknown(`${reason}; ${advice}`, this.#lastProblem, this.attempts, options);
   }
 
   /** Tells a waiting user that the address may be wrong, once for each call. */

@@ -5,7 +5,7 @@ import { OutcomeUnknown } from "./errors.js";
 import { Intents } from "./intents.js";
 import { isBooking, isReservation, type Booking, type ChangeReservation, type NewReservation, type Reservation } from "./models.js";
 import { reservationPath } from "./outcome.js";
-import { displayWithoutPassword, readSettings, type ClientOptions, type Settings } from "./settings.js";
+import { display, displayWithoutPassword, readSettings, type ClientOptions, type Settings } from "./settings.js";
 import type { AnyStore } from "./store.js";
 
 /**
@@ -31,7 +31,7 @@ export class Client {
   readonly #settings: Settings;
   readonly #stored: Intents | undefined;
 
-  /** @param store keeps the intents and their keys. `ensure`, `cancelOrder`, `get`, `getBooking` and `cancel` need none. */
+  /** @param store keeps the intents and their keys. `ensure`, `handOver`, `cancelOrder`, `get`, `getBooking` and `cancel` need none. */
   constructor(baseUrl: string, store: AnyStore | null = null, options: ClientOptions = {}) {
     this.#settings = readSettings(baseUrl, options);
     if (store === null) return;
@@ -56,6 +56,22 @@ export class Client {
    */
   async ensure(reference: string, reservation: NewReservation): Promise<Answer> {
     return ensure(this.#settings, reference, reservation);
+  }
+
+  /**
+   * Like `ensure`, but returns as soon as the server has accepted the order. The server then books it in the background.
+   *
+   * The `status` of an accepted order is `pending`. Learn its outcome from a webhook or with `get`.
+   * An order that is already booked shows `confirmed` or `cancelled`, and one that is already refused throws `Rejected`.
+   * After `OutcomeUnknown` the order may or may not be accepted: call again, or cancel it.
+   *
+   * @param options `retryFor`: milliseconds from now after which no booking is sent for the order. It can only shorten the server's
+   *   limit. It also limits this call, and below 1000 nothing is sent. When you call again, pass the time that is left.
+   */
+  async handOver(reference: string, reservation: NewReservation, options: { retryFor?: number | undefined } = {}): Promise<Answer> {
+    // A bare number would otherwise mean no limit, and book late.
+    if (typeof options !== "object") throw new TypeError(`options must be an object such as { retryFor }, not ${display(options)}`);
+    return ensure(this.#settings, reference, reservation, { retryFor: options.retryFor });
   }
 
   /**

@@ -1,12 +1,19 @@
-/** Books or cancels an order, without a store: the server recognises the order by its reference. */
+/** Books, hands over or cancels an order, without a store: the server recognises the order by its reference. */
 import { Call, type Outgoing } from "./call.js";
 import type { Answer } from "./client.js";
 import { OutcomeUnknown, ReservationError } from "./errors.js";
 import { encode } from "./json.js";
 import { isReservation, type NewReservation, type Reservation } from "./models.js";
+import { RetryFor } from "./retry-for.js";
 import { display, type Settings } from "./settings.js";
 
-export async function ensure(settings: Settings, reference: string, reservation: NewReservation): Promise<Answer> {
+/** @param handOver asks for a 202, and returns it */
+export async function ensure(
+  settings: Settings,
+  reference: string,
+  reservation: NewReservation,
+  handOver?: { retryFor: number | undefined },
+): Promise<Answer> {
   check(reference);
   if ((reservation.client_reference ?? reference) !== reference) {
     throw new TypeError(`client_reference must be absent or ${display(reference)}, not ${display(reservation.client_reference)}`);
@@ -18,10 +25,11 @@ export async function ensure(settings: Settings, reference: string, reservation:
     path: "/reservations/ensure",
     body: encode(body),
     success: 201,
-    mayFind: true,
+    ...(handOver ? { headers: { Prefer: "respond-async" }, also: [200, 202] } : { also: [200] }),
     isExpected: isReservation,
   };
-  const { done, attempts } = await settle(settings, reference, outgoing);
+  const retryFor = handOver?.retryFor === undefined ? undefined : new RetryFor(handOver.retryFor);
+  const { done, attempts } = await settle(settings, reference, outgoing, retryFor);
   const replayed = done.replayed || done.status === 200;
   return { reservation: done.body, etag: done.etag, replayed, attempts };
 }
@@ -44,8 +52,8 @@ function check(reference: unknown): void {
 }
 
 /** Repeats the request until its response is final, and names the order in every error. */
-async function settle<T>(settings: Settings, reference: string, outgoing: Outgoing<T>) {
-  const call = new Call(settings);
+async function settle<T>(settings: Settings, reference: string, outgoing: Outgoing<T>, retryFor?: RetryFor) {
+  const call = new Call(settings, retryFor);
   try {
     const done = await call.repeat(() => call.send(outgoing));
     return { done, attempts: call.attempts };

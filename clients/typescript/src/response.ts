@@ -47,7 +47,7 @@ export class Inconclusive extends Error {
 export function read<T>(success: number, isExpected: Check<T>, received: Received): Success<T> | Problem {
   const { status, headers, body } = received;
   const after = retryAfter(headers);
-  if (status === 202) throw new Inconclusive("accepted but not finished", { after, accepted: true });
+  if (status === 202 && success !== 202) throw new Inconclusive("accepted but not finished", { after, accepted: true });
   if (status === success && isExpected(body)) {
     return { status, etag: etagOf(headers), replayed: headers.get("Idempotent-Replayed") === "true", body };
   }

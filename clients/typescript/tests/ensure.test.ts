@@ -1,9 +1,9 @@
-/** Tests of `ensure` in TypeScript alone. ../../cases holds the tests that all helpers share. */
+/** Tests of `ensure` and `handOver` in TypeScript alone. ../../cases holds the tests that all helpers share. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Client, KeyReused } from "../src/index.js";
-import { FakeServer, problem, ROOM } from "./support.js";
+import { Client, KeyReused, OutcomeUnknown } from "../src/index.js";
+import { FakeServer, MADE, problem, ROOM } from "./support.js";
 
 const URL = "http://shop.test";
 
@@ -18,6 +18,26 @@ test("an order has one reference", async () => {
   const client = new Client(URL, null, server.options);
   await assert.rejects(client.ensure("17", { ...ROOM, client_reference: "18" }), { name: "TypeError", message: /^client_reference must/ });
   await assert.rejects(client.ensure(17 as unknown as string, ROOM), { name: "TypeError", message: /^reference must/ });
+  assert.deepEqual(server.seen, []);
+});
+
+test("nothing is sent after retryFor, although only the wall clock shows a sleep", async (t) => {
+  const sent: (string | null)[] = [];
+  t.mock.method(Date, "now", () => sent.length * 299_750);
+  const [status, busy] = problem(503, "outcome-pending", "same_key");
+  const fetch = async (request: Request) =>
+    sent.push(request.headers.get("Prefer")) < 3 ? Response.json(busy, { status }) : Response.json(MADE, { status: 201 });
+  const handedOver = new Client(URL, null, { pause: 0, fetch }).handOver("17", ROOM, { retryFor: 600_000 });
+  await assert.rejects(handedOver, { message: /retryFor has run out/, code: "outcome-pending", attempts: 2 });
+  assert.deepEqual(sent, ["respond-async, retry-for=600", "respond-async, retry-for=300"]);
+});
+
+test("retryFor is checked", async () => {
+  const server = new FakeServer();
+  const handOver = (options: unknown) => new Client(URL, null, server.options).handOver("17", ROOM, options as { retryFor: number });
+  for (const options of [{ retryFor: "600" }, 600_000]) await assert.rejects(handOver(options), { name: "TypeError", message: /retryFor/ });
+  for (const retryFor of [NaN, Infinity]) await assert.rejects(handOver({ retryFor }), { name: "RangeError", message: /^retryFor must/ });
+  await assert.rejects(handOver({ retryFor: -5000 }), OutcomeUnknown);
   assert.deepEqual(server.seen, []);
 });
 

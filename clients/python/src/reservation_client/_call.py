@@ -14,6 +14,7 @@ from ._io import Io, Request
 from ._json import encode
 from ._models import Problem, is_policy, is_reservation
 from ._response import Inconclusive, Success, date, read
+from ._retry_for import RetryFor
 from ._settings import Settings
 
 T = TypeVar("T")
@@ -46,10 +47,13 @@ class Server:
 
 
 class Call:
-    def __init__(self, io: Io, settings: Settings) -> None:
+    def __init__(self, io: Io, settings: Settings, retry_for: RetryFor | None = None) -> None:
         self._io = io
         self._settings = settings
-        self._end = time.monotonic() + settings.deadline
+        self._retry_for = retry_for
+        # With less than a second, the first attempt explains why nothing is sent.
+        limit = settings.deadline if retry_for is None else min(settings.deadline, max(retry_for.seconds, 1))
+        self._end = time.monotonic() + limit
         self._problem: Problem | None = None
         self._warned = False
         #: Number of requests so far. Questions for the server's time do not count.
@@ -72,8 +76,7 @@ class Call:
             result: T = await retrying(attempt)
             return result
         except Inconclusive as inconclusive:
-            message = f"no final response before the deadline: {inconclusive}; make the same call again later"
-            raise OutcomeUnknown(message, problem=self._problem, attempts=self.attempts) from inconclusive
+            raise self._unknown(f"no final response before the deadline: {inconclusive}") from inconclusive
 
     async def send(
         self,
@@ -84,19 +87,24 @@ class Call:
         headers: dict[str, str] | None = None,
         body: dict[str, Any] | None = None,
         may_send: Callable[[], bool] | None = None,
-        may_find: bool = False,
+        also: tuple[int, ...] = (),
     ) -> Success:
         """Raises `Inconclusive` if there is no final response, and another error if it is a refusal.
 
-        :param may_find: 200 means success too.
+        :param also: further statuses that mean success.
         """
+        if self._retry_for is not None:
+            left = self._retry_for.seconds_left()
+            if left < 1:
+                raise self._unknown("retry_for has run out")
+            headers = (headers or {}) | {"Prefer": f"respond-async, retry-for={left}"}
         kind = {} if body is None else {"Content-Type": "application/json"}
         content = None if body is None else encode(body)
         request = Request(method, self._settings.base + path, self._settings.headers | kind | (headers or {}), content, may_send)
         self.attempts += 1
         try:
             response = await self._io.send(request, self._seconds_left())
-            success = 200 if may_find and response.status == 200 else success
+            success = response.status if response.status in also else success
             result = read(success, expected, response.status, response.headers, response.content)
         except Inconclusive as inconclusive:
             self._problem = inconclusive.problem or self._problem
@@ -123,6 +131,12 @@ class Call:
         # An attempt may begin shortly before a key is old, and arrive much later.
         keep = min(self._settings.keep_for * 1000, policy.get("retention_ms", float("inf")) * 5 / 6)
         return Server(int(date(response.headers).timestamp() * 1000), keep, policy.get("client_reference") is True, asked, source)
+
+    def _unknown(self, reason: str) -> OutcomeUnknown:
+        advice = "make the same call again later"
+        if self._retry_for is not None:  # the same call would begin that time anew
+            advice = "the order may be accepted, so call again with the time that is left, or cancel the order"
+        return OutcomeUnknown(f"{reason}; {advice}", problem=self._problem, attempts=self.attempts)
 
     def _seconds_left(self) -> float:
         left = self._end - time.monotonic()

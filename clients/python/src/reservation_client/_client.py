@@ -15,6 +15,7 @@ from ._intents import Answer, Intents
 from ._io import AsyncIo, BlockingIo, Io, run
 from ._models import Booking, ChangeReservation, NewReservation, Reservation, is_booking
 from ._record import SavedRequest
+from ._retry_for import RetryFor
 from ._settings import Settings, check_header, check_settings
 from ._store import AnyStore
 
@@ -61,6 +62,9 @@ class AsyncClient(_Client[AsyncIo]):
     async def ensure(self, reference: str, reservation: NewReservation) -> Answer:
         return await self._operations.ensure(reference, reservation)
 
+    async def hand_over(self, reference: str, reservation: NewReservation, *, retry_for: float | None = None) -> Answer:
+        return await self._operations.hand_over(reference, reservation, retry_for)
+
     async def cancel_order(self, reference: str) -> None:
         await self._operations.cancel_order(reference)
 
@@ -97,7 +101,7 @@ class Client(_Client[BlockingIo]):
 
     All times are in seconds.
 
-    :param store: keeps the intents and their keys. `ensure`, `cancel_order`, `get`, `get_booking` and `cancel` need none.
+    :param store: keeps the intents and their keys. `ensure`, `hand_over`, `cancel_order`, `get`, `get_booking` and `cancel` need none.
     :param token: bearer token.
     :param deadline: limit for one call, including all attempts and pauses. With 0 nothing is sent. Infinity is refused.
     :param attempt_timeout: limit for one attempt, above 0.
@@ -134,6 +138,18 @@ class Client(_Client[BlockingIo]):
         :param reference: your order number. It must be unique in your account, forever.
         """
         return run(self._operations.ensure(reference, reservation))
+
+    def hand_over(self, reference: str, reservation: NewReservation, *, retry_for: float | None = None) -> Answer:
+        """Like `ensure`, but returns as soon as the server has accepted the order. The server then books it in the background.
+
+        The ``status`` of an accepted order is ``pending``. Learn its outcome from a webhook or with `get`.
+        An order that is already booked shows ``confirmed`` or ``cancelled``, and one that is already refused raises `Rejected`.
+        After `OutcomeUnknown` the order may or may not be accepted: call again, or cancel it.
+
+        :param retry_for: seconds from now after which no booking is sent for the order. It can only shorten the server's limit.
+            It also limits this call, and below 1 nothing is sent. When you call again, pass the time that is left.
+        """
+        return run(self._operations.hand_over(reference, reservation, retry_for))
 
     def cancel_order(self, reference: str) -> None:
         """Cancels an order by its number, also while its outcome is unknown. It needs no store.
@@ -224,6 +240,10 @@ class _Operations:
 
     async def ensure(self, reference: str, reservation: NewReservation) -> Answer:
         return await ensure(Call(self._io, self._settings), self._settings, reference, reservation)
+
+    async def hand_over(self, reference: str, reservation: NewReservation, retry_for: float | None) -> Answer:
+        call = Call(self._io, self._settings, None if retry_for is None else RetryFor(retry_for))
+        return await ensure(call, self._settings, reference, reservation, hand_over=True)
 
     async def cancel_order(self, reference: str) -> None:
         await cancel_order(Call(self._io, self._settings), self._settings, reference)

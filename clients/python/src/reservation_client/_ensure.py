@@ -1,4 +1,4 @@
-"""Books or cancels an order, without a store: the server recognises the order by its reference."""
+"""Books, hands over or cancels an order, without a store: the server recognises the order by its reference."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -14,19 +14,21 @@ from ._response import Inconclusive, Success
 from ._settings import Settings
 
 
-async def ensure(call: Call, settings: Settings, reference: str, reservation: NewReservation) -> Answer:
+async def ensure(call: Call, settings: Settings, reference: str, reservation: NewReservation, *, hand_over: bool = False) -> Answer:
+    """:param hand_over: asks for a 202, and returns it."""
     _check(reference)
     body: dict[str, Any] = {name: value for name, value in reservation.items() if value is not None}
     if body.setdefault("client_reference", reference) != reference:
         raise ValueError(f"client_reference must be absent or {reference!r}, not {body['client_reference']!r}")
+    headers, also = ({"Prefer": "respond-async"}, (200, 202)) if hand_over else ({}, (200,))
     with _explained(settings, reference):
-        done = await call.repeat(partial(_attempt, call, settings, body, {}))
+        done = await call.repeat(partial(_attempt, call, settings, body, headers, also))
     return Answer(cast(Reservation, done.body), done.etag, done.replayed or done.status == 200, call.attempts)
 
 
-async def _attempt(call: Call, settings: Settings, body: dict[str, Any], headers: dict[str, str]) -> Success:
+async def _attempt(call: Call, settings: Settings, body: dict[str, Any], headers: dict[str, str], also: tuple[int, ...]) -> Success:
     try:
-        return await call.send("POST", "/reservations/ensure", 201, headers=headers, body=body, may_find=True)
+        return await call.send("POST", "/reservations/ensure", 201, headers=headers, body=body, also=also)
     except Inconclusive as inconclusive:
         if inconclusive.accepted:
             headers["Prefer"] = f"wait={int(max(1.0, min(10.0, settings.attempt_timeout / 2)))}"

@@ -42,7 +42,7 @@ def read(success: int, is_expected: Callable[[Any], bool], status: int, headers:
     """
     after = _retry_after(headers)
     body = _body(content)
-    if status == 202:
+    if status == 202 and success != 202:
         raise Inconclusive("accepted but not finished", after=after, accepted=True)
     if status == success and (success == 204 or is_expected(body)):
         return Success(status, _etag(headers), headers.get("Idempotent-Replayed") == "true", body)
