@@ -319,8 +319,9 @@ async fn outcomes_stay_unknown(case: &Case) {
         case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await;
         case.database
             .execute(
-                "UPDATE idempotency_key SET created_at_ms = created_at_ms - 1200000 \
-             WHERE state = 'outcome_unknown'",
+                "UPDATE idempotency_key SET created_at_ms = created_at_ms - 1200000, \
+                 maybe_sent_until_ms = maybe_sent_until_ms - 1200000 \
+                 WHERE state = 'outcome_unknown'",
             )
             .await;
     };
