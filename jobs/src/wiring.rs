@@ -170,7 +170,14 @@ impl WorkerRuntime {
         let settler = self.settler.clone();
         let calls = self.recovery_calls;
         let db = settler.keys().db().clone();
-        let job = ReleaseStaleLeases { settler, calls, time_limit: scheduled::RELEASE_TIME_LIMIT };
+        let is_limited = program::arguments::is_set_explicitly("RECOVERY_CALLS");
+        let backlog_calls = if is_limited { calls } else { scheduled::MAX_BACKLOG_CALLS };
+        let job = ReleaseStaleLeases {
+            settler,
+            calls,
+            backlog_calls,
+            time_limit: scheduled::RELEASE_TIME_LIMIT,
+        };
         let settings_reader = self.settings_reader.clone();
         let identity = self.identity.clone();
         ScheduledJob::release(job, settings_reader, identity, db, worker, stop)

@@ -1,8 +1,9 @@
 //! Stores that a request was accepted, and builds its 202 response.
 
-use entity::key::{Record, StoredResponse};
-use entity::lifecycle::{Lease, Transition};
+use entity::key::{Acceptance, Record, StoredResponse};
+use entity::lifecycle::Lease;
 use jobs::engine::representation;
+use jobs::engine::settle::{AcceptanceDecision, deadline};
 use tokio::time::timeout;
 
 use super::keyed::KeyedRequest;
@@ -13,35 +14,57 @@ use crate::found::{FoundReservation, unreadable};
 use crate::problem::Problem;
 use crate::state::Service;
 
-/// Stores that the caller of this claim gets a 202, so that no worker gives its key up in
-/// silence. Returns false if that is not stored in time: then the caller gets no 202.
-pub(super) async fn store_202(service: &Service, claimed: &Record) -> bool {
-    let stored = timeout(service.storage_timeout, service.keys.accept(&lease_of(claimed))).await;
-    matches!(stored, Ok(Ok(Transition::Applied)))
+/// Stores that the caller of this claim gets a 202, so that no worker gives its key up in silence.
+/// Returns the first 202 of the request. If that is not stored in time, the caller gets no 202.
+pub(super) async fn store_202(
+    service: &Service,
+    claimed: &Record,
+    decision: &AcceptanceDecision,
+) -> Option<Acceptance> {
+    let (lease, limit) = (lease_of(claimed), decision.own_limit(claimed));
+    let stored = timeout(service.storage_timeout, service.keys.accept(&lease, limit)).await;
+    let first_202 = stored.ok()?.ok()?;
+    decision.record_stored(first_202);
+    first_202
 }
 
 /// Like [`store_202`], for a duplicate, whose original request may not have asked for a 202. It
 /// reads first, so that a client that polls causes no further commits.
-pub(super) async fn store_202_for_duplicate(service: &Service, found: &Record) -> bool {
-    let read = timeout(service.storage_timeout, service.keys.marks(found)).await;
-    match read {
-        Ok(Ok(marks)) => marks.is_accepted || store_202(service, found).await,
-        Ok(Err(_)) | Err(_) => false,
+pub(super) async fn store_202_for_duplicate(
+    service: &Service,
+    found: &Record,
+    policy: &WaitPolicy,
+) -> Option<Acceptance> {
+    let marks = timeout(service.storage_timeout, service.keys.marks(found)).await.ok()?.ok()?;
+    match marks.acceptance {
+        Some(first_202) => Some(first_202),
+        None => {
+            store_202(service, found, &AcceptanceDecision::new(policy.preference.retry_for)).await
+        }
     }
+}
+
+/// Returns the deadline of an accepted request, by this server's `RETRY_ACCEPTED_FOR`.
+pub(super) fn deadline_ms(service: &Service, record: &Record, first_202: Acceptance) -> i64 {
+    deadline::deadline_ms(record, first_202, service.settler.settings().retry_accepted_for)
 }
 
 fn lease_of(record: &Record) -> Lease {
     Lease { digest: record.digest, token: record.lease_token.clone().unwrap_or_default() }
 }
 
-/// Builds the 202 response, which shows the reservation as it is now.
+/// Builds the 202 response, which shows the reservation as it is now. Without a stored `first_202`,
+/// the caller must ask again.
 pub(super) async fn respond(
     service: &Service,
     request: &KeyedRequest,
     policy: &WaitPolicy,
     record: &Record,
+    first_202: Option<Acceptance>,
     retry_after_s: u64,
 ) -> Result<KeyedResponse, Problem> {
+    let first_202 = first_202.ok_or_else(|| problems::outcome_pending(record, &request.intent))?;
+    let retry_for_ms = deadline_ms(service, record, first_202) - first_202.at_ms;
     let shown = match request.intent.path_id() {
         None => representation::represent_unsettled(record).map_err(|error| unreadable(&error))?,
         Some(id) => {
@@ -63,7 +86,7 @@ pub(super) async fn respond(
     };
     let content = ResponseContent::new(&response, &service.public_base);
     Ok(KeyedResponse {
-        preference_applied: policy.preference_applied_by_202(),
+        preference_applied: policy.preference_applied_by_202(retry_for_ms),
         retry_after_s: Some(retry_after_s),
         ..content.into()
     })

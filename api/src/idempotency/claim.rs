@@ -74,7 +74,8 @@ pub(super) async fn claim_and_start_work(
     let caller = Arc::new(());
     let mut setup = AttemptSetup::default();
     setup.caller = Arc::downgrade(&caller);
-    let acceptance = setup.acceptance.clone();
+    let acceptance = AcceptanceDecision::new(policy.preference.retry_for);
+    setup.acceptance = acceptance.clone();
     if policy.accepts_immediately() {
         // Accept the request before the work starts. This caller always gets a 202, so a failed
         // call must not undo the claim.
@@ -216,9 +217,10 @@ impl ClaimTask {
             // sent, so that another worker can send it after a crash.
             place.keep_during_shutdown();
             let until = Instant::now() + service.storage_timeout;
-            return setup.accept_and_mark_unsent(&service.keys, &leased.lease, until).await;
+            return setup.accept_and_mark_unsent(&service.keys, leased, until).await;
         }
-        !setup.acceptance.is_accepted() || accepted::store_202(service, &leased.record).await
+        !setup.acceptance.is_accepted()
+            || accepted::store_202(service, &leased.record, &setup.acceptance).await.is_some()
     }
 
     async fn work(self, leased: LeasedKey, claim_sent_at: BootInstant) -> FinishedWork {

@@ -30,6 +30,7 @@ pub(crate) async fn handle_request(
     request: &KeyedRequest,
     preference: Preference,
 ) -> Result<KeyedResponse, Problem> {
+    preference.check()?;
     let operation = request.intent.operation();
     let policy = WaitPolicy::new(service, operation, preference);
     let mut response = match replay_from_memory(service, request) {

@@ -27,10 +27,9 @@ pub(super) async fn wait(
     let record = &*record;
     let intent = &request.intent;
     if policy.accepts_immediately() {
-        return accepted::respond(service, request, policy, record, FIRST_RETRY_S).await;
+        let first_202 = acceptance.stored();
+        return accepted::respond(service, request, policy, record, first_202, FIRST_RETRY_S).await;
     }
-    // If the request was accepted during the claim, its 202 is stored already.
-    let is_stored = acceptance.is_accepted();
     match timeout_at(policy.response_deadline, outcome).await {
         // After a lost lease, do not replay an order's key. A request with other values may have
         // replaced it.
@@ -44,10 +43,12 @@ pub(super) async fn wait(
             if has_duplicate { response.map_err(problems::duplicate_may_succeed) } else { response }
         }
         Err(_elapsed) if policy.accepts_202() && acceptance.accept() => {
-            if !is_stored && !accepted::store_202(service, record).await {
-                return Err(problems::outcome_pending(record, intent));
-            }
-            accepted::respond(service, request, policy, record, FIRST_RETRY_S).await
+            // If the request was accepted during the claim, its 202 is stored already.
+            let first_202 = match acceptance.stored() {
+                Some(first_202) => Some(first_202),
+                None => accepted::store_202(service, record, &acceptance).await,
+            };
+            accepted::respond(service, request, policy, record, first_202, FIRST_RETRY_S).await
         }
         // The work goes on, or it panicked and its lease expires.
         Err(_) | Ok(Err(_)) => Err(problems::outcome_pending(record, intent)),

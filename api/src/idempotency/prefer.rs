@@ -1,15 +1,26 @@
-//! The preferences `wait=N` and `respond-async` in the header `Prefer` (RFC 7240).
+//! The preferences `wait=N`, `respond-async` and `retry-for=N` in the header `Prefer` (RFC 7240).
+
+use std::time::Duration;
 
 use poem::http::HeaderMap;
 
+use crate::problem::{FieldError, Problem};
+
+/// A longer `retry-for` counts as this many seconds, as `delta-seconds` do in RFC 9111.
+const MAX_RETRY_FOR_S: u64 = 1 << 31;
+
 /// The preferences that this service knows. Unknown and malformed ones are ignored (RFC 7240,
-/// section 2).
+/// section 2), except for `retry-for`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Preference {
     /// `wait=N`: the caller waits up to N seconds. `WAIT_LIMIT` is not applied yet.
     pub wait_s: Option<u64>,
     /// `respond-async`: respond with 202 immediately.
     pub respond_async: bool,
+    /// `retry-for=N`: after a 202, try for at most N seconds.
+    pub retry_for: Option<Duration>,
+    /// The header has a `retry-for` that we cannot read. Ignoring it could book too late.
+    is_retry_for_invalid: bool,
 }
 
 impl Preference {
@@ -18,8 +29,9 @@ impl Preference {
         let mut found = Self::default();
         let mut wait_seen = false;
         let mut async_seen = false;
-        for line in headers.get_all("prefer").iter().filter_map(|l| l.to_str().ok()) {
-            for (name, value) in split_outside_quotes(line, ',').filter_map(parse_preference) {
+        for line in headers.get_all("prefer") {
+            for element in split_outside_quotes(&String::from_utf8_lossy(line.as_bytes()), ',') {
+                let (name, value) = parse_preference(element).unwrap_or_default();
                 if name.eq_ignore_ascii_case("wait") && !wait_seen {
                     wait_seen = true;
                     found.wait_s = parse_seconds(&value);
@@ -27,10 +39,36 @@ impl Preference {
                     async_seen = true;
                     found.respond_async = value.is_empty();
                 }
+                let seconds = parse_seconds(&value).filter(|seconds| *seconds > 0);
+                match seconds.filter(|_| name.eq_ignore_ascii_case("retry-for")) {
+                    Some(seconds) => {
+                        found
+                            .retry_for
+                            .get_or_insert(Duration::from_secs(seconds.min(MAX_RETRY_FOR_S)));
+                    }
+                    // This also finds it behind a semicolon or a space, where a comma should be.
+                    None => found.is_retry_for_invalid |= names_retry_for(element),
+                }
             }
         }
         found
     }
+
+    /// # Errors
+    /// A 400 for an invalid `retry-for`.
+    pub(super) fn check(&self) -> Result<(), Problem> {
+        if !self.is_retry_for_invalid {
+            return Ok(());
+        }
+        let fault = "`retry-for` in the header `Prefer` must be a whole number of seconds from 1, \
+                     as in `Prefer: respond-async, retry-for=600`";
+        Err(Problem::invalid(vec![FieldError::new("", fault)]))
+    }
+}
+
+fn names_retry_for(element: &str) -> bool {
+    let is_name = |word: &str| word.replace('_', "-").eq_ignore_ascii_case("retry-for");
+    element.split([' ', '\t', ';', '=', ':', ',']).any(is_name)
 }
 
 /// Reads `token [ BWS "=" BWS word ]`. The preferences known here have no parameters. An empty
@@ -122,7 +160,38 @@ mod tests {
             for line in lines {
                 headers.append("prefer", HeaderValue::from_str(line).unwrap());
             }
-            assert_eq!(Preference::of(&headers), Preference { wait_s, respond_async }, "{lines:?}");
+            let expected = Preference { wait_s, respond_async, ..Preference::default() };
+            assert_eq!(Preference::of(&headers), expected, "{lines:?}");
+        }
+    }
+
+    #[test]
+    fn a_limit_is_read_or_refused_but_never_ignored() {
+        for (line, expected) in [
+            ("respond-async", Ok(None)),
+            ("respond-async, retry-for=600", Ok(Some(600))),
+            ("Retry-For = \"600\"; x, retry-for=5", Ok(Some(600))),
+            ("retry-for=99999999999999999999999", Ok(Some(MAX_RETRY_FOR_S))),
+            ("retry-for=600, note=é", Ok(Some(600))),
+            ("retry-for", Err(())),
+            ("retry-for=", Err(())),
+            ("retry-for=0", Err(())),
+            ("retry-for=-1", Err(())),
+            ("retry-for=1.5", Err(())),
+            ("retry-for=10m", Err(())),
+            ("retry-for=10 min", Err(())),
+            ("retry-for=６", Err(())),
+            ("retry-for: 600", Err(())),
+            ("retry_for=600", Err(())),
+            ("respond-async; retry-for=600", Err(())),
+            ("respond-async retry-for=600", Err(())),
+            ("foo=\"open, retry-for=600", Err(())),
+        ] {
+            let mut headers = HeaderMap::new();
+            headers.append("prefer", HeaderValue::from_bytes(line.as_bytes()).unwrap());
+            let found = Preference::of(&headers);
+            let seconds = found.check().map(|()| found.retry_for.map(|limit| limit.as_secs()));
+            assert_eq!(seconds.map_err(drop), expected, "{line}");
         }
     }
 }

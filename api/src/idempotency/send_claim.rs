@@ -8,7 +8,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use backon::Retryable as _;
 use entity::database::StoreError;
-use entity::lifecycle::{ClaimMode, ClaimResult, CommitDecision, Keys, Lease, NewKey, Transition};
+use entity::lifecycle::{
+    Caller, ClaimMode, ClaimResult, CommitDecision, Keys, Lease, NewKey, Transition,
+};
 use futures_util::future::BoxFuture;
 use jobs::process::boot_clock::BootInstant;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -123,7 +125,9 @@ impl FailedClaim {
         for digest in key.digests().both() {
             let lease = Lease { digest, token: key.lease_token.clone() };
             let leave = || async {
-                if is_refused && keys.unclaim(&lease, false).await? == Transition::Applied {
+                if is_refused
+                    && keys.unclaim(&lease, Caller::GetsOutcome).await? == Transition::Applied
+                {
                     return Ok(());
                 }
                 keys.end_lease(&lease, None).await.map(drop)

@@ -86,11 +86,9 @@ async fn response_to(
             Err(problems::outcome_pending_retry_soon())
         }
         ClaimResult::InProgress(record) if policy.preference.respond_async => {
-            if !accepted::store_202_for_duplicate(service, &record).await {
-                return Err(problems::outcome_pending(&record, &request.intent));
-            }
+            let first_202 = accepted::store_202_for_duplicate(service, &record, policy).await;
             let retry_after_s = problems::retry_within_lease_s(&record);
-            accepted::respond(service, request, policy, &record, retry_after_s).await
+            accepted::respond(service, request, policy, &record, first_202, retry_after_s).await
         }
         ClaimResult::InProgress(record) => Err(problems::key_in_progress(&record, policy)),
         ClaimResult::OutcomeUnknown(record) => Err(problems::outcome_unknown(service, &record)),

@@ -61,15 +61,13 @@ impl WaitPolicy {
         HeaderValue::try_from(format!("wait={}", self.wait?.as_secs())).ok()
     }
 
-    /// Returns the header `Preference-Applied` for a 202.
-    pub(super) fn preference_applied_by_202(&self) -> Option<HeaderValue> {
-        if !self.preference.respond_async {
-            return self.preference_applied();
-        }
-        let applied = match self.wait {
-            Some(wait) => format!("respond-async, wait={}", wait.as_secs()),
-            None => "respond-async".into(),
-        };
-        HeaderValue::try_from(applied).ok()
+    /// Returns the header `Preference-Applied` for a 202 whose request is tried for `retry_for_ms`.
+    pub(super) fn preference_applied_by_202(&self, retry_for_ms: i64) -> Option<HeaderValue> {
+        let applied = [
+            self.preference.respond_async.then(|| "respond-async".to_owned()),
+            self.wait.map(|wait| format!("wait={}", wait.as_secs())),
+            self.preference.retry_for.map(|_| format!("retry-for={}", retry_for_ms / 1000)),
+        ];
+        HeaderValue::try_from(Vec::from_iter(applied.into_iter().flatten()).join(", ")).ok()
     }
 }

@@ -387,7 +387,8 @@ fn headers(
         (
             "Preference-Applied",
             "string",
-            "`wait=N` or `respond-async`, if the server applied it (RFC 7240).",
+            "The preferences that the server applied (RFC 7240). In a 202, `retry-for=N` has the \
+             seconds that count, from the first 202 of the request.",
             (with_key || is_order) && matches!(status, 200..=202 | 409 | 422),
         ),
         (

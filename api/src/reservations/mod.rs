@@ -66,7 +66,7 @@ impl ReservationsApi {
                  Every retry must send the characters of the first attempt, in the same case. Only a UUID is the same key in small letters and in capitals."]
         #[oai(name = "Idempotency-Key")]
         key: KeyParameter,
-        /// `wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240).
+        /// `wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240). `retry-for=N`: after a 202, keep trying for at most N seconds, instead of the server's limit (24 hours by default). Example: `respond-async, retry-for=600`.
         #[oai(name = "Prefer")]
         prefer: Header<Preference>,
         body: StrictJson<Creation>,
@@ -87,7 +87,7 @@ impl ReservationsApi {
         &self,
         request: &Request,
         caller: Caller,
-        /// `wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240).
+        /// `wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240). `retry-for=N`: after a 202, keep trying for at most N seconds, instead of the server's limit (24 hours by default). Example: `respond-async, retry-for=600`.
         #[oai(name = "Prefer")]
         prefer: Header<Preference>,
         body: StrictJson<OrderRequest>,
@@ -135,7 +135,7 @@ impl ReservationsApi {
         /// The `ETag` of the reservation as you read it, or `*`. A new change needs it.
         #[oai(name = "If-Match")]
         if_match: Header<EntityTags>,
-        /// `wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240).
+        /// `wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240). `retry-for=N`: after a 202, keep trying for at most N seconds, instead of the server's limit (24 hours by default). Example: `respond-async, retry-for=600`.
         #[oai(name = "Prefer")]
         prefer: Header<Preference>,
         body: StrictJson<Change>,

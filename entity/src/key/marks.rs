@@ -68,6 +68,22 @@ pub enum BeforeChange {
     AsRepeated = 4,
 }
 
+/// The first 202 of a request, as its key stores it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Acceptance {
+    pub at_ms: i64,
+    /// The request's own limit. `RETRY_ACCEPTED_FOR` is not part of it.
+    pub retry_until_ms: Option<i64>,
+}
+
+impl Acceptance {
+    /// A limit before the 202 belongs to an earlier request under this key, because 0.18.0 does not
+    /// replace it.
+    pub(crate) fn new(at_ms: i64, retry_until_ms: Option<i64>) -> Self {
+        Self { at_ms, retry_until_ms: retry_until_ms.filter(|until_ms| *until_ms > at_ms) }
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct KeyMarks {
     // Marks left by a call with an unknown outcome.
@@ -76,10 +92,13 @@ pub struct KeyMarks {
     pub found_booking: Option<String>,
 
     // Marks of an accepted request (202).
-    pub is_accepted: bool,
+    pub acceptance: Option<Acceptance>,
     /// The key is marked as not sent.
     pub is_unsent: bool,
     pub first_failure_ms_ago: Option<i64>,
+    /// The key has the cause of a failure. On a released key, it shows that no operator has said
+    /// "not booked".
+    pub has_cause: bool,
 
     // Approval
     /// The booking system has shown the request as pending.
@@ -94,9 +113,14 @@ pub struct KeyMarks {
 impl KeyMarks {
     pub(crate) fn read(row: &QueryResult) -> Result<Self, StoreError> {
         let KeyRow { key, now_ms } = KeyRow::read(row)?;
+        let is_unsent =
+            key.state == KeyState::InProgress && key.unsent_attempt == Some(key.attempt);
+        // The mark *not sent* implies a 202, because 0.5.0 did not store its time.
+        let accepted_at_ms = key.accepted_at_ms.or(is_unsent.then_some(key.created_at_ms));
         Ok(Self {
-            is_unsent: key.state == KeyState::InProgress && key.unsent_attempt == Some(key.attempt),
-            is_accepted: key.accepted_at_ms.is_some(),
+            is_unsent,
+            acceptance: accepted_at_ms.map(|at_ms| Acceptance::new(at_ms, key.retry_until_ms)),
+            has_cause: key.unsent_cause.is_some(),
             first_failure_ms_ago: key.unsent_failed_at_ms.map(|at| now_ms - at),
             doubt: key.doubted_reference.map(Doubt::from_stored),
             is_parked: key.state == KeyState::OutcomeUnknown && key.parked_at_ms.is_some(),

@@ -1,30 +1,68 @@
-//! Stores two facts about an accepted request: that its caller got a 202, and when it first failed.
+//! Stores the facts of an accepted request: when its caller got the first 202, its own limit, and
+//! since when and why it fails.
 //!
 //! These facts never prove that a call is safe; the mark *not sent* does that. They only tell the
 //! release job to send the booking where it would otherwise release the key.
 
+use sea_orm::QueryResult;
+
 use super::fragments::{UNSENT, does_not_only_wait_sql};
-use super::{Keys, Lease, Transition};
+use super::{Keys, Lease};
 use crate::database::batch::{BatchSql, ColumnType, WriteBatches as _};
 use crate::database::group_commit::BatchRow;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
-use crate::key::{KeyDigest, Operation};
+use crate::key::{Acceptance, KeyDigest, Operation};
+
+/// What a request itself says about its deadline. Only the one that gets the first 202 counts.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct OwnLimit {
+    /// Its preference `retry-for`.
+    pub retry_for_ms: Option<i64>,
+    /// The end of its booking. It counts only if it still lies ahead at the 202.
+    pub ends_at_ms: Option<i64>,
+}
+
+/// Stores the 202 and its limit together, from the batch's columns of an [`OwnLimit`]. A later 202
+/// changes neither.
+pub(super) const STORE_FIRST_202: &str = "accepted_at_ms = coalesce(accepted_at_ms, {now}), \
+     retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms \
+     WHEN ends_at_ms > {now} AND (ends_at_ms >= {now} + retry_for_ms) IS NOT TRUE THEN ends_at_ms \
+     ELSE {now} + retry_for_ms END";
+
+/// The columns that [`read_acceptances`] needs first.
+pub(super) const RETURN_ACCEPTANCE: &str = "digest, lease_token, accepted_at_ms, retry_until_ms";
+
+pub(super) fn read_acceptances(
+    rows: &[QueryResult],
+) -> Result<Vec<(Lease, Acceptance)>, StoreError> {
+    let read = |(lease, row): (Lease, &QueryResult)| {
+        Ok((lease, Acceptance::new(row.try_get_by_index(2)?, row.try_get_by_index(3)?)))
+    };
+    Lease::read_all(rows)?.into_iter().zip(rows).map(read).collect()
+}
 
 // Stores the 202 only while the key has the claim's lease token, so no other worker can have given
 // the key up without seeing it. A released key keeps its token, so the state is checked too.
-statement!(ACCEPT as BatchSql<2>, {
-    let columns = [("leased_digest", ColumnType::Bytes), ("leased_token", ColumnType::Text)];
-    let template = " UPDATE idempotency_key SET accepted_at_ms = coalesce(accepted_at_ms, {now}) \
+statement!(ACCEPT as BatchSql<4>, {
+    let columns = [
+        ("leased_digest", ColumnType::Bytes),
+        ("leased_token", ColumnType::Text),
+        ("retry_for_ms", ColumnType::Number),
+        ("ends_at_ms", ColumnType::Number),
+    ];
+    let template = format!(
+        " UPDATE idempotency_key SET {STORE_FIRST_202} \
          FROM batch WHERE digest = leased_digest AND lease_token = leased_token \
-         AND state <> 'released' RETURNING digest, lease_token";
-    BatchSql::new("accept", columns, template, template)
+         AND state <> 'released' RETURNING {RETURN_ACCEPTANCE}"
+    );
+    BatchSql::new("accept", columns, &template, &template)
 });
 
 statement!(
     NOTE_FAILURE = "note failure",
-    "UPDATE idempotency_key SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, {{now}}) \
-     WHERE digest = $1 AND lease_token = $2"
+    "UPDATE idempotency_key SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, {{now}}), \
+     unsent_cause = coalesce($3, unsent_cause) WHERE digest = $1 AND lease_token = $2"
 );
 
 statement!(
@@ -46,10 +84,10 @@ statement!(
 );
 
 /// One 202 to store. Concurrent ones are batched into one statement.
-pub(super) struct AcceptWrite(Lease);
+pub(super) struct AcceptWrite(Lease, OwnLimit);
 
 impl BatchRow for AcceptWrite {
-    type Output = Transition;
+    type Output = Option<Acceptance>;
 
     fn digest(&self) -> &KeyDigest {
         &self.0.digest
@@ -59,32 +97,48 @@ impl BatchRow for AcceptWrite {
         self.0.token.len()
     }
 
-    async fn commit(db: &Database, rows: &[Self]) -> Result<Vec<Transition>, StoreError> {
-        let values = |Self(lease): &Self| [lease.digest.into(), lease.token.clone().into()];
+    async fn commit(db: &Database, rows: &[Self]) -> Result<Vec<Self::Output>, StoreError> {
+        let values = |Self(lease, limit): &Self| {
+            [
+                lease.digest.into(),
+                lease.token.clone().into(),
+                limit.retry_for_ms.into(),
+                limit.ends_at_ms.into(),
+            ]
+        };
         let batch = ACCEPT.batch(db.backend(), rows.iter().map(values).collect());
         let returned = db.write_batches(vec![batch]).await?.pop().unwrap_or_default();
-        let applied = Lease::read_all(&returned)?;
-        Ok(rows.iter().map(|row| Transition::from_rows(applied.contains(&row.0).into())).collect())
+        let applied = read_acceptances(&returned)?;
+        let stored = |row: &Self| applied.iter().find(|(lease, _)| *lease == row.0).map(|it| it.1);
+        Ok(rows.iter().map(stored).collect())
     }
 }
 
 impl Keys {
-    /// Stores that the caller of this claim gets a 202. [`Keys::write_unsent_mark`] does that too.
+    /// Stores that the caller of this claim gets a 202, and returns the first 202 of the request.
+    /// `None` means that the lease is lost. [`Keys::write_unsent_mark`] stores a 202 too.
     ///
     /// # Errors
     /// [`StoreError`]: it may or may not be stored, so the caller gets neither a 202 nor a refusal.
-    pub async fn accept(&self, lease: &Lease) -> Result<Transition, StoreError> {
-        self.accepts.commit(&self.db, AcceptWrite(lease.clone())).await
+    pub async fn accept(
+        &self,
+        lease: &Lease,
+        limit: OwnLimit,
+    ) -> Result<Option<Acceptance>, StoreError> {
+        self.accepts.commit(&self.db, AcceptWrite(lease.clone(), limit)).await
     }
 
-    /// Stores the time of the first failure, from which `RETRY_ACCEPTED_FOR` counts. Later failures
-    /// leave it unchanged.
-    pub async fn store_first_failure(&self, lease: &Lease) -> Result<(), StoreError> {
-        let values = vec![lease.digest.into(), lease.token.clone().into()];
+    /// Stores the time of the first failure and the cause of the last one, for operators.
+    pub async fn store_failure(
+        &self,
+        lease: &Lease,
+        cause: Option<&str>,
+    ) -> Result<(), StoreError> {
+        let values = vec![lease.digest.into(), lease.token.clone().into(), cause.into()];
         self.db.execute(&NOTE_FAILURE, values).await.map(drop)
     }
 
-    /// Clears the time of the first failure, so `RETRY_ACCEPTED_FOR` starts anew at the next one.
+    /// Clears the time of the first failure, because the request no longer fails.
     pub async fn clear_first_failure(&self, lease: &Lease) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into()];
         self.db.execute(&FORGET_FAILURE, values).await.map(drop)

@@ -9,7 +9,7 @@
 use sea_orm::{DbErr, EntityTrait as _, QueryResult, QueryTrait as _};
 
 use super::Keys;
-use super::fragments::UNSENT;
+use super::fragments::{INDEXED_SENT, INDEXED_UNSENT, UNSENT};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, guard, statement};
 use crate::key::{COLUMNS, KeyDigest, Record};
@@ -86,12 +86,15 @@ statement!(CLOSE as Sql, {
     Sql::per_backend("close order", &postgres, &sqlite)
 });
 
-// Finds the keys of an order by scanning all unsettled keys. An index on the order number would
-// slow every booking down. One statement reads all three states, so it cannot miss a key that
-// changes its state meanwhile.
+// Finds the keys of an order by scanning the unsettled keys. An index on the order number would
+// slow every booking down, so only the keys that were not sent have one. 0.18.0 marks a key without
+// its order. One statement reads all states, so it cannot miss a key that changes its state meanwhile.
 statement!(UNSETTLED as Sql, {
+    let unsent = format!("{INDEXED_UNSENT} AND {}", guard("operation = 'createReservation'"));
     let states = [
-        "state = 'in_progress'",
+        INDEXED_SENT,
+        &format!("{unsent} AND unsent_order = $3"),
+        &format!("{unsent} AND unsent_order IS NULL"),
         "state = 'outcome_unknown'",
         "state = 'released' AND next_look_at_ms IS NOT NULL",
     ];
@@ -199,7 +202,7 @@ impl Keys {
         // The canonical form of a request begins with its order number.
         let number = serde_json::Value::from(order.number.as_str());
         let beginning = format!("{{\"client_reference\":{number}").into_bytes();
-        let values = vec![order.account.clone().into(), beginning.into()];
+        let values = vec![order.account.clone().into(), beginning.into(), order.digest().into()];
         self.db.read(&UNSETTLED, values).await?.iter().map(Record::read).collect()
     }
 

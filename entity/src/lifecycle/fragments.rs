@@ -10,6 +10,15 @@ pub(super) const UNKNOWN_AND_IDLE: &str = "reference{by_bytes} = $1 AND attempt 
 /// Matches a key that is marked as not sent (`unsent.rs`).
 pub(super) const UNSENT: &str = "state = 'in_progress' AND unsent_attempt = attempt";
 
+/// Like [`UNSENT`], for the indexes that hold only those keys. A statement with this condition cannot
+/// use the index of all leases.
+pub(super) const INDEXED_UNSENT: &str =
+    "unsent_attempt = attempt AND (state = 'in_progress') IS TRUE";
+
+/// Matches the other keys in progress by their own index, so that it passes over no waiting request.
+pub(super) const INDEXED_SENT: &str =
+    "(unsent_attempt = attempt) IS NOT TRUE AND (state = 'in_progress') IS TRUE";
+
 /// Returns the assignments that begin the next attempt.
 ///
 /// A crashed worker may have called at any time during its lease, so `maybe_sent_until_ms` moves to

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::fragments::{UNSENT, later_time_sql, next_attempt_sql, waiting_key_column};
+use super::fragments::{INDEXED_SENT, later_time_sql, next_attempt_sql, waiting_key_column};
 use super::shared_write::{BatchedWrite, RenewalRow};
 use super::{Keys, Lease, LeaseOrigin, LeasedKey, Transition};
 use crate::database::sql::{Sql, guard, statement};
@@ -17,59 +17,13 @@ statement!(
     Event::EndLease.state_filter()
 );
 
-// Repeats the state with `=`, so that the statement can use the partial index of leases.
 statement!(
     TAKE_OVER = Event::TakeOver.as_str(),
     "{}",
-    lease_due_keys_sql(
-        Event::TakeOver,
-        &format!("state = 'in_progress' AND {STALE} AND ({UNSENT}) IS NOT TRUE"),
-        "lease_until_ms"
-    )
+    lease_due_keys_sql(Event::TakeOver, &format!("{INDEXED_SENT} AND {STALE}"), "lease_until_ms")
 );
 
-/// Selects the texts of the JSON list in this parameter, on PostgreSQL and on SQLite.
-fn list_sql(parameter: &str) -> [String; 2] {
-    [
-        format!("SELECT json_array_elements_text({parameter}::text::json)"),
-        format!("SELECT value FROM json_each({parameter})"),
-    ]
-}
-
-/// Matches the stale keys that were not sent, unless the query `blocked_items` gives their item.
-fn due_unsent_sql(blocked_items: &str) -> String {
-    format!("{STALE} AND {UNSENT} AND (unsent_item IN ({blocked_items})) IS NOT TRUE")
-}
-
-// This statement and the next sort all stale keys, because no index has them in the order of their
-// arrival.
-statement!(TAKE_OVER_UNSENT as Sql, {
-    let [postgres, sqlite] = list_sql("$4").map(|blocked| {
-        lease_due_keys_sql(Event::TakeOver, &due_unsent_sql(&blocked), "created_at_ms")
-    });
-    Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite)
-});
-
-statement!(OLDEST_UNSENT as Sql, {
-    let [postgres, sqlite] = list_sql("$2").map(|blocked| {
-        let due = due_unsent_sql(&blocked);
-        format!("SELECT reference FROM idempotency_key WHERE {due} ORDER BY created_at_ms LIMIT $1")
-    });
-    Sql::per_backend("list unsent keys", &postgres, &sqlite)
-});
-
-statement!(TAKE_OVER_LISTED as Sql, {
-    let is_stale_and_unsent = guard(&[STALE, UNSENT].join(" AND "));
-    let [postgres, sqlite] = list_sql("$4");
-    let lists = [format!("= ANY (ARRAY({postgres}))"), format!("IN ({sqlite})")];
-    let [postgres, sqlite] = lists.map(|in_list| {
-        let due = format!("reference{{by_bytes}} {in_list} AND {is_stale_and_unsent}");
-        lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms")
-    });
-    Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite)
-});
-
-const STALE: &str = "lease_until_ms <= {now}";
+pub(super) const STALE: &str = "lease_until_ms <= {now}";
 
 statement!(RECHECK = Event::Recheck.as_str(), "{}", recheck_sql("IS NOT TRUE"));
 statement!(RECHECK_WAITING = Event::Recheck.as_str(), "{}", recheck_sql("IS TRUE"));
@@ -88,7 +42,7 @@ fn recheck_sql(is_slow: &str) -> String {
 }
 
 /// Leases the keys that are due, longest due first.
-fn lease_due_keys_sql(event: Event, due: &str, order: &str) -> String {
+pub(super) fn lease_due_keys_sql(event: Event, due: &str, order: &str) -> String {
     let state = event.state_filter();
     let still_due = guard(due);
     let new_attempt = next_attempt_sql();
@@ -166,67 +120,6 @@ impl Keys {
         .await
     }
 
-    /// Like [`Keys::take_over_stale`], for the keys that are marked as not sent, oldest first. It
-    /// skips keys for `blocked_items`, whose circuit breakers are open, if
-    /// [`Keys::store_item_code`] has stored their item.
-    pub async fn take_over_unsent(
-        &self,
-        token: &str,
-        lease_ms: i64,
-        limit: u64,
-        blocked_items: &[String],
-    ) -> Result<Vec<LeasedKey>, StoreError> {
-        let blocked = Some(serde_json::Value::from(blocked_items).to_string());
-        let mut taken = Self::lease_keys(
-            &self.db,
-            &TAKE_OVER_UNSENT,
-            LeaseOrigin::TakeOver,
-            token,
-            lease_ms,
-            limit,
-            blocked,
-        )
-        .await?;
-        taken.sort_by_key(|leased| leased.record.created_at_ms);
-        Ok(taken)
-    }
-
-    /// Returns the references of the next `limit` keys that [`Keys::take_over_unsent`] would take.
-    pub async fn oldest_unsent(
-        &self,
-        limit: u32,
-        blocked_items: &[String],
-    ) -> Result<Vec<String>, StoreError> {
-        let blocked = serde_json::Value::from(blocked_items).to_string();
-        let rows =
-            self.db.read(&OLDEST_UNSENT, vec![i64::from(limit).into(), blocked.into()]).await?;
-        rows.iter().map(|row| Ok(row.try_get_by_index(0)?)).collect()
-    }
-
-    /// Like [`Keys::take_over_unsent`], but reads only the keys with these references. It skips a
-    /// key that another worker has taken since [`Keys::oldest_unsent`] listed it.
-    pub async fn take_over_listed(
-        &self,
-        token: &str,
-        lease_ms: i64,
-        references: &[String],
-    ) -> Result<Vec<LeasedKey>, StoreError> {
-        let list = Some(serde_json::Value::from(references).to_string());
-        let limit = references.len() as u64;
-        let mut keys = Self::lease_keys(
-            &self.db,
-            &TAKE_OVER_LISTED,
-            LeaseOrigin::TakeOver,
-            token,
-            lease_ms,
-            limit,
-            list,
-        )
-        .await?;
-        keys.sort_by_key(|key| key.record.created_at_ms);
-        Ok(keys)
-    }
-
     /// Leases at most `limit` unknown keys whose next recheck is due. Their state and their
     /// responses stay as they are meanwhile.
     ///
@@ -271,18 +164,18 @@ impl Keys {
         .pop())
     }
 
-    async fn lease_keys(
+    pub(super) async fn lease_keys(
         db: &Database,
         sql: &Sql,
         origin: LeaseOrigin,
         token: &str,
         lease_ms: i64,
         limit: u64,
-        json_list: Option<String>,
+        fourth_value: Option<sea_orm::Value>,
     ) -> Result<Vec<LeasedKey>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let mut values = vec![token.into(), lease_ms.into(), limit.into()];
-        values.extend(json_list.map(sea_orm::Value::from));
+        values.extend(fourth_value);
         let rows = db.write(sql, values).await?;
         let leased = |record: Record| LeasedKey {
             lease: Lease { digest: record.digest, token: token.to_owned() },

@@ -31,11 +31,13 @@ mod reported_gone;
 mod resolve;
 mod shared_write;
 mod unsent;
+mod unsent_queue;
 mod waiting;
 mod write_check;
 
 use std::sync::Arc;
 
+pub use accepted::OwnLimit;
 pub use adopt::{FollowedChange, ReleasedKey};
 pub use claim::{ClaimMode, ClaimResult};
 pub use closed_order::{OrderCheck, OrderId};
@@ -45,9 +47,10 @@ pub use finalize::ReservationEffect;
 pub use meaning::KeyDisposition;
 pub use new_key::{CommitDecision, NewKey, Precondition};
 pub use order::is_replaceable;
-pub use outcomes::NextRecheck;
+pub use outcomes::{Caller, NextRecheck};
 pub use read::{Backlog, KeyFilter, KeyOrder};
-pub use unsent::UnsentMark;
+pub use unsent::{UnsentFacts, UnsentMark};
+pub use unsent_queue::UnsentChoice;
 pub use waiting::CallsAnswered;
 
 use sea_orm::{DbErr, QueryResult};

@@ -1,10 +1,10 @@
 //! The transitions without a final response: unclaim, release and mark unknown.
 //!
-//! A duplicate request may store a 202 at any moment without the worker's knowledge. So unclaim and
-//! release leave an accepted key unchanged unless the worker knows of the 202. If they give up an
-//! accepted request, the same commit lists it for operators in `broken_promise`.
+//! A duplicate request may store a 202 at any moment without the worker's knowledge. So unclaim never
+//! deletes an accepted key, and release leaves it unchanged unless the worker knows of the 202. If it
+//! gives up an accepted request, the same commit lists it for operators in `broken_promise`.
 
-use super::fragments::later_time_sql;
+use super::fragments::{UNSENT, later_time_sql};
 use super::{Keys, Lease, Transition};
 use crate::database::sql::{Sql, statement};
 use crate::database::{StoreError, Transaction};
@@ -17,13 +17,13 @@ statement!(
     Event::Unclaim.state_filter()
 );
 
-// The quick path of an unclaim. It skips accepted requests, and creations whose account has a
-// webhook, because those need an entry for operators or an event.
+// The quick path of an unclaim. Unless the caller gets the outcome ($3), it skips creations whose
+// account has a webhook, because those need an event.
 statement!(
     UNCLAIM_WITHOUT_EVENT = Event::Unclaim.as_str(),
     "DELETE FROM idempotency_key WHERE digest = $1 AND lease_token = $2 \
-     AND {} AND NOT (operation = '{}' AND EXISTS (SELECT 1 FROM webhook \
-     WHERE webhook.account = idempotency_key.account)) AND accepted_at_ms IS NULL",
+     AND {} AND ($3 OR NOT (operation = '{}' AND EXISTS (SELECT 1 FROM webhook \
+     WHERE webhook.account = idempotency_key.account))) AND accepted_at_ms IS NULL",
     Event::Unclaim.state_filter(),
     Operation::Create.as_str()
 );
@@ -34,23 +34,29 @@ statement!(
     TELL_NOT_BOOKED = "tell not booked",
     "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, \
      lease_ended_at_ms = NULL, expires_at_ms = {{now}}, next_look_at_ms = NULL \
-     WHERE digest = $1 AND lease_token = $2 AND {} AND operation = '{}'",
+     WHERE digest = $1 AND lease_token = $2 AND {} AND operation = '{}' \
+     AND accepted_at_ms IS NULL",
     Event::Unclaim.state_filter(),
     Operation::Create.as_str()
 );
+statement!(DELETE_TOLD = Event::Unclaim.as_str(), "DELETE FROM idempotency_key WHERE digest = $1");
+
+// The trigger cannot know that the caller gets the outcome, so the transaction that releases its key
+// deletes the new events again. Earlier events of the key stay.
+statement!(LAST_EVENT = "find last event", "SELECT coalesce(max(id), 0) FROM webhook_event");
 statement!(
-    UNCLAIM_AND_TELL = Event::Unclaim.as_str(),
-    "DELETE FROM idempotency_key WHERE digest = $1 AND lease_token = $2 \
-     AND ({} OR $4) AND ($3 OR accepted_at_ms IS NULL) RETURNING {}",
-    Event::Unclaim.state_filter(),
-    *COLUMNS
+    DROP_NEW_EVENTS = "drop events of release",
+    "DELETE FROM webhook_event WHERE id > $2 \
+     AND key_id = (SELECT reference FROM idempotency_key WHERE digest = $1)"
 );
 
+// A key that was not sent always keeps a cause, which tells its release from an operator's.
 statement!(
     RELEASE = Event::Release.as_str(),
     "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, \
      lease_ended_at_ms = NULL, looks = 0, maybe_sent_until_ms = {}, \
-     next_look_at_ms = {{now}} + $4, expires_at_ms = {{now}} + $5 \
+     next_look_at_ms = {{now}} + $4, expires_at_ms = {{now}} + $5, \
+     unsent_cause = coalesce(unsent_cause, CASE WHEN {UNSENT} THEN '' END) \
      WHERE digest = $1 AND lease_token = $2 AND {} AND ($6 OR accepted_at_ms IS NULL) \
      RETURNING {}",
     later_time_sql("maybe_sent_until_ms", "$3"),
@@ -77,9 +83,18 @@ pub enum NextRecheck {
     Early(i64),
 }
 
-/// Runs a statement that unclaims or releases a key. If its request was accepted, also lists it as
-/// given up.
-pub(super) async fn unclaim_or_release(
+/// What the worker knows about the caller of a key that it unclaims or releases.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Caller {
+    /// It learns the outcome from its response, so it gets no event.
+    GetsOutcome,
+    /// It has hung up, or has got `outcome-pending`.
+    HasLeft,
+    Has202,
+}
+
+/// Runs a statement that releases a key. If its request was accepted, also lists it as given up.
+pub(super) async fn release_and_list(
     tx: &Transaction<'_>,
     sql: &Sql,
     values: Vec<sea_orm::Value>,
@@ -91,30 +106,34 @@ pub(super) async fn unclaim_or_release(
 
 impl Keys {
     /// Undoes the claim: deletes the key. Only allowed if no request to the booking system can have
-    /// had an effect. For a creation, the same commit writes the event `not_booked`.
+    /// had an effect. For a creation, the same commit writes the event `not_booked`, unless the
+    /// `caller` gets the outcome.
     ///
-    /// Unless the worker `knows_202`, the key of an accepted request stays unchanged: a duplicate
-    /// may have got a 202 since the worker decided, and its caller may never ask again.
+    /// The key of an accepted request stays unchanged: a duplicate may have got a 202 since the
+    /// worker decided, and its caller may never ask again.
     ///
     /// # Errors
     /// [`StoreError`]: the key may or may not be gone.
-    pub async fn unclaim(&self, lease: &Lease, knows_202: bool) -> Result<Transition, StoreError> {
+    pub async fn unclaim(&self, lease: &Lease, caller: Caller) -> Result<Transition, StoreError> {
         let owner = || vec![lease.digest.into(), lease.token.clone().into()];
-        if self.db.execute(&UNCLAIM_WITHOUT_EVENT, owner()).await? > 0 {
+        let values = [owner(), vec![(caller == Caller::GetsOutcome).into()]].concat();
+        if self.db.execute(&UNCLAIM_WITHOUT_EVENT, values).await? > 0 {
             return Ok(Transition::Applied);
         }
         let tx = self.db.begin().await?;
-        let is_told = tx.execute(&TELL_NOT_BOOKED, owner()).await? > 0;
-        let values = [owner(), vec![knows_202.into(), is_told.into()]].concat();
-        unclaim_or_release(&tx, &UNCLAIM_AND_TELL, values).await?.commit_if_applied(tx).await
+        let told = Transition::from_rows(tx.execute(&TELL_NOT_BOOKED, owner()).await?);
+        if told == Transition::Applied {
+            tx.execute(&DELETE_TOLD, vec![lease.digest.into()]).await?;
+        }
+        told.commit_if_applied(tx).await
     }
 
     /// Marks the key `released`: there is no such booking, and the same request may run again.
     ///
     /// With `final_check_in_ms` the release job looks once more at that time, and only then is the
     /// release final. Without it the release is final immediately. The retention of `retention_ms`
-    /// begins with the final release. `last_sent_ms_ago` is as in [`Keys::end_lease`], and
-    /// `knows_202` as in [`Keys::unclaim`].
+    /// begins with the final release. `last_sent_ms_ago` is as in [`Keys::end_lease`]. The key
+    /// of an accepted request stays unchanged unless the worker knows that its `caller` has a 202.
     ///
     /// # Errors
     /// [`StoreError`]: the lease expires, and the release job takes the key again.
@@ -124,7 +143,7 @@ impl Keys {
         last_sent_ms_ago: Option<i64>,
         final_check_in_ms: Option<i64>,
         retention_ms: i64,
-        knows_202: bool,
+        caller: Caller,
     ) -> Result<Transition, StoreError> {
         let expires_in_ms = if final_check_in_ms.is_some() { None } else { Some(retention_ms) };
         let values = vec![
@@ -133,10 +152,19 @@ impl Keys {
             last_sent_ms_ago.into(),
             final_check_in_ms.into(),
             expires_in_ms.into(),
-            knows_202.into(),
+            (caller == Caller::Has202).into(),
         ];
         let tx = self.db.begin().await?;
-        unclaim_or_release(&tx, &RELEASE, values).await?.commit_if_applied(tx).await
+        let last_event = match caller {
+            Caller::GetsOutcome => tx.query(&LAST_EVENT, Vec::new()).await?.pop(),
+            Caller::HasLeft | Caller::Has202 => None,
+        };
+        let released = release_and_list(&tx, &RELEASE, values).await?;
+        if let Some(row) = last_event {
+            let id: i64 = row.try_get_by_index(0)?;
+            tx.execute(&DROP_NEW_EVENTS, vec![lease.digest.into(), id.into()]).await?;
+        }
+        released.commit_if_applied(tx).await
     }
 
     /// Marks the key `outcome_unknown`, and schedules its `next` recheck. `last_sent_ms_ago` is as

@@ -3,7 +3,7 @@
 
 use super::finalize::{KeyToFinalize, ReservationEffect};
 use super::fragments::UNKNOWN_AND_IDLE;
-use super::outcomes::unclaim_or_release;
+use super::outcomes::release_and_list;
 use super::waiting::FORGET;
 use super::{Keys, Transition};
 use crate::database::StoreError;
@@ -14,7 +14,7 @@ use crate::tables::operator_action::OperatorAction;
 statement!(
     RELEASE = Event::Release.as_str(),
     "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, looks = 0, \
-     parked_at_ms = NULL, unchecked_refusal = NULL, \
+     parked_at_ms = NULL, unchecked_refusal = NULL, unsent_cause = NULL, \
      doubted_reference = NULLIF(doubted_reference, '{REPORTED_CREATED}'), \
      maybe_sent_until_ms = NULL, next_look_at_ms = {{now}} + $3, expires_at_ms = {{now}} + $4 \
      WHERE {UNKNOWN_AND_IDLE} AND {} RETURNING {}",
@@ -70,7 +70,7 @@ impl Keys {
             expires_in_ms.into(),
         ];
         let tx = self.db.begin().await?;
-        let released = unclaim_or_release(&tx, &RELEASE, values).await?;
+        let released = release_and_list(&tx, &RELEASE, values).await?;
         tx.execute(&FORGET, vec![seen.digest.into()]).await?;
         action.write(&tx, seen).await?;
         released.commit_if_applied(tx).await

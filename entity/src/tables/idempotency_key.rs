@@ -65,8 +65,7 @@ pub struct Model {
     pub doubted_reference: Option<String>,
     /// When the caller got a 202.
     pub accepted_at_ms: Option<i64>,
-    /// The item of a key that the release job left because that item's circuit breaker was
-    /// open.
+    /// The item of a key that is marked as not sent, so that the release job can skip that item.
     pub unsent_item: Option<String>,
     /// When an operator parked the key after a restore. It counts while the key is
     /// `outcome_unknown`.
@@ -81,6 +80,12 @@ pub struct Model {
     pub found_booking: Option<String>,
     /// What the booking system said in its refusal beyond the stored response. It may name a guest.
     pub refusal_words: Option<String>,
+    /// The accepted request's own limit, from its `retry-for` or its `ends_at`.
+    pub retry_until_ms: Option<i64>,
+    /// The last fault of a request with a 202, for operators.
+    pub unsent_cause: Option<String>,
+    /// The digest of the order of a key that is marked as not sent, or else its own digest.
+    pub unsent_order: Option<Vec<u8>>,
 }
 
 #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]

@@ -3,7 +3,7 @@
 use crate::support::{
     LONG_MS, TestDatabase, change_of, claim, confirmed, lease, response, stolen, to_version,
 };
-use entity::lifecycle::{ClaimResult, Precondition, ReservationEffect, Transition};
+use entity::lifecycle::{Caller, ClaimResult, Precondition, ReservationEffect, Transition};
 use entity::tables::change_history;
 use entity::tables::reservation::{self, Reservation, Status};
 
@@ -39,7 +39,7 @@ async fn a_reservation_has_one_unsettled_change_and_only_of_its_version(fresh: T
         ClaimResult::PreconditionFailed
     ));
     let leased = lease(keys, &change_of(&before, "c3", to_version(2))).await;
-    keys.unclaim(&leased.lease, false).await.unwrap();
+    keys.unclaim(&leased.lease, Caller::HasLeft).await.unwrap();
 
     assert!(matches!(
         claim(keys, &change_of(&before, &before.id, Precondition::Cancel { version: Some(1) }))

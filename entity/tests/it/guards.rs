@@ -12,7 +12,7 @@ use crate::support::{
 };
 use entity::key::{KeyState, Operation, Record, State};
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, CommitDecision, KeyFilter, NewKey, NextRecheck, Precondition,
+    Caller, ClaimMode, ClaimResult, CommitDecision, KeyFilter, NewKey, NextRecheck, Precondition,
     ReservationEffect, Transition,
 };
 use entity::tables::api_token::{self, Role, Source};
@@ -52,7 +52,7 @@ crate::on_both_databases![
 /// A released key whose final check is due.
 async fn released(fresh: &TestDatabase, name: &str) -> Record {
     let leased = lease(&fresh.keys, &new_key(name)).await;
-    fresh.keys.release(&leased.lease, None, Some(0), LONG_MS, false).await.unwrap();
+    fresh.keys.release(&leased.lease, None, Some(0), LONG_MS, Caller::HasLeft).await.unwrap();
     record(fresh, &leased.record).await
 }
 
@@ -303,7 +303,7 @@ async fn a_final_check_moves_only_the_attempt_that_it_has_seen(fresh: TestDataba
     let keys = &fresh.keys;
     let seen = released(&fresh, "k").await;
     let retry = lease(keys, &new_key("k")).await;
-    keys.release(&retry.lease, None, Some(0), LONG_MS, false).await.unwrap();
+    keys.release(&retry.lease, None, Some(0), LONG_MS, Caller::HasLeft).await.unwrap();
     let now = record(&fresh, &seen).await;
     assert_eq!(
         (now.reference.as_str(), now.attempt, now.key_state()),
@@ -339,7 +339,7 @@ async fn only_one_process_runs_a_final_check_and_only_when_it_is_due(fresh: Test
     let keys = &fresh.keys;
     let due = released(&fresh, "due").await;
     let later = lease(keys, &new_key("later")).await;
-    keys.release(&later.lease, None, Some(LONG_MS), LONG_MS, false).await.unwrap();
+    keys.release(&later.lease, None, Some(LONG_MS), LONG_MS, Caller::HasLeft).await.unwrap();
     // An unknown key waits for a recheck, not for a final check.
     unknown(&fresh, "unknown").await;
     let taken: Vec<_> = keys

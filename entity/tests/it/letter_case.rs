@@ -4,7 +4,7 @@ use crate::on_both_databases;
 use crate::orders::{claim_during, order};
 use crate::support::{LONG_MS, TestDatabase, claim, lease, new_key};
 use entity::key::{KeyDigests, Operation};
-use entity::lifecycle::{ClaimResult, LeaseOrigin, NewKey, OrderId};
+use entity::lifecycle::{Caller, ClaimResult, LeaseOrigin, NewKey, OrderId};
 use sea_orm::ConnectionTrait as _;
 
 on_both_databases!(
@@ -56,7 +56,7 @@ async fn of_two_released_spellings_one_is_claimed(fresh: TestDatabase) {
         let spellings = [SMALL, CAPITALS].map(|uuid| format!("{round}{}", &uuid[1..]));
         for key in &spellings {
             let leased = lease(keys, &new_key(key)).await;
-            keys.release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
+            keys.release(&leased.lease, None, None, LONG_MS, Caller::HasLeft).await.unwrap();
         }
         let [one, other] = spellings.map(|key| uuid_key(&key));
         let claimed = <[_; 2]>::from(tokio::join!(claim(keys, &one), claim(keys, &other)));
@@ -79,7 +79,7 @@ async fn a_released_order_is_not_claimed_if_its_other_case_is_closed_or_booked(
 ) {
     let keys = &fresh.keys;
     let leased = lease(keys, &uuid_order(SMALL)).await;
-    keys.release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
+    keys.release(&leased.lease, None, None, LONG_MS, Caller::HasLeft).await.unwrap();
     keys.close_order(&order_id(SMALL), 0).await.unwrap();
     for history in [
         // Releases up to 0.17.0 closed one spelling.

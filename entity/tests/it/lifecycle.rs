@@ -9,7 +9,7 @@ use crate::support::{
 };
 use entity::key::{Event, Fingerprint, KeyState, State, next};
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, LeaseOrigin, LeasedKey, NewKey, NextRecheck, ReservationEffect,
+    Caller, ClaimMode, ClaimResult, LeaseOrigin, LeasedKey, NewKey, NextRecheck, ReservationEffect,
     Transition,
 };
 use entity::tables::attempt_journal;
@@ -130,7 +130,7 @@ async fn key_in(fresh: &TestDatabase, state: KeyState, name: &str) -> LeasedKey 
             keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await.unwrap();
         }
         KeyState::Released => {
-            keys.release(&leased.lease, None, Some(0), LONG_MS, false).await.unwrap();
+            keys.release(&leased.lease, None, Some(0), LONG_MS, Caller::HasLeft).await.unwrap();
         }
         KeyState::OutcomeUnknown => {
             keys.mark_unknown(&leased.lease, None, NextRecheck::Counted(Some(0))).await.unwrap();
@@ -188,9 +188,11 @@ async fn every_event_is_possible_exactly_where_the_rules_say(fresh: TestDatabase
                     keys.finalize(held, &response("y"), &booked(&leased), LONG_MS).await.unwrap()
                         == Transition::Applied
                 }
-                Event::Unclaim => keys.unclaim(held, false).await.unwrap() == Transition::Applied,
+                Event::Unclaim => {
+                    keys.unclaim(held, Caller::HasLeft).await.unwrap() == Transition::Applied
+                }
                 Event::Release => {
-                    keys.release(held, None, None, LONG_MS, false).await.unwrap()
+                    keys.release(held, None, None, LONG_MS, Caller::HasLeft).await.unwrap()
                         == Transition::Applied
                 }
                 Event::MarkUnknown => {
@@ -237,10 +239,10 @@ async fn a_worker_that_lost_its_lease_moves_nothing(fresh: TestDatabase) {
     assert_eq!(new.record.reference, old.record.reference);
     assert_eq!(keys.renew(&old.lease, 9 * LONG_MS).await.unwrap(), Transition::NotApplied);
     assert_eq!(keys.find(&new.lease.digest).await.unwrap().unwrap().state, new.record.state);
-    assert_eq!(keys.unclaim(&old.lease, false).await.unwrap(), Transition::NotApplied);
+    assert_eq!(keys.unclaim(&old.lease, Caller::HasLeft).await.unwrap(), Transition::NotApplied);
     assert_eq!(keys.end_lease(&old.lease, None).await.unwrap(), Transition::NotApplied);
     assert_eq!(
-        keys.release(&old.lease, None, None, 1, false).await.unwrap(),
+        keys.release(&old.lease, None, None, 1, Caller::HasLeft).await.unwrap(),
         Transition::NotApplied
     );
     assert_eq!(
@@ -384,7 +386,7 @@ async fn a_check_of_an_earlier_life_moves_nothing_in_the_next(fresh: TestDatabas
     let keys = &fresh.keys;
     let released = async || {
         let leased = lease(keys, &new_key("k")).await;
-        keys.release(&leased.lease, None, Some(0), 0, false).await.unwrap();
+        keys.release(&leased.lease, None, Some(0), 0, Caller::HasLeft).await.unwrap();
         (keys.find(&leased.lease.digest).await.unwrap().unwrap(), leased)
     };
     let (seen, old) = released().await;

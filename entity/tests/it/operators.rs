@@ -6,7 +6,7 @@ use crate::support::{
     unknown,
 };
 use entity::key::{KeyState, Record, StoredResponse};
-use entity::lifecycle::{NewKey, Person, ReservationEffect, Transition};
+use entity::lifecycle::{Caller, NewKey, Person, ReservationEffect, Transition};
 use entity::tables::attempt_journal::{self, BATCH};
 use entity::tables::booking_reference;
 use entity::tables::operator_action::{self, OperatorAction};
@@ -205,7 +205,7 @@ async fn reservations_are_restored_without_a_search_path() {
 async fn nothing_is_adopted_if_the_key_was_claimed_meanwhile(fresh: TestDatabase) {
     use crate::support::{LONG_MS, booked, lease, new_key, record, response};
     let first = lease(&fresh.keys, &new_key("k")).await;
-    fresh.keys.release(&first.lease, None, None, LONG_MS, false).await.unwrap();
+    fresh.keys.release(&first.lease, None, None, LONG_MS, Caller::HasLeft).await.unwrap();
     let seen = record(&fresh, &first.record).await;
     lease(&fresh.keys, &new_key("k")).await;
     let entity::lifecycle::ReservationEffect::Create(new) = booked(&first) else { unreachable!() };

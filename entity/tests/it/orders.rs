@@ -8,7 +8,7 @@ use crate::support::{
     LONG_MS, TestDatabase, claim, claim_in_mode, details, lease, new_key, response,
 };
 use entity::key::{Fingerprint, KeyDigests};
-use entity::lifecycle::{ClaimMode, ClaimResult, NewKey, OrderId, ReservationEffect};
+use entity::lifecycle::{Caller, ClaimMode, ClaimResult, NewKey, OrderId, ReservationEffect};
 use entity::tables::reservation::{Details, Reservation};
 use sea_orm::{ConnectionTrait as _, DatabaseBackend, Statement, TransactionTrait as _};
 
@@ -134,7 +134,7 @@ async fn a_key_that_is_booked_and_deleted_during_a_claim_is_not_claimed_anew() {
 async fn a_key_that_was_claimed_again_does_not_give_way() {
     let fresh = TestDatabase::postgres().await;
     let leased = lease(&fresh.keys, &order("o")).await;
-    fresh.keys.release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
+    fresh.keys.release(&leased.lease, None, None, LONG_MS, Caller::HasLeft).await.unwrap();
     let again = "UPDATE idempotency_key SET attempt = 2, next_look_at_ms = expires_at_ms, expires_at_ms = NULL";
     let other_body =
         NewKey { fingerprints: vec![Fingerprint { version: 1, sha256: [8; 32] }], ..order("o") };

@@ -3,7 +3,9 @@
 
 use std::sync::Arc;
 
-use entity::lifecycle::{ClaimMode, ClaimResult, NextRecheck, Precondition, ReservationEffect};
+use entity::lifecycle::{
+    Caller, ClaimMode, ClaimResult, NextRecheck, Precondition, ReservationEffect,
+};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Reservation, Status};
 use entity::tables::webhook::{self, EventFilter};
@@ -107,7 +109,7 @@ async fn a_refresh_sees_the_claim_that_it_has_waited_for() {
         )
         .await
         .unwrap();
-    fresh.keys.unclaim(&change.lease, false).await.unwrap();
+    fresh.keys.unclaim(&change.lease, Caller::HasLeft).await.unwrap();
     let claim = fresh.raw.begin().await.unwrap();
     claim
         .execute_unprepared(

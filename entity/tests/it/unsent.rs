@@ -4,7 +4,9 @@ use crate::on_both_databases;
 use crate::orders::order;
 use crate::support::{LONG_MS, TestDatabase, claim, lease, new_key, response, until_one_waits};
 use entity::lifecycle::Transition::{Applied, NotApplied};
-use entity::lifecycle::{ClaimResult, Lease, NewKey, OrderId, ReservationEffect, UnsentMark};
+use entity::lifecycle::{
+    Caller, ClaimResult, Lease, NewKey, OrderId, ReservationEffect, UnsentMark,
+};
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
 on_both_databases!(
@@ -123,7 +125,7 @@ async fn a_202_outlives_its_worker_but_not_a_release(fresh: TestDatabase) {
     let found = marks(&fresh, &next).await;
     assert!(found.is_accepted && !found.is_unsent && found.first_failure_ms_ago.is_some());
 
-    keys.release(&next, None, None, LONG_MS, true).await.unwrap();
+    keys.release(&next, None, None, LONG_MS, Caller::Has202).await.unwrap();
     assert_eq!(keys.accept(&next).await.unwrap(), NotApplied);
     assert_eq!(keys.oldest_accepted_at_risk_ms(0).await.unwrap(), None);
     let retry = lease(keys, &new_key("k")).await.lease;
@@ -166,7 +168,7 @@ async fn a_closed_order_is_neither_claimed_nor_sent(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let (waits, released) = (lease(keys, &order("waits")).await, lease(keys, &order("free")).await);
     keys.write_unsent_mark(&waits.lease, 1, NOT_SENT).await.unwrap();
-    keys.release(&released.lease, None, Some(LONG_MS), LONG_MS, false).await.unwrap();
+    keys.release(&released.lease, None, Some(LONG_MS), LONG_MS, Caller::HasLeft).await.unwrap();
     for number in ["new", "waits", "free"] {
         keys.close_order(&order_id(number), 0).await.unwrap();
     }

@@ -1,6 +1,6 @@
 //! The events of settled keys, and who sends them when.
 
-use entity::lifecycle::{NewKey, NextRecheck, Precondition, ReservationEffect, Transition};
+use entity::lifecycle::{Caller, NewKey, NextRecheck, Precondition, ReservationEffect, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Details;
 use entity::tables::webhook::{self, DeliveryOutcome, Event, EventFilter, ResendSelection};
@@ -159,19 +159,22 @@ async fn an_unclaimed_creation_is_not_booked_and_a_change_says_nothing(fresh: Te
         async |reference: &str| keys.find_by_reference(reference).await.unwrap().is_some();
     for precondition in [to_version(1), Precondition::Cancel { version: None }] {
         let change = lease(keys, &change_of(&reservation, "change", precondition)).await;
-        assert_eq!(keys.unclaim(&change.lease, false).await.unwrap(), Transition::Applied);
+        assert_eq!(
+            keys.unclaim(&change.lease, Caller::HasLeft).await.unwrap(),
+            Transition::Applied
+        );
     }
     let request =
         serde_json::to_vec(&Details { client_reference: Some("order-17".into()), ..details() })
             .unwrap();
     let creation = lease(keys, &NewKey { request, ..new_key("creation") }).await;
     assert_eq!(
-        keys.unclaim(&crate::support::stolen(&creation.lease), false).await.unwrap(),
+        keys.unclaim(&crate::support::stolen(&creation.lease), Caller::HasLeft).await.unwrap(),
         Transition::NotApplied
     );
     assert!(is_stored(&creation.record.reference).await && events(&fresh).await.is_empty());
 
-    assert_eq!(keys.unclaim(&creation.lease, false).await.unwrap(), Transition::Applied);
+    assert_eq!(keys.unclaim(&creation.lease, Caller::HasLeft).await.unwrap(), Transition::Applied);
     assert!(!is_stored(&creation.record.reference).await);
     assert_eq!(types(&fresh).await, ["not_booked"]);
     let event = events(&fresh).await.remove(0);
@@ -183,7 +186,10 @@ async fn an_unclaimed_creation_is_not_booked_and_a_change_says_nothing(fresh: Te
     // The worker still has its token, but the key is no longer its to undo.
     let unknown = lease(keys, &new_key("unknown")).await;
     keys.mark_unknown(&unknown.lease, None, NextRecheck::Counted(None)).await.unwrap();
-    assert_eq!(keys.unclaim(&unknown.lease, false).await.unwrap(), Transition::NotApplied);
+    assert_eq!(
+        keys.unclaim(&unknown.lease, Caller::HasLeft).await.unwrap(),
+        Transition::NotApplied
+    );
 }
 
 async fn an_account_without_a_webhook_has_no_events(fresh: TestDatabase) {
@@ -235,7 +241,7 @@ async fn two_accounts_that_get_their_webhooks_concurrently_both_have_events() {
     for account in ["local", "other"] {
         let leased =
             lease(&fresh.keys, &NewKey { account: account.into(), ..new_key(account) }).await;
-        fresh.keys.release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
+        fresh.keys.release(&leased.lease, None, None, LONG_MS, Caller::HasLeft).await.unwrap();
     }
     assert_eq!(types(&fresh).await, ["not_booked", "not_booked"]);
 }
@@ -316,7 +322,7 @@ async fn webhooks_go_on_after_an_upgrade() {
     for account in ["local", "other"] {
         let leased =
             lease(&fresh.keys, &NewKey { account: account.into(), ..new_key(account) }).await;
-        fresh.keys.release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
+        fresh.keys.release(&leased.lease, None, None, LONG_MS, Caller::HasLeft).await.unwrap();
     }
     assert_eq!(types(&fresh).await, ["not_booked", "not_booked"]);
 }
@@ -426,7 +432,7 @@ async fn events_of_one_order_are_sent_one_after_the_other(fresh: TestDatabase) {
         let new = NewKey { request: serde_json::to_vec(&details).unwrap(), ..new_key(key) };
         fresh
             .keys
-            .release(&lease(&fresh.keys, &new).await.lease, None, None, LONG_MS, false)
+            .release(&lease(&fresh.keys, &new).await.lease, None, None, LONG_MS, Caller::HasLeft)
             .await
             .unwrap();
     }
@@ -493,7 +499,7 @@ async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: TestDatabase) {
     let id = hook(&fresh, "local").await;
     let settle = async |name: &str| {
         let leased = lease(&fresh.keys, &new_key(name)).await;
-        fresh.keys.release(&leased.lease, None, None, LONG_MS, false).await.unwrap();
+        fresh.keys.release(&leased.lease, None, None, LONG_MS, Caller::HasLeft).await.unwrap();
     };
     settle("a").await;
     let due = async || webhook::due(&fresh.db).await.unwrap().len();

@@ -62,6 +62,13 @@ impl Refusal {
         Self { detail, reason: Some(Reason::Other), ..Self::with_status(200) }
     }
 
+    /// An accepted change was not sent by its deadline.
+    pub(crate) fn overdue() -> Self {
+        let detail = "This change did not reach the booking system by its deadline, so the \
+                      reservation is unchanged. If you still want it, send it under a new key.";
+        Self { detail: Some(detail.into()), ..Self::default() }
+    }
+
     pub(crate) fn withdrawn() -> Self {
         let detail = Some(Self::WITHDRAWN_DETAIL.into());
         Self { detail, ..Self::default() }

@@ -275,7 +275,7 @@ async fn resolve(
 ) -> Result<String, Box<dyn Error>> {
     let key = named_key::for_write(operator, &name.into()).await?;
     let warning = operator.warning_for(&key, finding).await?;
-    let has_202 = operator.keys.marks(&key).await?.is_accepted;
+    let has_202 = operator.keys.marks(&key).await?.acceptance.is_some();
     let before = reservation::find_any(operator.keys.db(), &key.reservation_id).await?;
     let said = (!action.dry_run).then(|| action.audit_action(finding.said(key.operation)));
     let state = match operator.settle(&key, finding, said.as_ref(), force).await {

@@ -3,7 +3,6 @@
 use std::error::Error;
 use std::fmt::Write as _;
 use std::io::IsTerminal as _;
-use std::time::Duration;
 
 use chrono::{DateTime, SecondsFormat, Utc};
 use clap::Subcommand;
@@ -18,8 +17,8 @@ use unicode_width::UnicodeWidthStr as _;
 use super::{Action, Settings, operator_name, time_or_date};
 use crate::booking::denials::Denials;
 use crate::config::{self, account};
+use crate::engine::settle::Settler;
 use crate::engine::settle::call_log::CallLog;
-use crate::engine::settle::{SettleSettings, Settler};
 use crate::operator::cancel::cancel;
 use crate::operator::reservation_detail::{
     AccountReservation, ReservationDetail, SearchMatches, UnsentOrder, search_text,
@@ -189,9 +188,7 @@ fn build_settler(
     let keys = operator.keys.clone();
     let denials = Some(Denials::new(keys.db().clone(), &url));
     let system = config::adapter(booking, url, None)?;
-    // No caller has a 202 from this process.
-    let settings =
-        SettleSettings { retry_accepted_for: Duration::ZERO, ..operator.settings.clone() };
+    let settings = operator.settings.clone();
     let call_log = CallLog::start(keys.db().clone(), worker_id());
     let limiter = config::limiter(booking);
     let settler = Settler::new(

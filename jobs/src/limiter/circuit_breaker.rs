@@ -116,6 +116,11 @@ impl CircuitBreakers {
         self.open_breakers_for(item, circuit).map(|pause| pause.since).min()
     }
 
+    /// Whether a breaker for these calls is open for another cause than a rate limit.
+    pub(super) fn is_in_outage(&self, item: u64, circuit: Circuit) -> bool {
+        self.open_breakers_for(item, circuit).any(|pause| pause.cause == OpenCause::Outage)
+    }
+
     /// Returns when the item's own breaker allows the next probe, if it is open.
     pub(super) fn next_item_probe_at(&self, item: u64, circuit: Circuit) -> Option<Duration> {
         self.open_breakers.get(&(Some(item), circuit)).map(|pause| pause.probe_at)

@@ -28,6 +28,8 @@ pub struct Lane {
 pub(super) enum LanePurpose {
     /// A creation or a change.
     Send,
+    /// The same, for an accepted request that the release job sends.
+    Backlog,
     Cancellation,
     /// Lookups have their own lane, because they may work while the bookings of an item hang.
     Lookup,
@@ -75,6 +77,11 @@ impl Lane {
         Self { purpose: LanePurpose::Cancellation, ..Self::new(account, item_code, CallKind::Send) }
     }
 
+    /// Returns the lane in which the release job sends the accepted requests of this item.
+    pub(crate) const fn for_backlog(self) -> Self {
+        Self { purpose: LanePurpose::Backlog, ..self }
+    }
+
     /// Returns the lane for an account's tickets and refreshes. It uses the account as the item, so
     /// that each account's reads get their own circuit breaker.
     pub(super) fn of_reads(account: &str) -> Self {
@@ -84,7 +91,7 @@ impl Lane {
     pub(super) const fn circuit(self, priority: Priority) -> Circuit {
         match (self.purpose, priority) {
             (LanePurpose::Send, Priority::Settling) => Circuit::Repetitions,
-            (LanePurpose::Send, _) => Circuit::FirstWrites,
+            (LanePurpose::Send | LanePurpose::Backlog, _) => Circuit::FirstWrites,
             (LanePurpose::Cancellation, _) => Circuit::Cancellations,
             (LanePurpose::Lookup, _) => Circuit::Lookups,
             (LanePurpose::Read, _) => Circuit::Reads,

@@ -158,6 +158,16 @@ impl ConcurrencyLimiter {
         Some(self.0.started.elapsed().saturating_sub(since))
     }
 
+    /// Whether this lane's circuit breaker is open for another cause than a rate limit.
+    pub(crate) fn is_in_outage(&self, lane: Lane) -> bool {
+        self.lock().schedule.breakers.is_in_outage(lane.item, lane.circuit(Priority::New))
+    }
+
+    /// Returns how many calls may be in flight now, or `None` without a limit.
+    pub(crate) fn limit(&self) -> Option<usize> {
+        self.lock().schedule.limit()
+    }
+
     /// Returns the time until the item's own circuit breaker allows the next probe. It is zero if
     /// that breaker is closed.
     pub(crate) fn item_blocked_for(&self, lane: Lane) -> Duration {

@@ -101,7 +101,7 @@ impl<W> SlotScheduler<W> {
         // Do not sample bookings while reads and cancellations hold most slots. A few quick
         // bookings among them do not prove that the system can make that many concurrently.
         let running = self.queue.running();
-        let may_book = id.lane.purpose == LanePurpose::Send
+        let may_book = matches!(id.lane.purpose, LanePurpose::Send | LanePurpose::Backlog)
             && (self.not_booking * 2 <= running || self.queue.has_waiters(id.lane));
         let slot_use = if is_probe {
             SlotUse::Probe

@@ -25,8 +25,6 @@ use crate::process::{resources, telemetry};
 
 /// A scrape answers within this time, whatever the database does.
 const DATABASE_READ_TIMEOUT: Duration = Duration::from_secs(1);
-/// A request that has not reported its pause for this long waits no more.
-const BLOCKED_REPORT_TTL_MS: i64 = 3000;
 
 const USUAL_WRITE_RESULTS: &[&str] =
     &["done", "refused", "no connection", "not accepted", "busy", "unknown"];
@@ -85,8 +83,6 @@ pub struct Metrics {
     final_checks: Family<Label, Counter>,
     webhook_calls: Family<Label, Counter>,
     given_up_requests: Counter,
-    /// The longest time that a request with a 202 has waited through a pause, and when it said so.
-    blocked_accepted: Arc<Mutex<Option<(i64, BootInstant)>>>,
     limiter: Option<Arc<dyn MetricsSource>>,
 }
 
@@ -100,7 +96,6 @@ impl Default for Metrics {
             final_checks: Family::default(),
             webhook_calls: Family::default(),
             given_up_requests: Counter::default(),
-            blocked_accepted: Arc::default(),
             limiter: None,
         };
         // Prometheus sees no increase in a series that begins at 1. So these series begin at 0, or
@@ -157,21 +152,6 @@ impl Metrics {
 
     pub(crate) fn count_given_up(&self) {
         self.given_up_requests.inc();
-    }
-
-    /// Each request with a 202 says this every second while it waits through a pause. The database
-    /// does not know it, because such a request has not failed by itself.
-    pub(crate) fn record_blocked_accepted_request(&self, for_ms: i64) {
-        if for_ms >= self.blocked_accepted_ms() {
-            *self.blocked_accepted.lock().unwrap_or_else(PoisonError::into_inner) =
-                Some((for_ms, BootInstant::now()));
-        }
-    }
-
-    fn blocked_accepted_ms(&self) -> i64 {
-        let said = *self.blocked_accepted.lock().unwrap_or_else(PoisonError::into_inner);
-        said.filter(|(_, at)| at.elapsed_ms() < BLOCKED_REPORT_TTL_MS)
-            .map_or(0, |(for_ms, _)| for_ms)
     }
 
     pub(crate) fn final_check_ended(&self, result: &'static str) {
@@ -279,7 +259,6 @@ impl Exposition {
             final_checks,
             webhook_calls,
             given_up_requests,
-            blocked_accepted: _,
             limiter,
         } = &self.metrics;
         if let Some(limiter) = limiter {
@@ -450,7 +429,7 @@ impl Exposition {
             (
                 "oldest_promise_at_risk",
                 "How long a request with a 202 has failed, or waited through a pause",
-                oldest_accepted_request_ms.max(Some(self.metrics.blocked_accepted_ms())),
+                oldest_accepted_request_ms,
             ),
             (
                 "oldest_expired_key",

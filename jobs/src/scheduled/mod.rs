@@ -5,6 +5,7 @@ pub mod deliver_webhooks;
 pub mod release_stale_leases;
 pub mod scheduler;
 mod search_results;
+mod unsent_queue;
 
 use std::time::Duration;
 
@@ -23,6 +24,8 @@ use scheduler::{ScheduledJob, Scheduler};
 
 /// After this long a run of the release job takes no more keys.
 pub(crate) const RELEASE_TIME_LIMIT: Duration = Duration::from_secs(60);
+/// The most keys that the release job works on while a backlog drains, unless `RECOVERY_CALLS` is set.
+pub(crate) const MAX_BACKLOG_CALLS: usize = 64;
 /// After this long a run of the webhook job takes no more events.
 const WEBHOOK_TIME_LIMIT: Duration = Duration::from_secs(60);
 

@@ -1,6 +1,6 @@
 //! The release job. It takes over stale leases, rechecks unknown keys, and runs the final check of
 //! released ones. It also cancels the bookings of closed orders and withdrawn reservations, sends
-//! accepted requests, and looks up those that wait for approval.
+//! accepted requests or gives them up at their deadline, and looks up those that wait for approval.
 //!
 //! Any number of processes may run it at the same time, because the statement that selects a batch
 //! also leases or postpones it. If a run dies, the leases expire and the next run goes on. The job
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use entity::database::StoreError;
-use entity::lifecycle::{LeasedKey, Transition};
+use entity::lifecycle::LeasedKey;
 use entity::tables::withdrawal;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -21,19 +21,17 @@ use super::search_results::{KeyKind, SearchResults};
 use crate::booking::adapter::Adapter;
 use crate::booking::identity::{IdentityCheck, IdentityError, Occasion};
 use crate::config::{self, ServerSettingsReader};
+use crate::engine::final_check::FinalCheckResult;
 use crate::engine::settle::policy::Trigger;
 use crate::engine::settle::{AttemptResult, AttemptSetup, Outcome, RecoveryPermits, Settler};
 use crate::limiter::Priority;
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// How often a run takes keys that have become due while others are in progress.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// While more keys are due, a run waits this long for several calls to end before it takes more.
 /// Taking a batch costs the database no more than taking one key.
 const BATCH_DELAY: Duration = Duration::from_millis(50);
-
-/// How many keys that were not sent one search lists for the next batches.
-const UNSENT_PER_SEARCH: u32 = 500;
 
 /// A closed order whose cancellation did not get through is checked again after this time, or after
 /// `LEASE` if that is shorter.
@@ -50,6 +48,8 @@ pub struct ReleaseStaleLeases {
     pub settler: Settler,
     /// `RECOVERY_CALLS`: how many keys a run works on concurrently.
     pub calls: usize,
+    /// The same, while a backlog drains and the concurrency limiter allows more.
+    pub backlog_calls: usize,
     /// After this long a run takes no more keys, and finishes those that it has.
     pub time_limit: Duration,
 }
@@ -60,6 +60,8 @@ pub struct ReleaseReport {
     pub taken_over: u64,
     pub rechecked: u64,
     pub final_checks: u64,
+    /// Those of the `final_checks` that have to be repeated.
+    pub inconclusive_checks: u64,
     /// Keys that got a final response, including late bookings that a final check found.
     pub completed: u64,
     pub released: u64,
@@ -71,8 +73,8 @@ pub struct ReleaseReport {
 }
 
 /// Limits each kind of work, so that none can use all of `RECOVERY_CALLS`.
-struct WorkLimits {
-    keys: Arc<RecoveryPermits>,
+pub(super) struct WorkLimits {
+    pub(super) keys: Arc<RecoveryPermits>,
     /// Cancellations get at most half of `RECOVERY_CALLS`, because they may wait long for a slot.
     orders: Arc<Semaphore>,
     /// One permit for all keys that have long waited for approval.
@@ -82,11 +84,13 @@ struct WorkLimits {
     waiting_until: BootInstant,
 }
 
-enum FinishedTask {
+pub(super) enum FinishedTask {
     Settled(AttemptResult),
+    /// The attempt of a key that was not sent has ended.
+    Sent(AttemptResult),
     /// The recheck of a key that waits for approval has ended, so the next one may start.
     Waited(AttemptResult),
-    FinalChecked(Option<Transition>),
+    FinalChecked(FinalCheckResult),
     OrderChecked,
 }
 
@@ -97,10 +101,6 @@ impl ReleaseStaleLeases {
     /// [`StoreError`]: the next run goes on.
     pub async fn run_once(&self, stop: &CancellationToken) -> Result<ReleaseReport, StoreError> {
         let began = BootInstant::now();
-        let mut report = ReleaseReport::default();
-        let mut running = JoinSet::new();
-        let mut failed = None;
-        let mut found = SearchResults::new();
         let limits = WorkLimits {
             keys: Arc::new(RecoveryPermits::new(
                 self.settler.limiter().clone(),
@@ -111,33 +111,56 @@ impl ReleaseStaleLeases {
             waiting: Arc::new(Semaphore::new(1)),
             waiting_until: began.plus_ms(millis(self.time_limit.mul_f64(APPROVAL_TIME_SHARE))),
         };
+        let may_take = || !stop.is_cancelled() && began.elapsed_ms() < millis(self.time_limit);
+        let is_idle = CancellationToken::new();
+        let settle = async {
+            let _until_done = is_idle.drop_guard_ref();
+            self.settle_due_keys(&limits, &may_take).await
+        };
+        let (report, overdue) =
+            tokio::join!(settle, self.give_up_overdue(&limits, &may_take, &is_idle));
+        let mut report = report?;
+        report.add_overdue(&overdue?);
+        Ok(report)
+    }
+
+    async fn settle_due_keys(
+        &self,
+        limits: &WorkLimits,
+        may_take: &(impl Fn() -> bool + Sync),
+    ) -> Result<ReleaseReport, StoreError> {
+        let mut report = ReleaseReport::default();
+        let mut running = JoinSet::new();
+        let mut failed = None;
+        let mut found = SearchResults::new();
+        // How many keys that were not sent have got their outcome.
+        let mut drained = 0;
         // When the last batch was taken, and how long the next one may wait for calls to end.
         let mut taken_at = BootInstant::now();
         let mut pause = Duration::ZERO;
         loop {
-            let may_take = failed.is_none()
-                && !stop.is_cancelled()
-                && began.elapsed_ms() < millis(self.time_limit);
-            let free = self.calls.saturating_sub(running.len());
+            let may_take = failed.is_none() && may_take();
+            let calls = self.calls_after(drained);
+            let free = calls.saturating_sub(running.len());
             if may_take
                 && free > 0
-                && (free >= self.calls.div_ceil(2) || taken_at.elapsed_ms() >= millis(pause))
+                && (free >= calls.div_ceil(2) || taken_at.elapsed_ms() >= millis(pause))
             {
                 let in_flight = running.len();
                 failed = self
-                    .start_due_work(free, &limits, &mut found, &mut running, &mut report)
+                    .start_due_work(free, limits, &mut found, &mut running, &mut report)
                     .await
                     .err();
                 taken_at = BootInstant::now();
-                pause = if running.len() - in_flight == free { BATCH_DELAY } else { POLL_INTERVAL };
+                pause = if running.len() - in_flight >= free { BATCH_DELAY } else { POLL_INTERVAL };
             }
             tokio::select! {
                 done = running.join_next() => match done {
                     None => break,
-                    Some(Ok(FinishedTask::Settled(AttemptResult { is_waiting: true, .. }))) => {}
-                    Some(Ok(FinishedTask::Settled(ended))) => {
-                        report.awaiting_window += u64::from(ended.awaits_window);
-                        report.count(&ended.outcome);
+                    Some(Ok(FinishedTask::Settled(ended))) => report.count_attempt(&ended),
+                    Some(Ok(FinishedTask::Sent(ended))) => {
+                        drained += usize::from(matches!(ended.outcome, Outcome::Completed(_)));
+                        report.count_attempt(&ended);
                     }
                     Some(Ok(FinishedTask::Waited(ended))) => {
                         pause = Duration::ZERO;
@@ -146,8 +169,9 @@ impl ReleaseStaleLeases {
                             report.count(&ended.outcome);
                         }
                     }
-                    Some(Ok(FinishedTask::FinalChecked(found))) => {
-                        report.completed += u64::from(found == Some(Transition::Applied));
+                    Some(Ok(FinishedTask::FinalChecked(result))) => {
+                        report.completed += u64::from(result == FinalCheckResult::Booked);
+                        report.inconclusive_checks += u64::from(result == FinalCheckResult::Inconclusive);
                     }
                     Some(Ok(FinishedTask::OrderChecked)) => {}
                     Some(Err(error)) => {
@@ -242,18 +266,24 @@ impl ReleaseStaleLeases {
         if let Some(left) = room(running).filter(|_| found.may_have(KeyKind::Stale)) {
             let token = new_lease_token();
             let take = keys.take_over_stale(&token, lease_ms, left);
-            let taken = self.start_attempts(take, limits, running).await?;
+            let taken = self.start_attempts(take, FinishedTask::Settled, limits, running).await?;
             found.note(KeyKind::Stale, taken, left);
             report.taken_over += taken;
         }
         if let Some(left) = room(running).filter(|_| found.may_have(KeyKind::Unknown)) {
             let token = new_lease_token();
             let take = keys.take_for_recheck(&token, lease_ms, left);
-            let taken = self.start_attempts(take, limits, running).await?;
+            let taken = self.start_attempts(take, FinishedTask::Settled, limits, running).await?;
             found.note(KeyKind::Unknown, taken, left);
             report.rechecked += taken;
         }
-        if let Some(left) = room(running).filter(|_| found.may_have(KeyKind::Released)) {
+        // While most final checks fail, the others wait for a later run. Otherwise a wrong token
+        // would cost a call for every request that was given up.
+        let checks_fail = report.inconclusive_checks >= self.calls as u64
+            && report.inconclusive_checks * 2 > report.final_checks;
+        if let Some(left) =
+            room(running).filter(|_| found.may_have(KeyKind::Released) && !checks_fail)
+        {
             let records = keys.take_final_checks(lease_ms, left).await?;
             found.note(KeyKind::Released, records.len() as u64, left);
             for record in records {
@@ -297,39 +327,6 @@ impl ReleaseStaleLeases {
             self.start_approval_recheck(limits, found, running).await?;
         }
         Ok(())
-    }
-
-    /// Starts at most `wanted` keys that were not sent, and returns their number.
-    async fn start_unsent(
-        &self,
-        wanted: u64,
-        limits: &WorkLimits,
-        found: &mut SearchResults,
-        running: &mut JoinSet<FinishedTask>,
-    ) -> Result<u64, StoreError> {
-        let keys = self.settler.keys();
-        let lease_ms = millis(self.settler.settings().lease);
-        let blocked_items = limits.keys.items_to_skip();
-        // A list helps only in a backlog.
-        if !found.has_filled_batch {
-            let token = new_lease_token();
-            let take = keys.take_over_unsent(&token, lease_ms, wanted, &blocked_items);
-            return self.start_attempts(take, limits, running).await;
-        }
-        let listed = found.unsent_without(&blocked_items);
-        if listed.is_empty() {
-            *listed = keys.oldest_unsent(UNSENT_PER_SEARCH, &blocked_items).await?;
-        }
-        // Other processes may have taken some of the listed keys.
-        let mut taken = 0;
-        while taken < wanted && !listed.is_empty() {
-            let missing = usize::try_from(wanted - taken).unwrap_or(usize::MAX);
-            let next: Vec<_> = listed.drain(..missing.min(listed.len())).collect();
-            let token = new_lease_token();
-            let take = keys.take_over_listed(&token, lease_ms, &next);
-            taken += self.start_attempts(take, limits, running).await?;
-        }
-        Ok(taken)
     }
 
     /// Starts the check of a closed order or a withdrawal.
@@ -379,7 +376,7 @@ impl ReleaseStaleLeases {
         Ok(())
     }
 
-    fn attempt(
+    pub(super) fn attempt(
         &self,
         leased: LeasedKey,
         claim_sent_at: BootInstant,
@@ -394,9 +391,10 @@ impl ReleaseStaleLeases {
     }
 
     /// Starts an attempt for each key that the statement takes, and returns their number.
-    async fn start_attempts(
+    pub(super) async fn start_attempts(
         &self,
         take: impl Future<Output = Result<Vec<LeasedKey>, StoreError>>,
+        finished: fn(AttemptResult) -> FinishedTask,
         limits: &WorkLimits,
         running: &mut JoinSet<FinishedTask>,
     ) -> Result<u64, StoreError> {
@@ -405,7 +403,7 @@ impl ReleaseStaleLeases {
         let count = taken.len() as u64;
         for leased in taken {
             let attempt = self.attempt(leased, claim_sent_at, limits);
-            running.spawn(async move { FinishedTask::Settled(attempt.await) });
+            running.spawn(async move { finished(attempt.await) });
         }
         Ok(count)
     }
@@ -418,6 +416,7 @@ impl ReleaseReport {
             taken_over,
             rechecked,
             final_checks,
+            inconclusive_checks: _,
             completed,
             released,
             unclaimed,
@@ -443,6 +442,21 @@ impl ReleaseReport {
         self.unknown > self.awaiting_window && self.completed + self.released + self.unclaimed == 0
     }
 
+    fn add_overdue(&mut self, attempts: &ReleaseReport) {
+        self.taken_over += attempts.taken_over;
+        self.completed += attempts.completed;
+        self.released += attempts.released;
+        self.unknown += attempts.unknown;
+    }
+
+    /// Counts an attempt, unless its request only waits for approval.
+    pub(super) fn count_attempt(&mut self, ended: &AttemptResult) {
+        if !ended.is_waiting {
+            self.awaiting_window += u64::from(ended.awaits_window);
+            self.count(&ended.outcome);
+        }
+    }
+
     fn count(&mut self, outcome: &Outcome) {
         match outcome {
             Outcome::Completed(_) | Outcome::CancellationRefused(_) => self.completed += 1,
@@ -454,7 +468,7 @@ impl ReleaseReport {
     }
 }
 
-fn new_lease_token() -> String {
+pub(super) fn new_lease_token() -> String {
     uuid::Uuid::new_v4().to_string()
 }
 

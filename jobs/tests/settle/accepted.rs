@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use entity::key::State;
-use entity::lifecycle::{LeasedKey, NewKey, NextRecheck, UnsentMark};
+use entity::lifecycle::{Caller, LeasedKey, NewKey, NextRecheck, UnsentMark};
 use entity::tables::broken_promise;
 use entity::tables::reservation::Details;
 use jobs::engine::settle::policy::Trigger;
@@ -263,7 +263,7 @@ async fn a_broken_item_leaves_slots_to_others() {
             match kind {
                 "takeover" => keys.end_lease(lease, Some(0)).await,
                 "recheck" => keys.mark_unknown(lease, Some(0), NextRecheck::Counted(Some(0))).await,
-                _ => keys.release(lease, Some(0), Some(0), 60_000, false).await,
+                _ => keys.release(lease, Some(0), Some(0), 60_000, Caller::HasLeft).await,
             }
             .unwrap();
             last = Some(leased);

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use entity::key::State;
-use entity::lifecycle::LeasedKey;
+use entity::lifecycle::{Caller, LeasedKey};
 use entity::tables::booking_reference;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Details;
@@ -632,7 +632,7 @@ async fn a_hold_that_the_supplier_cancelled_is_a_refusal_once_nothing_can_revive
 async fn the_final_check_cancels_a_late_hold() {
     let world = World::new().await;
     let leased = world.claim().await;
-    world.keys.release(&leased.lease, Some(0), Some(0), 60_000, false).await.unwrap();
+    world.keys.release(&leased.lease, Some(0), Some(0), 60_000, Caller::HasLeft).await.unwrap();
     let cancelled =
         ScriptedCall::Cancel(WriteReply::Done { status: 200, result: AppliedChange::default() });
     let supplier = Supplier::new([ScriptedCall::LookUp(Lookup::Held), cancelled]);
@@ -655,7 +655,7 @@ async fn a_retry_never_uses_a_hold_that_the_final_check_cancels() {
     let leased = world.claim().await;
     world
         .keys
-        .release(&leased.lease, Some(SETTLES_AFTER_MS + 1000), Some(0), 60_000, false)
+        .release(&leased.lease, Some(SETTLES_AFTER_MS + 1000), Some(0), 60_000, Caller::HasLeft)
         .await
         .unwrap();
     let released = world.record(&leased).await.unwrap();

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use entity::key::State;
-use entity::lifecycle::LeasedKey;
 use entity::lifecycle::NextRecheck;
+use entity::lifecycle::{Caller, LeasedKey};
 use jobs::engine::settle::Settler;
 use jobs::scheduled::release_stale_leases::{ReleaseReport, ReleaseStaleLeases};
 use tokio_util::sync::CancellationToken;
@@ -31,7 +31,7 @@ async fn a_run_settles_all_due_keys_and_counts_them() {
     let unknown = world.claim_key(new_key("unknown")).await;
     world.keys.mark_unknown(&unknown.lease, Some(0), NextRecheck::Counted(Some(0))).await.unwrap();
     let released = world.claim_key(new_key("released")).await;
-    world.keys.release(&released.lease, Some(0), Some(0), 60_000, false).await.unwrap();
+    world.keys.release(&released.lease, Some(0), Some(0), 60_000, Caller::HasLeft).await.unwrap();
     let in_progress = world.claim_key(new_key("in progress")).await;
     let run = tokio::spawn({
         let job = job(world.settler(LOOKUP), 1);
@@ -83,7 +83,7 @@ async fn a_run_makes_no_more_calls_concurrently_than_configured() {
         if n < 4 {
             keys.mark_unknown(&lease, sent, NextRecheck::Counted(Some(0))).await
         } else {
-            keys.release(&lease, sent, Some(0), 60_000, false).await
+            keys.release(&lease, sent, Some(0), 60_000, Caller::HasLeft).await
         }
         .unwrap();
     }
@@ -167,7 +167,7 @@ async fn a_final_check_makes_the_release_final_unless_it_is_inconclusive() {
     {
         let mut world = World::new().await;
         let leased = world.claim_key(new_key("k")).await;
-        world.keys.release(&leased.lease, Some(0), Some(0), 60_000, false).await.unwrap();
+        world.keys.release(&leased.lease, Some(0), Some(0), 60_000, Caller::HasLeft).await.unwrap();
         let run = tokio::spawn({
             let job = job(world.settler(capabilities), 1);
             async move { job.run_once(&CancellationToken::new()).await }

@@ -51,6 +51,7 @@ mod m20270104_000069_add_differences;
 mod m20270105_000070_create_origin_period;
 mod m20270105_000072_add_change_settings;
 mod m20270105_000074_add_refusal_words;
+mod m20270105_000076_add_deadline;
 
 /// The indexes that their migrations may leave to [`crate::late_indexes::build`].
 pub(crate) const LATE_INDEXES: &[LateIndex] = &[
@@ -60,6 +61,10 @@ pub(crate) const LATE_INDEXES: &[LateIndex] = &[
     m20270104_000064_index_events_by_state::DELIVERED,
     m20270104_000064_index_events_by_state::WAITING,
     m20270104_000064_index_events_by_state::GIVEN_UP,
+    m20270105_000076_add_deadline::SENT,
+    m20270105_000076_add_deadline::UNSENT_BY_AGE,
+    m20270105_000076_add_deadline::UNSENT_BY_LIMIT,
+    m20270105_000076_add_deadline::UNSENT_BY_ORDER,
 ];
 
 /// Oldest first.
@@ -112,5 +117,6 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20270105_000070_create_origin_period::Migration),
         Box::new(m20270105_000072_add_change_settings::Migration),
         Box::new(m20270105_000074_add_refusal_words::Migration),
+        Box::new(m20270105_000076_add_deadline::Migration),
     ]
 }

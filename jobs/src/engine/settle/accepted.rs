@@ -1,5 +1,5 @@
-//! The state of an accepted request (202). The service sends it even if its process dies, or the
-//! booking system is down for a while (`docs/reference/http-api.md#accepted-requests`).
+//! The state of an accepted request (202). The service sends it even if its process dies or the
+//! booking system is down, until its deadline (`docs/reference/http-api.md#accepted-requests`).
 //!
 //! While no call can have had an effect, the key is marked as not sent, so any worker may send it.
 //! The worker removes the mark once it has a slot, before it calls. A request that gets a slot
@@ -15,43 +15,74 @@
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
-use entity::lifecycle::{Keys, Lease, LeaseOrigin, Transition, UnsentMark};
+use entity::key::{Acceptance, KeyDigest, Record};
+use entity::lifecycle::{Keys, LeaseOrigin, LeasedKey, OwnLimit, UnsentFacts, UnsentMark};
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::accepted_policy::PossibleEffects;
+use super::deadline;
 use super::looked_up::LookedUpKeys;
 use super::recovery_permits::RecoveryPermits;
+use super::rejections::Rejections;
 use crate::booking::adapter::Fault;
-use crate::process::boot_clock::BootInstant;
+use crate::engine::representation;
 
 /// The delay before the release job takes an unsent key again. It prevents a busy loop on a key
 /// that cannot be sent yet.
 pub(super) const RETAKE_DELAY: Duration = Duration::from_secs(1);
-/// How often the pause between rechecks may double for an accepted request. Longer pauses would use
-/// up `RETRY_ACCEPTED_FOR`. The pause grows to about 16 seconds.
-const MAX_BACKOFF_DOUBLINGS: i64 = 4;
+/// How often the pause between rechecks may double for an accepted request. The pause grows to about
+/// 16 seconds, so the request goes out soon after an outage, and ends soon after its deadline.
+pub(super) const MAX_BACKOFF_DOUBLINGS: i64 = 4;
 
 /// Resolves the race between a request that wants to respond with 202 and its worker that wants to
 /// give up. Each has a clone, and the first to ask decides.
 #[derive(Debug, Clone, Default)]
-pub struct AcceptanceDecision(pub(super) Arc<OnceLock<bool>>);
+pub struct AcceptanceDecision(Arc<SharedDecision>);
+
+#[derive(Debug, Default)]
+struct SharedDecision {
+    is_accepted: OnceLock<bool>,
+    /// The caller's preference `retry-for`.
+    retry_for: Option<Duration>,
+    stored: OnceLock<Acceptance>,
+}
 
 impl AcceptanceDecision {
+    pub fn new(retry_for: Option<Duration>) -> Self {
+        Self(Arc::new(SharedDecision { retry_for, ..SharedDecision::default() }))
+    }
+
     /// Decides that the caller gets a 202. Returns false if the worker has already decided to give
     /// the key up.
     pub fn accept(&self) -> bool {
-        *self.0.get_or_init(|| true)
+        *self.0.is_accepted.get_or_init(|| true)
+    }
+
+    /// Returns the limit for every statement that may store this 202.
+    pub fn own_limit(&self, record: &Record) -> OwnLimit {
+        deadline::own_limit(record, self.0.retry_for)
+    }
+
+    /// Records what such a statement has returned, which may be the 202 of a duplicate. Returns
+    /// whether it has stored anything.
+    pub fn record_stored(&self, first_202: Option<Acceptance>) -> bool {
+        first_202.map(|first_202| self.0.stored.get_or_init(|| first_202)).is_some()
+    }
+
+    /// The first 202 of the request, once it is stored.
+    pub fn stored(&self) -> Option<Acceptance> {
+        self.0.stored.get().copied()
     }
 
     /// Whether the caller gets a 202. Returns false while that is undecided.
     pub fn is_accepted(&self) -> bool {
-        self.0.get() == Some(&true)
+        self.0.is_accepted.get() == Some(&true)
     }
 
     /// Returns whether the caller has a 202, and rules out a later one if not.
     fn freeze(&self) -> bool {
-        *self.0.get_or_init(|| false)
+        *self.0.is_accepted.get_or_init(|| false)
     }
 }
 
@@ -76,15 +107,25 @@ impl AttemptSetup {
     pub async fn accept_and_mark_unsent(
         &mut self,
         keys: &Keys,
-        lease: &Lease,
+        leased: &LeasedKey,
         until: Instant,
     ) -> bool {
         self.may_be_marked = self.acceptance.accept();
-        let mark = UnsentMark::NotSent { has_failed: false, leave_for_ms: None };
-        matches!(
-            timeout_at(until, keys.write_unsent_mark(lease, 1, mark)).await,
-            Ok(Ok(Transition::Applied))
-        )
+        let mark = UnsentMark::NotSent(item_and_order(&leased.record));
+        let limit = self.acceptance.own_limit(&leased.record);
+        let stored = timeout_at(until, keys.write_unsent_mark(&leased.lease, 1, limit, mark)).await;
+        matches!(stored, Ok(Ok(first_202)) if self.acceptance.record_stored(first_202))
+    }
+}
+
+/// Returns what the release job and a cancellation need to find a key that is marked as not sent.
+pub(super) fn item_and_order(record: &Record) -> UnsentFacts {
+    let Ok(details) = representation::stored_details(record) else { return UnsentFacts::default() };
+    let order = details.client_reference.map(|it| KeyDigest::of_order(&record.account, &it));
+    UnsentFacts {
+        item_code: Some(details.item_code),
+        order: order.or(Some(record.digest)),
+        ..UnsentFacts::default()
     }
 }
 
@@ -95,6 +136,7 @@ pub(super) struct SharedAcceptedState {
     /// their unsent keys to other processes.
     pub(super) hand_over: CancellationToken,
     pub(super) looked_up: LookedUpKeys,
+    pub(super) rejections: Rejections,
 }
 
 /// What one attempt knows about the 202 of its key.
@@ -107,15 +149,11 @@ pub(super) struct AcceptedRequest {
     pub(super) effects: PossibleEffects,
     /// Counts the writes of the mark *not sent*, so that a delayed one cannot undo a later one.
     pub(super) version: i64,
-    /// The end of `RETRY_ACCEPTED_FOR`, which counts from the first failure.
-    pub(super) give_up_at: Option<BootInstant>,
-    /// The fault of the last call, if `RETRY_ACCEPTED_FOR` is over.
-    pub(super) given_up_for: Option<Fault>,
+    /// The first failure of the request, in this attempt or an earlier one, by the database's clock.
+    pub(super) failing_since_ms: Option<i64>,
     pub(super) last_fault: Option<Fault>,
     /// A lookup has found no booking, in this attempt or since the key was marked as not sent.
     pub(super) is_looked_up: bool,
-    /// The release job may send the request although no caller waits.
-    pub(super) may_send_unattended: bool,
     /// The worker is verifying a refusal, and must keep its recovery permit. If it stopped now, the
     /// next worker would repeat the call.
     pub(super) keeps_permit: bool,
@@ -140,11 +178,9 @@ impl AcceptedRequest {
             acceptance,
             caller,
             may_be_marked,
-            give_up_at: None,
-            given_up_for: None,
+            failing_since_ms: None,
             last_fault: None,
             is_looked_up: false,
-            may_send_unattended: origin == LeaseOrigin::First,
             keeps_permit: false,
             left_before_probe: false,
             permits,
@@ -162,7 +198,7 @@ impl AcceptedRequest {
     }
 
     pub(super) const fn has_failed(&self) -> bool {
-        self.give_up_at.is_some()
+        self.failing_since_ms.is_some()
     }
 
     /// Records that a lookup found a trace of this request, so the key must never be marked as not
@@ -183,17 +219,9 @@ impl AcceptedRequest {
         self.effects = self.effects.without_last_send();
     }
 
-    /// Whether an attempt without an outcome counts towards `RETRY_ACCEPTED_FOR`. It does not while
-    /// the booking system is still deciding.
-    pub(super) fn counts_toward_give_up(&self) -> bool {
+    /// Whether an attempt without an outcome counts as a failure of an accepted request. It does not
+    /// while the booking system is still deciding.
+    pub(super) fn counts_as_failure(&self) -> bool {
         self.acceptance.is_accepted() && !self.last_fault.as_ref().is_some_and(Fault::is_undecided)
-    }
-
-    /// Returns how often to double the pause before the next recheck. The number is capped while
-    /// `RETRY_ACCEPTED_FOR` runs.
-    pub(super) fn backoff_doublings(&self, recheck_count: i64) -> i64 {
-        let is_running =
-            self.counts_toward_give_up() && self.give_up_at.is_some_and(|at| !at.left().is_zero());
-        if is_running { recheck_count.min(MAX_BACKOFF_DOUBLINGS) } else { recheck_count }
     }
 }

@@ -46,9 +46,12 @@ pub struct SendConditions {
     pub trigger: Trigger,
     /// The key is marked as not sent.
     pub is_marked: bool,
-    /// The booking may be sent although no caller waits. That holds for the first attempt, and for
-    /// an accepted request that is marked as not sent or within `RETRY_ACCEPTED_FOR`.
-    pub may_send_unattended: bool,
+    /// The request got a 202, so its booking is sent although no caller waits.
+    pub has_202: bool,
+    /// The deadline of that 202 has passed, and its caller has not asked again.
+    pub is_overdue: bool,
+    /// A lookup has found no booking when no earlier call could still arrive.
+    pub is_absent_for_good: bool,
     /// The shop has cancelled the order since the claim.
     pub is_closed: bool,
     /// It is the key of an order that has a reservation.
@@ -82,23 +85,28 @@ impl SendConditions {
         // inside the in-flight window, and an earlier call may still book. The final check of the
         // released key finds that booking.
         let is_absent = situation.capabilities.lookup || situation.no_call_in_doubt();
+        let may_still_book = !self.is_absent_for_good && !situation.no_call_in_doubt();
         let is_irreversible = self.is_closed && !self.can_cancel;
         match (step, self.trigger) {
             (Step::LookUp | Step::Release | Step::Stop, _) => SendVerdict::Go,
             (Step::Send, _) if self.is_marked && self.is_closed => SendVerdict::Withdraw,
             // The release job decides what becomes of the key.
             (_, Trigger::Request) if is_irreversible => SendVerdict::Stop,
-            (_, Trigger::Request) => SendVerdict::Go,
+            (Step::Confirm, Trigger::Request) => SendVerdict::Go,
+            (_, Trigger::Request) if !self.is_overdue => SendVerdict::Go,
             (Step::Confirm, _) if !is_unwanted => SendVerdict::Go,
             // Cancel the hold only after the in-flight window. A delayed confirmation could
             // otherwise revive it.
             (Step::Confirm, _) if situation.refusal_is_trusted(timing) => SendVerdict::CancelHold,
             (Step::Confirm, _) => SendVerdict::Stop,
             (_, Trigger::Recovery { rebook })
-                if !is_unwanted && (rebook || self.may_send_unattended) =>
+                if !is_unwanted && !self.is_overdue && (rebook || self.has_202) =>
             {
                 SendVerdict::Go
             }
+            // The event `not_booked` is final for a caller with a 202, so it waits until no call can
+            // book any more.
+            (Step::Send, _) if self.is_overdue && is_absent && may_still_book => SendVerdict::Stop,
             _ if is_absent => SendVerdict::Release,
             // Only repeating the call can reveal the outcome. That is fine for a closed order if
             // its booking can be cancelled afterwards. But stop if the order has a reservation,
@@ -113,8 +121,7 @@ impl SendConditions {
 /// Returns how long an accepted request waits after an error such as 401 or 404. No circuit breaker
 /// opens for these errors, because other requests should fail immediately.
 pub(super) fn misconfiguration_backoff(fault: &Fault, failing_for: Duration) -> Option<Duration> {
-    (fault.is_access_denied()
-        || fault.is_unverified_denial()
+    (fault.class() == FaultClass::Misconfigured
         || matches!(fault, Fault::Status { status: 401 | 403..=405 | 407, .. }))
     .then(|| (failing_for / 2).clamp(Duration::from_secs(1), Duration::from_secs(15)))
 }
@@ -126,9 +133,9 @@ pub struct RetryContext {
     pub trigger: Trigger,
     pub effects: PossibleEffects,
     pub has_202: bool,
-    /// The last call failed, and `RETRY_ACCEPTED_FOR` is over.
+    /// The deadline of the 202 has passed, and its caller has not asked again.
     pub is_overdue: bool,
-    /// The last call got 429, and this run of the release job has time to wait.
+    /// The last call got 429, and the worker has time to wait.
     pub may_wait: bool,
 }
 
@@ -136,6 +143,9 @@ pub struct RetryContext {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AfterNoEffect {
     Unclaim,
+    /// Like `Unclaim`, but a creation keeps its key and so its reference. An earlier attempt may have
+    /// booked under it, if the key comes from a restored backup.
+    Release,
     /// End the attempt, as [`RetryContext::stop_action`] says.
     Stop,
     /// Mark the key as not sent, and wait for another slot.
@@ -150,39 +160,40 @@ pub enum AfterNoEffect {
 pub enum StopAction {
     /// End the attempt by the usual rules, as for a request without a 202.
     AsUsual,
-    Unclaim,
     /// Mark the key as not sent, and leave it to the release job.
     HandOver,
+    /// Release a creation after one lookup, even if that fails. Store the refusal of a change.
+    GiveUp,
 }
 
 impl RetryContext {
     /// Chooses the step after a call without an effect. Call it only if no earlier call has an
     /// unknown outcome.
-    pub fn after_no_effect(&self, why: &Fault) -> AfterNoEffect {
-        // Only a key in progress can be unclaimed.
-        if self.origin == LeaseOrigin::Recheck {
+    pub fn after_no_effect(&self) -> AfterNoEffect {
+        match self.origin {
+            // Only a key in progress can be unclaimed or marked.
+            LeaseOrigin::Recheck => return AfterNoEffect::Stop,
+            LeaseOrigin::First if !self.has_202 => return AfterNoEffect::Unclaim,
+            _ if !self.has_202 => return AfterNoEffect::Release,
+            _ => {}
+        }
+        // After any other failure the request waits in the database, where it costs no memory.
+        if self.is_overdue || !self.may_wait {
             return AfterNoEffect::Stop;
         }
-        // Retry after a rejected token or a missing route, which somebody may soon fix. Do not
-        // retry a request that the mapping cannot build.
-        let may_pass = why.class() != FaultClass::Misconfigured
-            || why.is_access_denied()
-            || why.is_unverified_denial();
-        if !self.has_202 || self.is_overdue || !may_pass {
-            return AfterNoEffect::Unclaim;
-        }
-        match (self.trigger, self.effects == PossibleEffects::None) {
-            (Trigger::Request, true) => AfterNoEffect::MarkAndEnqueue,
-            (Trigger::Request, false) => AfterNoEffect::Enqueue,
-            (Trigger::Recovery { .. }, true) if self.may_wait => AfterNoEffect::MarkAndEnqueue,
-            (Trigger::Recovery { .. }, _) => AfterNoEffect::Stop,
+        match (self.effects, self.trigger) {
+            (PossibleEffects::None, _) => AfterNoEffect::MarkAndEnqueue,
+            (_, Trigger::Request) => AfterNoEffect::Enqueue,
+            (_, Trigger::Recovery { .. }) => AfterNoEffect::Stop,
         }
     }
 
     /// Whether the release job waits out a 429 for the lookup of an unsent request, instead of
     /// leaving it to a later run.
     pub(super) fn should_retry_lookup(&self) -> bool {
-        self.may_wait && self.stop_action() == StopAction::HandOver
+        self.may_wait
+            && self.trigger != Trigger::Request
+            && self.stop_action() == StopAction::HandOver
     }
 
     /// Whether a recheck waits out a 429 and repeats its booking call. The next recheck would begin
@@ -193,14 +204,11 @@ impl RetryContext {
 
     pub fn stop_action(&self) -> StopAction {
         if !self.has_202 || self.effects != PossibleEffects::None {
-            return StopAction::AsUsual;
-        }
-        match self.is_overdue {
-            false => StopAction::HandOver,
-            true if self.origin == LeaseOrigin::First => StopAction::Unclaim,
-            // Do not unclaim: the lookups have failed, and the mark *not sent* may come from a
-            // restored backup. A booking may therefore exist.
-            true => StopAction::AsUsual,
+            StopAction::AsUsual
+        } else if self.is_overdue {
+            StopAction::GiveUp
+        } else {
+            StopAction::HandOver
         }
     }
 }
@@ -225,34 +233,23 @@ mod tests {
     };
 
     #[test]
-    fn a_call_without_an_effect_is_repeated_only_for_a_202_within_its_time() {
-        use AfterNoEffect::{Enqueue, MarkAndEnqueue, Stop, Unclaim};
-        // Each row expects three results: for a busy system, for a rejected call, and for a wrong
-        // mapping.
+    fn only_a_new_key_without_a_202_is_deleted() {
+        use AfterNoEffect::{Enqueue, MarkAndEnqueue, Release, Stop, Unclaim};
+        // Each row expects two results: after a 429, and after any other failure.
         for (facts, expected) in [
-            (REQUEST, [MarkAndEnqueue, MarkAndEnqueue, Unclaim]),
-            (
-                RetryContext { effects: PossibleEffects::Any, ..REQUEST },
-                [Enqueue, Enqueue, Unclaim],
-            ),
-            (RetryContext { has_202: false, ..REQUEST }, [Unclaim; 3]),
-            (RetryContext { is_overdue: true, ..REQUEST }, [Unclaim; 3]),
-            (JOB, [Stop, Stop, Unclaim]),
-            (RetryContext { may_wait: true, ..JOB }, [MarkAndEnqueue, MarkAndEnqueue, Unclaim]),
-            (
-                RetryContext { effects: PossibleEffects::Any, may_wait: true, ..JOB },
-                [Stop, Stop, Unclaim],
-            ),
-            (RetryContext { effects: PossibleEffects::Any, has_202: false, ..JOB }, [Unclaim; 3]),
-            (RetryContext { is_overdue: true, ..JOB }, [Unclaim; 3]),
-            (RetryContext { origin: LeaseOrigin::Recheck, has_202: false, ..JOB }, [Stop; 3]),
+            (REQUEST, [MarkAndEnqueue, Stop]),
+            (RetryContext { effects: PossibleEffects::Any, ..REQUEST }, [Enqueue, Stop]),
+            (RetryContext { has_202: false, ..REQUEST }, [Unclaim; 2]),
+            (RetryContext { is_overdue: true, ..REQUEST }, [Stop; 2]),
+            (JOB, [MarkAndEnqueue, Stop]),
+            (RetryContext { effects: PossibleEffects::Any, ..JOB }, [Stop; 2]),
+            (RetryContext { has_202: false, ..JOB }, [Release; 2]),
+            (RetryContext { is_overdue: true, ..JOB }, [Stop; 2]),
+            (RetryContext { origin: LeaseOrigin::Recheck, has_202: false, ..JOB }, [Stop; 2]),
         ] {
-            let faults = [
-                Fault::Busy { retry_after_s: 1 },
-                Fault::NotAccepted { status: 401 },
-                Fault::Expression,
-            ];
-            assert_eq!(faults.map(|why| facts.after_no_effect(&why)), expected, "{facts:?}");
+            let steps =
+                [true, false].map(|may_wait| RetryContext { may_wait, ..facts }.after_no_effect());
+            assert_eq!(steps, expected, "{facts:?}");
         }
     }
 
@@ -264,8 +261,12 @@ mod tests {
             (RetryContext { has_202: false, ..REQUEST }, StopAction::AsUsual),
             (RetryContext { effects: PossibleEffects::OfLastSend, ..REQUEST }, StopAction::AsUsual),
             (RetryContext { effects: PossibleEffects::Any, ..JOB }, StopAction::AsUsual),
-            (RetryContext { is_overdue: true, ..REQUEST }, StopAction::Unclaim),
-            (RetryContext { is_overdue: true, ..JOB }, StopAction::AsUsual),
+            (RetryContext { is_overdue: true, ..REQUEST }, StopAction::GiveUp),
+            (RetryContext { is_overdue: true, ..JOB }, StopAction::GiveUp),
+            (
+                RetryContext { effects: PossibleEffects::Any, is_overdue: true, ..JOB },
+                StopAction::AsUsual,
+            ),
         ] {
             assert_eq!(facts.stop_action(), expected, "{facts:?}");
         }
@@ -290,25 +291,37 @@ mod tests {
         let nobody = SendConditions {
             trigger: Trigger::Recovery { rebook: false },
             is_marked: false,
-            may_send_unattended: false,
+            has_202: false,
+            is_overdue: false,
+            is_absent_for_good: false,
             is_closed: false,
             order_has_reservation: false,
             can_cancel: true,
         };
-        let accepted = SendConditions { may_send_unattended: true, ..nobody };
+        let accepted = SendConditions { has_202: true, ..nobody };
         let rebook = SendConditions { trigger: JOB.trigger, ..nobody };
-        let closed = SendConditions { is_closed: true, may_send_unattended: true, ..rebook };
+        let closed = SendConditions { is_closed: true, has_202: true, ..rebook };
         let request = SendConditions { trigger: Trigger::Request, ..closed };
+        let overdue = SendConditions { has_202: true, is_overdue: true, ..rebook };
         for (demand, expected) in [
             (nobody, [Release, Release, Release, Go, Go, Go]),
             (accepted, [Go; 6]),
             (rebook, [Go; 6]),
             (closed, [Release, Release, Release, Go, Stop, CancelHold]),
             (
-                SendConditions { order_has_reservation: true, may_send_unattended: true, ..rebook },
+                SendConditions { order_has_reservation: true, has_202: true, ..rebook },
                 [Release, Release, Release, Stop, Stop, CancelHold],
             ),
             (request, [Go; 6]),
+            (overdue, [Stop, Release, Release, Go, Go, Go]),
+            (
+                SendConditions { is_absent_for_good: true, ..overdue },
+                [Release, Release, Release, Go, Go, Go],
+            ),
+            (
+                SendConditions { trigger: Trigger::Request, ..overdue },
+                [Stop, Release, Release, Go, Go, Go],
+            ),
             (SendConditions { can_cancel: false, ..accepted }, [Go; 6]),
             (
                 SendConditions { can_cancel: false, ..closed },

@@ -214,10 +214,12 @@ impl<'a> Attempt<'a> {
         self.begin_send().await.then_some(slot)
     }
 
-    /// Removes the mark *not sent* and checks the lease. Call it before every write, once the slot
-    /// is granted. Returns false if nothing may be sent.
+    /// Removes the mark *not sent*, and checks the lease and the deadline. Call it before every write,
+    /// once the slot is granted. Returns false if nothing may be sent.
     pub(super) async fn begin_send(&mut self) -> bool {
-        let may_send = self.remove_unsent_mark().await && self.has_time_to_send().await;
+        let may_send = self.remove_unsent_mark().await
+            && self.has_time_to_send().await
+            && !self.must_give_up();
         if may_send {
             self.accepted.effects = self.accepted.effects.with_send();
         }
@@ -292,7 +294,7 @@ impl<'a> Attempt<'a> {
     /// Ends the attempt without an outcome.
     pub(super) async fn stop(&mut self) -> Outcome {
         if self.waiting.is_none()
-            && let Some(outcome) = self.hand_over_or_unclaim().await
+            && let Some(outcome) = self.hand_over_if_unsent().await
         {
             return outcome;
         }

@@ -12,6 +12,8 @@ use crate::process::boot_clock::BootInstant;
 /// Entries expire after this time, because another process may have taken the key and would never
 /// remove them.
 const FORGET_AFTER_MS: i64 = 600_000;
+/// In a long outage, further keys are not remembered. Each of them costs one more lookup.
+const MAX_KEYS: usize = 1024;
 
 /// The time of each key's lookup, by reference.
 #[derive(Debug, Default)]
@@ -21,7 +23,9 @@ impl LookedUpKeys {
     pub(super) fn remember(&self, reference: &str) {
         let mut keys = self.lock();
         keys.retain(|_, since| since.elapsed_ms() < FORGET_AFTER_MS);
-        keys.insert(reference.to_owned(), BootInstant::now());
+        if keys.len() < MAX_KEYS {
+            keys.insert(reference.to_owned(), BootInstant::now());
+        }
     }
 
     /// Returns whether the key was looked up. It removes the entry, because this attempt may send

@@ -7,7 +7,7 @@ use std::time::Duration;
 use backon::{ExponentialBuilder, Retryable};
 use entity::database::StoreError;
 use entity::key::{Doubt, Operation, StoredResponse};
-use entity::lifecycle::{LeaseOrigin, NextRecheck, ReservationEffect, Transition};
+use entity::lifecycle::{Caller, LeaseOrigin, NextRecheck, ReservationEffect, Transition};
 
 use super::attempt::Attempt;
 use super::early_recheck::RecheckFacts;
@@ -63,35 +63,42 @@ impl Attempt<'_> {
         outcome
     }
 
-    /// Deletes the key, because its call had no effect. It also returns `LeaseLost` if the
-    /// acknowledgement was lost, or if a duplicate got a 202 that this worker did not know of.
-    pub(super) async fn unclaim(&mut self, why: Fault) -> Outcome {
-        let knows_202 = self.accepted.freeze_acceptance();
-        let stored =
-            self.store_outcome(|| self.settler.keys().unclaim(&self.lease, knows_202)).await;
-        let outcome = Outcome::Unclaimed(why);
-        self.report_if_given_up(&outcome).await;
-        outcome_if_stored(stored, outcome)
+    /// Ends a request without a 202 whose call had no effect. It deletes the key, or releases it if
+    /// it `keeps_key`. It also returns `LeaseLost` if the acknowledgement was lost, or if a duplicate
+    /// got a 202 that this worker did not know of.
+    pub(super) async fn undo_claim(&mut self, keeps_key: bool, why: Fault) -> Outcome {
+        let caller =
+            if self.accepted.caller_gets_outcome() { Caller::GetsOutcome } else { Caller::HasLeft };
+        let stored = match keeps_key {
+            true => self.store_release(caller, false).await,
+            false => self.store_outcome(|| self.settler.keys().unclaim(&self.lease, caller)).await,
+        };
+        outcome_if_stored(stored, Outcome::Unclaimed(why))
     }
 
     /// Releases the key, because nothing is booked. With lookups, the release becomes final only
-    /// after a final check.
-    pub(super) async fn release(&mut self) -> Outcome {
-        let final_check =
-            self.settings().capabilities.lookup.then(|| self.timing().in_flight_window_ms());
-        let sent = self.last_sent_ms_ago();
-        let retention_ms = millis(self.settings().retention);
-        let keys = self.settler.keys();
-        let knows_202 = self.accepted.freeze_acceptance();
-        let release = || keys.release(&self.lease, sent, final_check, retention_ms, knows_202);
-        let stored = self.store_outcome(release).await;
-        self.report_if_given_up(&Outcome::Released).await;
+    /// after a final check, unless it `is_final` already.
+    pub(super) async fn release(&mut self, is_final: bool) -> Outcome {
+        let caller =
+            if self.accepted.freeze_acceptance() { Caller::Has202 } else { Caller::HasLeft };
+        let stored = self.store_release(caller, is_final).await;
+        self.report_if_given_up().await;
         match stored {
             // The release may have failed because a duplicate got a 202 meanwhile. End the lease,
             // so that the next worker sends the request.
-            Some(Transition::NotApplied) if !knows_202 => self.end_lease().await,
+            Some(Transition::NotApplied) if caller != Caller::Has202 => self.end_lease().await,
             stored => outcome_if_stored(stored, Outcome::Released),
         }
+    }
+
+    async fn store_release(&self, caller: Caller, is_final: bool) -> Option<Transition> {
+        let needs_check = self.settings().capabilities.lookup && !is_final;
+        let final_check = needs_check.then(|| self.timing().in_flight_window_ms());
+        let sent = self.last_sent_ms_ago();
+        let retention_ms = millis(self.settings().retention);
+        let keys = self.settler.keys();
+        self.store_outcome(|| keys.release(&self.lease, sent, final_check, retention_ms, caller))
+            .await
     }
 
     /// Marks the key `outcome_unknown`, and schedules its recheck. A change is rechecked after
@@ -110,8 +117,7 @@ impl Attempt<'_> {
                 self.timing(),
             )),
             (None, Operation::Create) => {
-                let doublings = self.accepted.backoff_doublings(self.record.recheck_count);
-                situation.next_check_in_ms(self.timing(), doublings)
+                situation.next_check_in_ms(self.timing(), self.backoff_doublings())
             }
             // A change may always be sent again, so the release job always goes on.
             (None, Operation::Change | Operation::Cancel) => {

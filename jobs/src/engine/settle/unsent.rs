@@ -1,27 +1,31 @@
 //! Carries out what `accepted_policy.rs` decides about a request that has had no effect yet: marks
 //! it as not sent, lets it wait for another slot, hands it to the release job, or gives it up.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use entity::key::Operation;
-use entity::lifecycle::{LeaseOrigin, Transition, UnsentMark};
+use entity::lifecycle::{LeaseOrigin, Transition, UnsentFacts, UnsentMark};
 use entity::tables::broken_promise;
 use tokio::time::sleep;
 
-use super::accepted::{AcceptanceDecision, RETAKE_DELAY};
+use super::accepted::{
+    AcceptanceDecision, AcceptedRequest, MAX_BACKOFF_DOUBLINGS, RETAKE_DELAY, item_and_order,
+};
 use super::accepted_policy::{
     AfterNoEffect, PossibleEffects, RetryContext, StopAction, misconfiguration_backoff,
 };
 use super::attempt::Attempt;
 use super::outcome::Outcome;
 use super::policy::{self, Trigger};
-use super::recovery_permits::{MAX_PROBE_WAIT, RecoveryPermits};
+use super::recovery_permits::{AccountItem, MAX_PROBE_WAIT, RecoveryPermits};
 use super::{counts, store};
 use crate::booking::adapter::Fault;
 use crate::engine::representation;
 use crate::limiter::{CallKind, Priority, QueuePlace, Slot};
-use crate::process::boot_clock::{BootInstant, millis};
+use crate::process::boot_clock::millis;
+
+/// How often a worker in the limiter's queue checks whether it should leave.
+const QUEUE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The delay for a key behind an open circuit breaker. It can be short, because the job skips that
 /// item while the breaker blocks it.
@@ -30,25 +34,23 @@ const BLOCKED_RETAKE_DELAY: Duration = Duration::from_millis(250);
 impl Attempt<'_> {
     /// Restores the state of an accepted request from what earlier attempts stored in its key.
     pub(super) fn restore_accepted_state(&mut self) {
+        let was_never_sent = self.record.maybe_sent_until_ms.is_none();
         if self.origin == LeaseOrigin::AfterRelease {
+            // This retry may wait like a new request. Every worker looks it up before it sends.
+            if was_never_sent {
+                self.accepted.effects = PossibleEffects::None;
+            }
             return;
         }
-        let accepted_requests = self.settler.accepted_state();
-        let retry_for = self.settings().retry_accepted_for;
-        let is_marked = self.marks.is_unsent && self.record.maybe_sent_until_ms.is_none();
+        let is_marked = self.marks.is_unsent && was_never_sent;
         self.accepted.is_looked_up =
-            accepted_requests.looked_up.take(&self.record.reference) && is_marked;
-        // The mark *not sent* implies a 202, because an earlier release did not store
-        // `accepted_at_ms`.
-        if !self.marks.is_accepted && !is_marked {
+            self.settler.accepted_state().looked_up.take(&self.record.reference) && is_marked;
+        if !self.accepted.acceptance.record_stored(self.marks.acceptance) {
             return;
         }
-        let has_202 = self.accepted.acceptance.accept();
-        let left_ms = self.marks.first_failure_ms_ago.map(|ago| millis(retry_for) - ago);
-        self.accepted.give_up_at = left_ms.map(|ms| BootInstant::now().plus_ms(ms));
-        // A key that is marked as not sent gets one more call even after `RETRY_ACCEPTED_FOR`.
-        self.accepted.may_send_unattended =
-            is_marked || (has_202 && left_ms.unwrap_or(millis(retry_for)) > 0);
+        self.accepted.acceptance.accept();
+        let failed_ms_ago = self.marks.first_failure_ms_ago;
+        self.accepted.failing_since_ms = failed_ms_ago.map(|ago| self.now_ms() - ago);
         if is_marked {
             self.accepted.effects = PossibleEffects::None;
             self.accepted.may_be_marked = true;
@@ -59,7 +61,7 @@ impl Attempt<'_> {
     }
 
     /// Waits until `place` gets its slot. Returns `None` if the process shuts down, the release job
-    /// needs the permit back, or the accepted request is given up.
+    /// needs the permit back, or an accepted request should wait no longer.
     pub(super) async fn wait_in_queue(
         &mut self,
         place: QueuePlace,
@@ -74,10 +76,7 @@ impl Attempt<'_> {
                 self.accepted.left_before_probe = blocked_for <= MAX_PROBE_WAIT;
                 None
             }
-            why = self.wait_for_breaker_timeout(), if is_marked && self.origin == LeaseOrigin::First => {
-                self.accepted.given_up_for = Some(why);
-                None
-            }
+            () = self.must_leave_queue(kind) => None,
         }
     }
 
@@ -93,30 +92,42 @@ impl Attempt<'_> {
         }
     }
 
-    /// Completes once the circuit breaker has blocked this request for `RETRY_ACCEPTED_FOR`. A
-    /// blocked request makes no call, so no failure of its own would ever end it.
-    async fn wait_for_breaker_timeout(&self) -> Fault {
+    /// Completes when an accepted request that has had no effect should stop waiting for its slot.
+    /// In an outage it waits in the database instead. After its deadline it waits only for its last
+    /// lookup, and only while no circuit breaker is open.
+    async fn must_leave_queue(&self, kind: CallKind) {
         let limiter = self.settler.limiter();
-        let lane = self.lane(CallKind::Send);
-        loop {
-            sleep(Duration::from_secs(1)).await;
-            let Some(open_for) = limiter.breaker_open_for(lane) else { continue };
-            let blocked_ms = millis(open_for).min(self.started.elapsed_ms());
-            self.settler.metrics().record_blocked_accepted_request(blocked_ms);
-            if blocked_ms >= millis(self.settings().retry_accepted_for) {
-                return Fault::NoTurn { retry_after_s: limiter.retry_after_s() };
+        let is_late = || {
+            self.must_give_up()
+                && (kind == CallKind::Send || limiter.breaker_open_for(self.lane(kind)).is_some())
+        };
+        while !is_late() {
+            sleep(QUEUE_POLL_INTERVAL).await;
+            // The workers of the release job stay, because their calls are the breaker's probes.
+            if self.trigger == Trigger::Request
+                && self.retry_context().stop_action() == StopAction::HandOver
+                && limiter.is_in_outage(self.lane(kind))
+            {
+                return;
             }
         }
     }
 
+    /// Whether the deadline has passed for an accepted request that has had no effect.
+    pub(super) fn must_give_up(&self) -> bool {
+        self.retry_context().stop_action() == StopAction::GiveUp
+    }
+
     /// Queues for the next call. The booking call of an unsent key counts as a new request: it
-    /// keeps its order of arrival, and its failure can open a circuit breaker.
+    /// keeps its order of arrival, and its failure can open a circuit breaker. The release job has a
+    /// lane of its own for these calls, so that its older keys do not starve the callers who wait.
     pub(super) fn enqueue(&self, kind: CallKind) -> QueuePlace {
         let limiter = self.settler.limiter();
         let lane = self.lane(kind);
         if kind == CallKind::Lookup || !self.accepted.may_be_marked {
             return limiter.enqueue(lane, Priority::Settling);
         }
+        let lane = if self.trigger == Trigger::Request { lane } else { lane.for_backlog() };
         let mut place = limiter.enqueue_since(lane, Priority::New, self.arrived);
         place.keep_during_shutdown();
         place
@@ -134,155 +145,162 @@ impl Attempt<'_> {
         true
     }
 
-    /// Records a failed call. The first one starts `RETRY_ACCEPTED_FOR`.
     pub(super) fn record_failed_call(&mut self, why: &Fault) {
-        let end = BootInstant::now().plus_ms(millis(self.settings().retry_accepted_for));
-        let end = *self.accepted.give_up_at.get_or_insert(end);
-        self.accepted.given_up_for = end.left().is_zero().then(|| why.clone());
+        self.accepted.failing_since_ms = self.accepted.failing_since_ms.or(Some(self.now_ms()));
         self.accepted.last_fault = Some(why.clone());
     }
 
-    /// Stops `RETRY_ACCEPTED_FOR`, because the booking system has the request and may take days to
-    /// decide.
-    pub(super) async fn stop_give_up_timer(&mut self) {
-        if self.accepted.counts_toward_give_up() && self.accepted.give_up_at.take().is_some() {
+    /// Records that the request no longer fails, because the booking system has it and may take days
+    /// to decide.
+    pub(super) async fn clear_failure(&mut self) {
+        if self.accepted.counts_as_failure() && self.accepted.failing_since_ms.take().is_some() {
             self.retry_statement(|| self.settler.keys().clear_first_failure(&self.lease)).await;
         }
     }
 
+    /// Returns how often to double the pause before the next recheck. For an accepted request, the
+    /// number is capped until a call from before its deadline can be settled.
+    pub(super) fn backoff_doublings(&self) -> i64 {
+        let timing = self.timing();
+        let settled_after_ms = timing.in_flight_window_ms() * 2 + timing.delay_after_timeout_ms();
+        let is_capped = self.accepted.counts_as_failure()
+            && self.time_to_deadline_ms().is_some_and(|left_ms| left_ms > -settled_after_ms);
+        self.record.recheck_count.min(if is_capped { MAX_BACKOFF_DOUBLINGS } else { i64::MAX })
+    }
+
     /// Handles a call without an effect, if no earlier call has an unknown outcome. Returns the
-    /// attempt's outcome, or `None` if the worker should call again.
+    /// attempt's outcome, or `None` if the worker should go on: it calls again, or gives up.
     pub(super) async fn after_no_effect(&mut self, why: Fault) -> Option<Outcome> {
         self.record_failed_call(&why);
         self.accepted.record_no_effect();
         self.accepted.freeze_acceptance();
-        match self.retry_context().after_no_effect(&why) {
-            AfterNoEffect::Unclaim => return Some(self.unclaim_or_leave_to_job(why).await),
+        match self.retry_context().after_no_effect() {
+            step @ (AfterNoEffect::Unclaim | AfterNoEffect::Release) => {
+                return Some(self.undo_claim_or_leave_to_job(step, why).await);
+            }
+            AfterNoEffect::Stop if self.must_give_up() => return None,
             AfterNoEffect::Stop => return Some(self.stop().await),
             AfterNoEffect::MarkAndEnqueue => {
                 self.accepted.may_be_marked = true;
-                let mark = UnsentMark::NotSent { has_failed: true, leave_for_ms: None };
-                let marked = self.write_unsent_mark(mark).await;
+                let marked = self.write_unsent_mark(UnsentMark::NotSent(self.unsent_facts())).await;
                 if marked != Some(Transition::Applied) {
                     return Some(store::outcome_if_stored(marked, Outcome::Pending));
                 }
             }
             AfterNoEffect::Enqueue => {}
         }
-        if self.trigger != Trigger::Request {
-            // The release job gets here only after a 429, so the circuit breaker delays its next
-            // call.
-            return None;
+        // Only a 429 leads here, so the circuit breaker delays the next call.
+        if self.trigger == Trigger::Request {
+            let pause = sleep(Duration::from_millis(policy::pause_ms(1, self.pauses)));
+            self.pauses += 1;
+            self.settler.accepted_state().hand_over.run_until_cancelled(pause).await;
+            self.place = Some(self.enqueue(CallKind::Send));
         }
-        // Pause before queueing again, because some failures open no circuit breaker.
-        let usual = Duration::from_millis(policy::pause_ms(1, self.pauses));
-        let pause = sleep(self.backoff_without_breaker().unwrap_or(usual));
-        self.pauses += 1;
-        self.settler.accepted_state().hand_over.run_until_cancelled(pause).await;
-        self.place = Some(self.enqueue(CallKind::Send));
         None
     }
 
-    /// Returns the pause after a failure that opens no circuit breaker, such as a 401.
-    fn backoff_without_breaker(&self) -> Option<Duration> {
-        let fault = self.accepted.last_fault.as_ref()?;
-        let left = self.accepted.give_up_at?.left();
-        let pause = misconfiguration_backoff(
-            fault,
-            self.settings().retry_accepted_for.saturating_sub(left),
-        )?;
-        Some(pause.mul_f64(rand::random_range(1.0..1.25)).min(left))
-    }
-
-    /// Unclaims the key. If that fails, a duplicate may have got a 202, so the worker treats the
-    /// request as accepted. If the lease was lost instead, the following statements change nothing.
-    async fn unclaim_or_leave_to_job(&mut self, why: Fault) -> Outcome {
-        let outcome = self.unclaim(why.clone()).await;
-        if outcome != Outcome::LeaseLost || self.accepted.freeze_acceptance() {
+    /// Unclaims or releases the key. If that fails, a duplicate may have got a 202, so the worker
+    /// treats the request as accepted. If the lease was lost instead, the following statements change
+    /// nothing.
+    async fn undo_claim_or_leave_to_job(&mut self, step: AfterNoEffect, why: Fault) -> Outcome {
+        let keeps_key =
+            step == AfterNoEffect::Release && self.record.operation == Operation::Create;
+        let outcome = self.undo_claim(keeps_key, why).await;
+        if outcome != Outcome::LeaseLost {
             return outcome;
         }
-        self.accepted.acceptance = AcceptanceDecision(Arc::new(true.into()));
-        match self.retry_context().after_no_effect(&why) {
-            AfterNoEffect::Unclaim => self.unclaim(why).await,
-            // The heartbeat has ended, so this worker cannot wait for another slot.
-            AfterNoEffect::Stop | AfterNoEffect::MarkAndEnqueue | AfterNoEffect::Enqueue => {
-                self.stop().await
-            }
-        }
+        self.accepted.acceptance = AcceptanceDecision::default();
+        self.accepted.acceptance.accept();
+        self.stop().await
     }
 
     /// Ends an attempt that has sent nothing although its caller has a 202, and leaves the key to
     /// the release job. `None`: the usual rules apply.
-    pub(super) async fn hand_over_or_unclaim(&mut self) -> Option<Outcome> {
+    pub(super) async fn hand_over_if_unsent(&mut self) -> Option<Outcome> {
         self.accepted.freeze_acceptance();
-        match self.retry_context().stop_action() {
-            StopAction::AsUsual => {
-                if self.accepted.counts_toward_give_up()
-                    && self.record.operation == Operation::Create
-                {
-                    self.retry_statement(|| self.settler.keys().store_first_failure(&self.lease))
-                        .await;
-                }
-                None
-            }
-            StopAction::Unclaim => {
-                let why = self.accepted.given_up_for.take()?;
-                Some(self.unclaim(why).await)
-            }
-            StopAction::HandOver => Some(self.hand_over_to_job().await),
+        if self.retry_context().stop_action() != StopAction::AsUsual {
+            return Some(self.hand_over_to_job().await);
         }
+        if self.accepted.counts_as_failure() && self.record.operation == Operation::Create {
+            let cause = self.accepted.last_fault.as_ref().map(Fault::stored_words);
+            self.retry_statement(|| {
+                self.settler.keys().store_failure(&self.lease, cause.as_deref())
+            })
+            .await;
+        }
+        None
     }
 
     /// Collects the facts for `accepted_policy.rs`. If the key may be given up, call
     /// [`super::accepted::AcceptedRequest::freeze_acceptance`] first.
     pub(super) fn retry_context(&self) -> RetryContext {
         let got_429 = self.accepted.last_fault.as_ref().is_some_and(Fault::is_429);
+        let has_time = self.trigger == Trigger::Request
+            || self.accepted.permits.as_deref().is_some_and(RecoveryPermits::is_before_deadline);
         RetryContext {
             origin: self.origin,
             trigger: self.trigger,
             effects: self.accepted.effects,
             has_202: self.accepted.acceptance.is_accepted(),
-            is_overdue: self.accepted.given_up_for.is_some(),
-            may_wait: got_429
-                && self
-                    .accepted
-                    .permits
-                    .as_deref()
-                    .is_some_and(RecoveryPermits::is_before_deadline),
+            is_overdue: self.is_overdue(),
+            may_wait: got_429 && has_time,
+        }
+    }
+
+    fn is_behind_breaker(&self) -> bool {
+        let is_open = |kind| self.settler.limiter().breaker_open_for(self.lane(kind)).is_some();
+        is_open(CallKind::Send) || is_open(CallKind::Lookup)
+    }
+
+    fn unsent_facts(&self) -> UnsentFacts {
+        UnsentFacts {
+            has_failed: self.accepted.has_failed() || self.is_behind_breaker(),
+            cause: self.accepted.last_fault.as_ref().map(Fault::stored_words),
+            ..item_and_order(&self.record)
         }
     }
 
     async fn hand_over_to_job(&mut self) -> Outcome {
-        let item = self.item();
-        let is_blocked = self
-            .accepted
-            .permits
-            .as_ref()
-            .is_some_and(|permits| permits.skip_item_if_blocked(&item));
-        if is_blocked {
-            self.retry_statement(|| self.settler.keys().store_item_code(&self.lease, &item.1))
-                .await;
+        let (shared, item) = (self.settler.accepted_state(), self.item());
+        // A key that this worker has claimed cannot come from a backup, so it needs no lookup.
+        if self.accepted.is_looked_up || self.origin == LeaseOrigin::First {
+            shared.looked_up.remember(&self.record.reference);
         }
-        if self.accepted.is_looked_up {
-            self.settler.accepted_state().looked_up.remember(&self.record.reference);
+        if self.accepted.last_fault.is_some() && !self.is_behind_breaker() {
+            shared.rejections.record_rejection(&item.1);
         }
         self.live_lease.stop_renewing();
-        let has_failed = self.accepted.give_up_at.is_some();
-        // Only the release job adds the longer pause. A request's worker may hand over at shutdown,
-        // and the next process may have working credentials.
-        let own_pause =
-            if self.trigger == Trigger::Request { None } else { self.backoff_without_breaker() };
-        let leave_for =
-            own_pause.unwrap_or(if is_blocked { BLOCKED_RETAKE_DELAY } else { RETAKE_DELAY });
-        let mark = UnsentMark::NotSent { has_failed, leave_for_ms: Some(millis(leave_for)) };
+        let leave_for_ms = millis(self.pause_before_next_attempt(&item));
+        // The release job takes no key during its pause, so the pause must not outlast the deadline.
+        let left_ms = self.time_to_deadline_ms().unwrap_or(leave_for_ms);
+        let leave_for_ms = Some(leave_for_ms.min(left_ms.max(millis(BLOCKED_RETAKE_DELAY))));
+        let mark = UnsentMark::NotSent(UnsentFacts { leave_for_ms, ..self.unsent_facts() });
         store::outcome_if_stored(self.write_unsent_mark(mark).await, Outcome::Pending)
     }
 
-    /// Logs and counts an accepted request that this worker has just given up, by unclaiming or
-    /// releasing its key. The table `broken_promise` says whether that happened. The result of the
+    /// Only the release job pauses long after a failure such as a 401. A request's worker may hand
+    /// over at shutdown, and the next process may have working credentials.
+    fn pause_before_next_attempt(&self, item: &AccountItem) -> Duration {
+        let Some(permits) = &self.accepted.permits else { return RETAKE_DELAY };
+        if permits.skip_item_if_blocked(item) {
+            return BLOCKED_RETAKE_DELAY;
+        }
+        // Probes are rare already, and a longer pause would cost the key its place in the queue.
+        if self.settler.accepted_state().rejections.is_paused(&item.1) {
+            return RETAKE_DELAY;
+        }
+        let failure = self.accepted.last_fault.as_ref().zip(self.accepted.failing_since_ms);
+        let backoff = failure.and_then(|(fault, since_ms)| {
+            misconfiguration_backoff(fault, Duration::from_millis(self.now_ms().abs_diff(since_ms)))
+        });
+        backoff.map_or(RETAKE_DELAY, |pause| pause.mul_f64(rand::random_range(1.0..1.25)))
+    }
+
+    /// Logs and counts an accepted request that this worker has just given up, by releasing
+    /// its key. The table `broken_promise` says whether that happened. The result of the
     /// statement does not: a retry after a lost acknowledgement changes no row, and so looks like a
     /// lost lease.
-    pub(super) async fn report_if_given_up(&self, outcome: &Outcome) {
+    pub(super) async fn report_if_given_up(&self) {
         let is_open = || broken_promise::is_unresolved_for(self.settler.keys().db(), &self.record);
         if self.accepted.freeze_acceptance() && self.retry_statement(is_open).await == Some(true) {
             let details = representation::stored_details(&self.record).ok();
@@ -294,7 +312,6 @@ impl Attempt<'_> {
                 operation = self.record.operation.as_str(),
                 reference = %self.record.reference,
                 client_reference = details.and_then(|details| details.client_reference),
-                outcome = outcome.name(),
                 "gave up a request that got a 202; read `reservation-ctl attention list` before \
                  its caller sends it again, because a retry may have booked"
             );
@@ -303,9 +320,12 @@ impl Attempt<'_> {
 
     async fn write_unsent_mark(&mut self, mark: UnsentMark) -> Option<Transition> {
         self.accepted.version += 1;
-        self.retry_statement(|| {
-            self.settler.keys().write_unsent_mark(&self.lease, self.accepted.version, mark)
+        let AcceptedRequest { acceptance, version, .. } = &self.accepted;
+        let (keys, limit) = (self.settler.keys(), acceptance.own_limit(&self.record));
+        let write = || keys.write_unsent_mark(&self.lease, *version, limit, mark.clone());
+        Some(match acceptance.record_stored(self.retry_statement(write).await?) {
+            true => Transition::Applied,
+            false => Transition::NotApplied,
         })
-        .await
     }
 }

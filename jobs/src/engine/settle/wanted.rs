@@ -16,12 +16,17 @@ pub(super) async fn check_still_wanted(
     attempt: &Attempt<'_>,
     step: Step,
     details: &Details,
+    is_absent_for_good: bool,
 ) -> SendVerdict {
     if !matches!(step, Step::Send | Step::NewReference | Step::Confirm) {
         return SendVerdict::Go;
     }
     match load_send_conditions(attempt, details).await {
-        Ok(conditions) => conditions.verdict(step, &attempt.situation(), attempt.timing()),
+        // Read the clock last, because the database may have been slow.
+        Ok(conditions) => {
+            SendConditions { is_overdue: attempt.is_overdue(), is_absent_for_good, ..conditions }
+                .verdict(step, &attempt.situation(), attempt.timing())
+        }
         Err(DatabaseFailed) => SendVerdict::Stop,
     }
 }
@@ -33,7 +38,9 @@ async fn load_send_conditions(
     let mut conditions = SendConditions {
         trigger: attempt.trigger,
         is_marked: attempt.accepted.may_be_marked,
-        may_send_unattended: attempt.accepted.may_send_unattended,
+        has_202: attempt.accepted.acceptance.is_accepted(),
+        is_overdue: false,
+        is_absent_for_good: false,
         is_closed: false,
         order_has_reservation: false,
         can_cancel: !attempt.settler.raw_adapter().properties().never_cancels,

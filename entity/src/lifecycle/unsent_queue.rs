@@ -1,0 +1,161 @@
+//! Takes over the keys that are marked as not sent. After an outage there may be very many, so each
+//! statement reads them from an index that has its order.
+
+use sea_orm::Value;
+
+use super::fragments::{INDEXED_UNSENT, UNSENT};
+use super::lease::{STALE, lease_due_keys_sql};
+use super::{Keys, LeaseOrigin, LeasedKey};
+use crate::database::StoreError;
+use crate::database::sql::{Sql, guard, statement};
+use crate::key::Event;
+
+/// Selects the texts of the JSON list in this parameter, on PostgreSQL and on SQLite.
+fn list_sql(parameter: &str) -> [String; 2] {
+    [
+        format!("SELECT json_array_elements_text({parameter}::text::json)"),
+        format!("SELECT value FROM json_each({parameter})"),
+    ]
+}
+
+/// Matches a stale key, unless the query `skipped_items` gives its item.
+fn is_due_sql(skipped_items: &str) -> String {
+    format!("{STALE} AND (unsent_item IN ({skipped_items})) IS NOT TRUE")
+}
+
+statement!(TAKE_OLDEST as Sql, {
+    let [postgres, sqlite] = list_sql("$4").map(|skipped| {
+        let due = format!("{INDEXED_UNSENT} AND {}", is_due_sql(&skipped));
+        lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms")
+    });
+    Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite)
+});
+
+statement!(LIST_OLDEST as Sql, {
+    let [postgres, sqlite] = list_sql("$2").map(|skipped| {
+        format!(
+            "SELECT reference FROM idempotency_key WHERE {INDEXED_UNSENT} AND {} \
+             ORDER BY created_at_ms LIMIT $1",
+            is_due_sql(&skipped)
+        )
+    });
+    Sql::per_backend("list unsent keys", &postgres, &sqlite)
+});
+
+statement!(TAKE_LISTED as Sql, {
+    let is_stale_and_unsent = guard(&[STALE, UNSENT].join(" AND "));
+    let [postgres, sqlite] = list_sql("$4");
+    let lists = [format!("= ANY (ARRAY({postgres}))"), format!("IN ({sqlite})")];
+    let [postgres, sqlite] = lists.map(|in_list| {
+        let due = format!("reference{{by_bytes}} {in_list} AND {is_stale_and_unsent}");
+        lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms")
+    });
+    Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite)
+});
+
+statement!(TAKE_LONGEST_DUE as Sql, {
+    let [postgres, sqlite] = list_sql("$4").map(|skipped| {
+        let due =
+            format!("state = 'in_progress' AND {} AND {}", guard(UNSENT), is_due_sql(&skipped));
+        lease_due_keys_sql(Event::TakeOver, &due, "lease_until_ms")
+    });
+    Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite)
+});
+
+statement!(TAKE_FROM_POSITION as Sql, {
+    let [oldest, newest] = ["ASC", "DESC"].map(|order| {
+        format!(
+            "(SELECT created_at_ms FROM idempotency_key WHERE {INDEXED_UNSENT} \
+             ORDER BY created_at_ms {order} LIMIT 1)"
+        )
+    });
+    let from = format!("{oldest} + ({newest} - {oldest}) * $4 / {}", u16::MAX);
+    let due = format!("{INDEXED_UNSENT} AND created_at_ms >= {from} AND {STALE}");
+    Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms"))
+});
+
+// No key is accepted before its claim, so the time of the claim limits the search.
+statement!(TAKE_PAST_SETTING as Sql, {
+    let due = format!(
+        "{INDEXED_UNSENT} AND created_at_ms <= {{now}} - $4 AND {STALE} \
+         AND coalesce(accepted_at_ms, created_at_ms) <= {{now}} - $4"
+    );
+    Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms"))
+});
+
+statement!(TAKE_PAST_OWN_LIMIT as Sql, {
+    let due = format!(
+        "{INDEXED_UNSENT} AND retry_until_ms <= {{now}} AND retry_until_ms > accepted_at_ms \
+         AND {STALE}"
+    );
+    Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, "retry_until_ms"))
+});
+
+/// Which of the stale keys that were not sent a worker takes.
+#[derive(Debug, Clone, Copy)]
+pub enum UnsentChoice<'a> {
+    Oldest {
+        skipped_items: &'a [String],
+    },
+    /// Those of these references that no other worker has taken since [`Keys::oldest_unsent`].
+    Listed(&'a [String]),
+    /// Those whose last attempt is longest ago.
+    LongestDue {
+        skipped_items: &'a [String],
+    },
+    /// The oldest from this point of the queue's time span. 0 is its start, and the maximum its end.
+    FromPosition(u16),
+    /// Those whose 202 is at least this many milliseconds ago.
+    AcceptedFor(i64),
+    /// Those whose own limit has passed.
+    PastOwnLimit,
+}
+
+fn json_list(texts: &[String]) -> Value {
+    serde_json::Value::from(texts).to_string().into()
+}
+
+impl Keys {
+    /// Like [`Keys::take_over_stale`], for the keys that are marked as not sent. It returns the
+    /// oldest first.
+    pub async fn take_over_unsent(
+        &self,
+        token: &str,
+        lease_ms: i64,
+        limit: u64,
+        choice: UnsentChoice<'_>,
+    ) -> Result<Vec<LeasedKey>, StoreError> {
+        let ordered = self.db.in_index_order();
+        let (db, sql, value): (_, &Sql, _) = match choice {
+            UnsentChoice::Oldest { skipped_items } => {
+                (&ordered, &TAKE_OLDEST, Some(json_list(skipped_items)))
+            }
+            UnsentChoice::Listed(references) => {
+                (&self.db, &TAKE_LISTED, Some(json_list(references)))
+            }
+            UnsentChoice::LongestDue { skipped_items } => {
+                (&ordered, &TAKE_LONGEST_DUE, Some(json_list(skipped_items)))
+            }
+            UnsentChoice::FromPosition(position) => {
+                (&ordered, &TAKE_FROM_POSITION, Some(i64::from(position).into()))
+            }
+            UnsentChoice::AcceptedFor(ms) => (&ordered, &TAKE_PAST_SETTING, Some(ms.into())),
+            UnsentChoice::PastOwnLimit => (&ordered, &TAKE_PAST_OWN_LIMIT, None),
+        };
+        let mut taken =
+            Self::lease_keys(db, sql, LeaseOrigin::TakeOver, token, lease_ms, limit, value).await?;
+        taken.sort_by_key(|leased| leased.record.created_at_ms);
+        Ok(taken)
+    }
+
+    /// Returns the references of the next `limit` keys that [`UnsentChoice::Oldest`] would take.
+    pub async fn oldest_unsent(
+        &self,
+        limit: u32,
+        skipped_items: &[String],
+    ) -> Result<Vec<String>, StoreError> {
+        let values = vec![i64::from(limit).into(), json_list(skipped_items)];
+        let rows = self.db.in_index_order().read(&LIST_OLDEST, values).await?;
+        rows.iter().map(|row| Ok(row.try_get_by_index(0)?)).collect()
+    }
+}

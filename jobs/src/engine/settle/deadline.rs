@@ -1,0 +1,53 @@
+//! The one deadline of an accepted request (`docs/reference/http-api.md#the-deadline`). All times are
+//! by the database's clock.
+
+use std::time::Duration;
+
+use entity::key::{Acceptance, Operation, Record};
+use entity::lifecycle::OwnLimit;
+
+use super::attempt::Attempt;
+use super::policy::Trigger;
+use crate::engine::representation;
+use crate::process::boot_clock::millis;
+
+/// Returns what the request of this key says about its deadline.
+pub fn own_limit(record: &Record, retry_for: Option<Duration>) -> OwnLimit {
+    let booking = match record.operation {
+        Operation::Create => representation::stored_details(record).ok(),
+        Operation::Change | Operation::Cancel => None,
+    };
+    OwnLimit {
+        retry_for_ms: retry_for.map(millis),
+        ends_at_ms: booking.and_then(|it| it.ends_at).map(|at| at.micros().div_euclid(1000)),
+    }
+}
+
+/// Returns the deadline. `RETRY_ACCEPTED_FOR` is not stored, so a restart with a longer setting
+/// rescues the waiting requests.
+pub fn deadline_ms(record: &Record, first_202: Acceptance, retry_accepted_for: Duration) -> i64 {
+    // Read the booking's end again, because 0.18.0 stores no limit with its 202.
+    let ends_at_ms = own_limit(record, None).ends_at_ms.filter(|at_ms| *at_ms > first_202.at_ms);
+    let limits = [first_202.retry_until_ms, ends_at_ms].into_iter().flatten();
+    limits.fold(first_202.at_ms.saturating_add(millis(retry_accepted_for)), i64::min)
+}
+
+impl Attempt<'_> {
+    /// Returns the time until the deadline, or `None` while no 202 is stored.
+    pub(super) fn time_to_deadline_ms(&self) -> Option<i64> {
+        let first_202 = self.accepted.acceptance.stored()?;
+        let settings = self.settings();
+        let mut deadline_ms = deadline_ms(&self.record, first_202, settings.retry_accepted_for);
+        // A caller who asks when no time is left gets one try, as a caller without a 202 would.
+        let asked_at_ms = self.record.now_ms.max(first_202.at_ms);
+        let has_asked = self.trigger == Trigger::Request && deadline_ms <= asked_at_ms;
+        if has_asked && self.accepted.last_fault.is_none() {
+            deadline_ms = asked_at_ms + millis(settings.answer_within);
+        }
+        Some(deadline_ms - self.now_ms())
+    }
+
+    pub(super) fn is_overdue(&self) -> bool {
+        self.time_to_deadline_ms().is_some_and(|left_ms| left_ms <= 0)
+    }
+}
