@@ -100,8 +100,9 @@ test-clients: build ## run the clients' tests: helpers, generated SDKs, docs/sta
 test-browser: build ## try Swagger UI and the TypeScript helper in Chromium (SCREENSHOTS=docs/images keeps pictures)
 	.ci/browser
 
-lint: deny lint-rustdoc ## check formatting, lints, licences and sources
+lint: deny lint-rustdoc ## check formatting, lints, licences, sources and the quotes of .ci/planted.toml
 	cargo fmt --all --check
+	.ci/plant --check
 	cargo clippy --workspace --all-targets -- -D warnings
 	.ci/lint-scripts
 
