@@ -85,7 +85,7 @@ test-docs: build tools ## run the commands, cron lines and proxy files of the pa
 	.ci/nginx
 	.ci/haproxy
 	.ci/needs '/usr/bin/python3 -c "import fastapi, uvicorn"' python3-fastapi python3-uvicorn
-	bash -c 'source .ci/python && .ci/credentials && .ci/example-system'
+	bash -c 'source .ci/python && .ci/credentials && .ci/protocol && .ci/example-system'
 	.ci/with-postgres bash -c '.ci/readme docs/start/idempotency.md && .ci/readme docs/start/idempotency.ja.md'
 	.ci/with-postgres .ci/recipes
 	promtool check rules docs/monitoring/alerts.yaml

@@ -4,6 +4,7 @@ import collections, http.client, json, os, pathlib, pwd, random, shutil, signal,
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 TARGET = pathlib.Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")) / "debug"
 ADDRESS = "127.0.0.1"
+EXAMPLE_SYSTEM = ROOT / "docs/connect/example_system.py"
 
 running = {}
 folder = pathlib.Path(tempfile.mkdtemp(prefix="reservation-run.", dir=os.environ.get("TMPDIR", "/var/tmp")))
@@ -86,6 +87,14 @@ def wait(what, condition, seconds=120):
 def start_sandbox(where):
     """Starts the booking system. It writes what it books to a file."""
     start("sandbox", TARGET / "api", "sandbox", SANDBOX_LISTEN=f"{ADDRESS}:{where}", DATABASE_URL=f"sqlite://{folder}/sandbox.db?mode=rwc")
+
+
+def start_example(where: int, database: pathlib.Path, python: str = sys.executable) -> None:
+    # `start` may change to a user who cannot read this Python.
+    command = [python, str(EXAMPLE_SYSTEM), f"{ADDRESS}:{where}", str(database)]
+    with open(folder / "example.log", "ab") as log:
+        running["example"] = subprocess.Popen(command, stdout=log, stderr=log)
+    wait("the example responds", lambda: get(where, "/")[0])
 
 
 class Link:
