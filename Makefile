@@ -85,7 +85,7 @@ test-docs: build tools ## run the commands, cron lines and proxy files of the pa
 	.ci/nginx
 	.ci/haproxy
 	.ci/needs '/usr/bin/python3 -c "import fastapi, uvicorn"' python3-fastapi python3-uvicorn
-	bash -c 'source .ci/python && .ci/credentials && .ci/example-system'
+	bash -c 'source .ci/python && .ci/credentials && .ci/protocol && .ci/example-system'
 	.ci/with-postgres bash -c '.ci/readme docs/start/idempotency.md && .ci/readme docs/start/idempotency.ja.md'
 	.ci/with-postgres .ci/recipes
 	promtool check rules docs/monitoring/alerts.yaml
@@ -100,8 +100,9 @@ test-clients: build ## run the clients' tests: helpers, generated SDKs, docs/sta
 test-browser: build ## try Swagger UI and the TypeScript helper in Chromium (SCREENSHOTS=docs/images keeps pictures)
 	.ci/browser
 
-lint: deny lint-rustdoc ## check formatting, lints, licences and sources
+lint: deny lint-rustdoc ## check formatting, lints, licences, sources and the quotes of .ci/planted.toml
 	cargo fmt --all --check
+	.ci/plant --check
 	cargo clippy --workspace --all-targets -- -D warnings
 	.ci/lint-scripts
 
