@@ -138,7 +138,7 @@ chaos: build ## break everything at random and compare (SECONDS=60 MAX_FAULTS=10
 	CHAOS_SECONDS=$(or $(SECONDS),$(if $(MAX_FAULTS),600,60)) CHAOS_MAX_FAULTS=$(MAX_FAULTS) CHAOS_SEED=$(SEED) CHAOS_FAULTS=$(FAULTS) \
 		TEST_PROGRAMS=$(abspath $(PROGRAMS)) $(if $(filter sqlite,$(DB)),,.ci/with-postgres) cargo test -q -p api --test chaos -- --nocapture --test-threads=1 $(DB)
 
-accepted: build ## 1,000 requests with 202 through a deploy, a crash and six outages (ten minutes; needs PostgreSQL's server programs)
+accepted: build ## 1,000 requests with 202 through a deploy, a crash and six outages (fifteen minutes; needs PostgreSQL's server programs)
 	cargo test -q -p api --test chaos accepted -- --ignored --nocapture
 
 package: ## build the Debian package (needs cargo-deb; it is installed)

@@ -87,10 +87,10 @@ groups:
         annotations: { summary: More than a fifth of the calls to the booking system fail }
 
       - alert: ReservationPromiseAtRisk
-        # Keep this well below RETRY_ACCEPTED_FOR. The gauge leaves out a request that only waits for the end of one lost call.
+        # `attention list` says how many wait, and why. The gauge leaves out a request that only waits for the end of one lost call.
         expr: max(reservation_api_oldest_promise_at_risk_seconds) > 120
         labels: { severity: page }
-        annotations: { summary: Requests with a 202 have failed for two minutes and will be given up or need an operator }
+        annotations: { summary: Requests with a 202 have failed for two minutes and wait for the booking system until their deadlines }
 
       - alert: ReservationPromiseBroken
         # The database has them, so it does not matter which process gave them up.

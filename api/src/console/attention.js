@@ -12,6 +12,7 @@ import { setHidden, update } from "./update.js";
  * @property {string} account
  * @property {string} reservation_id
  * @property {number} [webhook]
+ * @property {number} [count]
  * @property {string | null} client_reference
  * @property {string | null} item_code
  * @property {string | null} key
@@ -62,9 +63,10 @@ function item(entry, listed, changed) {
     const href = key ? `#${key}` : `${ROOT}/console/reservations#${entry.reservation_id}`;
     const changes = entry.key && entry.key !== entry.reservation_id ? entry.reservation_id : null;
     const why = explain(entry.cause, entry.text);
+    const unlinked = entry.count ? fill("requestsWaiting", { n: entry.count }) : entry.webhook && `${t("webhook")} ${entry.webhook}:`;
     const text = element("div");
     text.append(
-        entry.webhook ? `${t("webhook")} ${entry.webhook}:` : element("a", nameOf(entry), { href }),
+        unlinked || element("a", nameOf(entry), { href }),
         " ",
         element("strong", t(`needs_${entry.kind}`)),
         element("small", [capitalized(why), changes, entry.item_code, entry.account, time(entry.since)].filter(Boolean).join(" · ")),
@@ -72,7 +74,7 @@ function item(entry, listed, changed) {
     const row = element("li");
     row.dataset.id = `${entry.kind} ${entry.webhook ?? entry.key ?? entry.reservation_id}`;
     row.append(text);
-    if (!entry.key && !entry.webhook) {
+    if (!entry.key && !unlinked) {
         const onclick = () => dismiss(entry, listed, changed);
         row.append(element("button", t("dismiss"), { type: "button", onclick }));
     }

@@ -89,6 +89,7 @@ export const CAUSES = {
   ],
   no_result_yet: ["the cancellation has no result yet", "キャンセルの結果はまだ分かりません"],
   cannot_find_out: ["the service cannot find out what happened", "このサービスでは結果を確認できません"],
+  requests_waiting: ["last failure: {value}", "直近の失敗：{value}"],
   disabled_by_move: [
     "a server started at a booking system that has none of our latest bookings. Leave the webhook off in a practice copy. After a real move, run: reservation-ctl webhook enable {value}",
     "最近の予約が 1 件もない予約システムに向けて、サーバーが起動されました。練習用のコピーでは無効のままにしてください。本番の移行であれば reservation-ctl webhook enable {value} を実行してください",

@@ -143,6 +143,11 @@ export const TEXTS = {
     "キャンセルがまだ完了していません。サービスが再試行を続けます。",
   ],
   needs_broken_promise: ["The request was accepted with a 202, but it was given up.", "202 で受け付けたリクエストを、実行できないまま打ち切りました。"],
+  needs_requests_waiting: [
+    "The service keeps trying until each one's deadline. Check the booking system and our access to it.",
+    "それぞれの期限まで再試行を続けます。予約システムの状態と接続設定を確認してください。",
+  ],
+  requestsWaiting: ["Accepted requests that wait for the booking system: {n}.", "受け付け済みのリクエスト {n} 件が、予約システムへの送信を待っています。"],
   needs_webhook_disabled: ["The webhook is disabled, so its events wait.", "Webhook が無効のため、イベントの配信を保留しています。"],
   needs_waiting: [
     "The booking starts soon, or has waited a day for approval. Ask the staff of the booking system to decide.",

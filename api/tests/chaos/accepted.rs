@@ -2,12 +2,12 @@
 //! and outages of the booking system and of PostgreSQL. Meanwhile the shop cancels every tenth
 //! order, once. `make accepted` runs it.
 //!
-//! The processes have their default settings, except for `RETRY_ACCEPTED_FOR`. With lookups, every
-//! open order is booked once, and no cancelled order has a booking. Without them, that holds for
+//! The processes have their default settings. With lookups, every open order is booked once, no
+//! cancelled order has a booking, and each request gets one final event. Without them, that holds for
 //! every key whose outcome is known.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -21,8 +21,9 @@ use super::common::booking_system::{Limits, System, SystemCapabilities};
 use super::common::database::Database;
 use super::common::mock;
 use super::common::ports::free_port;
-use super::common::process::{Process, Program, binary};
+use super::common::process::{Process, Program, binary, command_without_settings};
 use super::common::wait::eventually;
+use super::common::wire::{HttpConnection, UnframedBody, response};
 use super::gateway::{Gateway, Outage};
 use super::ledger::Intent;
 use super::server::PrivateServer;
@@ -31,7 +32,7 @@ use super::world::is_ready;
 const REQUESTS: usize = 1000;
 /// Without lookups, each fault leaves the calls in flight unknown, and an outage also its probes.
 const MOST_UNKNOWN: usize = 200;
-const DRAINS_WITHIN: Duration = Duration::from_secs(900);
+const DRAINS_WITHIN: Duration = Duration::from_secs(1500);
 const OUTAGES: [(Outage, u64); 4] = [
     (Outage::BadGateway, 60),
     (Outage::Unavailable, 60),
@@ -40,7 +41,7 @@ const OUTAGES: [(Outage, u64); 4] = [
 ];
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes ten minutes: make accepted"]
+#[ignore = "takes fifteen minutes: make accepted"]
 async fn accepted_requests_are_booked_although_nobody_sends_them_again() {
     let server = PrivateServer::start(false).await.expect("the server programs of PostgreSQL");
     let together = Barrier::new(2);
@@ -72,9 +73,6 @@ async fn run(kind: SystemCapabilities, server: &PrivateServer, together: &Barrie
             ("BOOKING_URL", format!("http://127.0.0.1:{booking_port}")),
             ("BOOKING_IDEMPOTENT", (kind == SystemCapabilities::Both).to_string()),
             ("BOOKING_LOOKUP", (kind == SystemCapabilities::Both).to_string()),
-            // The outages span more than the default of five minutes, after which the service may
-            // give up a request that has met all of them.
-            ("RETRY_ACCEPTED_FOR", "10m".to_owned()),
         ];
         let settings = BTreeMap::from(settings.map(|(name, value)| (name.to_owned(), value)));
         Process::start(Program::new(binary("api"), settings, folder.path(), &port.to_string()))
@@ -83,6 +81,13 @@ async fn run(kind: SystemCapabilities, server: &PrivateServer, together: &Barrie
         eventually("the server is ready", async || is_ready(port).await.then_some(())).await
     };
     join_all(ports.map(&until_ready)).await;
+    let (events, receiver) = (FinalEvents::default(), mock::Server::default());
+    let url = format!("http://127.0.0.1:{}/", receiver.open(free_port(), &events, receive).await);
+    let created = command_without_settings(binary("api"))
+        .env("DATABASE_URL", database.url(None))
+        .args(["webhook", "create", "--account", "local", &url])
+        .output();
+    assert!(created.expect("`api` starts").status.success());
     for batch in 0..REQUESTS / 20 {
         join_all((batch * 20..).take(20).map(|guest| accept(ports[guest % 2], guest))).await;
     }
@@ -99,9 +104,9 @@ async fn run(kind: SystemCapabilities, server: &PrivateServer, together: &Barrie
     processes[0].restart();
     book_some_more(&system, &database, "kill -9").await;
     listener.close().await;
-    sleep(Duration::from_secs(30)).await;
+    sleep(Duration::from_secs(330)).await;
     listener.open(booking_port, &gateway, Gateway::serve_one).await;
-    book_some_more(&system, &database, "30 s without the booking system").await;
+    book_some_more(&system, &database, "330 s without the booking system").await;
     if together.wait().await.is_leader() {
         assert!(server.restart("fast", Duration::from_secs(40)).await);
     }
@@ -125,7 +130,8 @@ async fn run(kind: SystemCapabilities, server: &PrivateServer, together: &Barrie
         let due = "idempotency_key WHERE state = 'in_progress' OR next_look_at_ms IS NOT NULL";
         // An order whose key is unknown is checked until a person decides.
         let checked = count("closed_order WHERE next_check_at_ms IS NOT NULL").await;
-        count(due).await == 0 && checked <= keys("outcome_unknown").await
+        let undelivered = count("webhook_event WHERE delivered_at_ms IS NULL").await;
+        count(due).await + undelivered == 0 && checked <= keys("outcome_unknown").await
     };
     while !is_drained().await && began.elapsed() < DRAINS_WITHIN {
         sleep(Duration::from_secs(1)).await;
@@ -136,10 +142,12 @@ async fn run(kind: SystemCapabilities, server: &PrivateServer, together: &Barrie
     let (cancelled, open): (Vec<_>, Vec<_>) = (0..REQUESTS).partition(|guest| guest % 10 == 0);
     let missing = open.iter().filter(|guest| !has_booking(guest)).count();
     let standing = cancelled.into_iter().filter(has_booking).count();
+    let events = events.lock().unwrap().clone();
+    let ended_once = events.values().filter(|ids| ids.len() == 1).count();
     println!(
         "deduplication and lookup: {}; after {:.0?}: {missing} of {} open orders have no booking, \
          {standing} cancelled orders have one; {unknown} keys unknown, {released} released; \
-         {} sends, {} booked twice",
+         {} sends, {} booked twice; {ended_once} requests got one final event",
         kind == SystemCapabilities::Both,
         began.elapsed(),
         open.len(),
@@ -151,6 +159,26 @@ async fn run(kind: SystemCapabilities, server: &PrivateServer, together: &Barrie
         && is_drained().await
         && unknown <= most_unknown
         && missing + standing <= unknown
+        && ended_once + unknown == REQUESTS
+}
+
+/// The ids of the events that have ended each order's creation.
+type FinalEvents = Arc<Mutex<BTreeMap<String, BTreeSet<String>>>>;
+
+async fn receive(events: FinalEvents, mut wire: HttpConnection) {
+    while let Ok(request) = wire.read(UnframedBody::Empty).await {
+        let event: serde_json::Value = serde_json::from_slice(&request.body).expect("an event");
+        if event["data"]["operation"] == "createReservation"
+            && event["type"] != "reservation.outcome_unknown"
+        {
+            let order = event["data"]["client_reference"].to_string();
+            let id = request.header("webhook-id").expect("an id").to_owned();
+            events.lock().unwrap().entry(order).or_default().insert(id);
+        }
+        if wire.write(&response(200, "text/plain", &[], b"")).await.is_err() {
+            break;
+        }
+    }
 }
 
 /// Some orders have a key, and the others use `ensure`.

@@ -4,13 +4,13 @@
 //! These facts never prove that a call is safe; the mark *not sent* does that. They only tell the
 //! release job to send the booking where it would otherwise release the key.
 
-use sea_orm::QueryResult;
+use sea_orm::{FromQueryResult, QueryResult};
 
 use super::fragments::{UNSENT, does_not_only_wait_sql};
 use super::{Keys, Lease};
 use crate::database::batch::{BatchSql, ColumnType, WriteBatches as _};
 use crate::database::group_commit::BatchRow;
-use crate::database::sql::{Sql, statement};
+use crate::database::sql::{Sql, guard, statement};
 use crate::database::{Database, StoreError};
 use crate::key::{Acceptance, KeyDigest, Operation};
 
@@ -70,18 +70,41 @@ statement!(
     "UPDATE idempotency_key SET unsent_failed_at_ms = NULL WHERE digest = $1 AND lease_token = $2"
 );
 
-// Finds the oldest failure among accepted requests that may still be given up. It skips sent
-// changes and keys that only an operator can settle, which are never given up. The UNION lets each
-// state use its own index.
+// Sums up the accepted requests that wait to be sent. It skips sent changes, keys that only an
+// operator can settle, and keys inside their in-flight window. The UNION lets each state use its own
+// index.
 statement!(
-    OLDEST_AT_RISK = "read oldest promise at risk",
-    "SELECT {{now}} - min(unsent_failed_at_ms) FROM (SELECT unsent_failed_at_ms \
-     FROM idempotency_key WHERE state = 'in_progress' AND (operation = '{create}' OR {UNSENT}) \
-     AND {is_due} UNION ALL SELECT unsent_failed_at_ms FROM idempotency_key WHERE state = 'outcome_unknown' \
-     AND operation = '{create}' AND next_look_at_ms IS NOT NULL AND {is_due}) AS unsettled",
+    WAITING = "read waiting requests",
+    "WITH waiting AS (SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms AS tried_at_ms \
+     FROM idempotency_key WHERE state = 'in_progress' AND accepted_at_ms IS NOT NULL \
+     AND (operation = '{create}' OR {is_unsent}) AND {is_due} \
+     UNION ALL SELECT unsent_failed_at_ms, unsent_cause, next_look_at_ms FROM idempotency_key \
+     WHERE state = 'outcome_unknown' AND operation = '{create}' AND next_look_at_ms IS NOT NULL \
+     AND unsent_failed_at_ms IS NOT NULL AND {is_due}) \
+     SELECT count(*) AS count, min(unsent_failed_at_ms) AS failing_since_ms, {{now}} AS now_ms, \
+     (SELECT unsent_cause FROM waiting WHERE unsent_cause <> '' \
+     ORDER BY tried_at_ms DESC NULLS LAST LIMIT 1) AS cause FROM waiting",
     create = Operation::Create.as_str(),
+    is_unsent = guard(UNSENT),
     is_due = does_not_only_wait_sql("$1")
 );
+
+/// The accepted requests that wait for the booking system.
+#[derive(Debug, Clone, Default, PartialEq, Eq, FromQueryResult)]
+pub struct WaitingRequests {
+    pub count: i64,
+    /// The first failure of any of them. `None` if they only queue.
+    pub failing_since_ms: Option<i64>,
+    /// The fault of the one that was tried last.
+    pub cause: Option<String>,
+    pub now_ms: i64,
+}
+
+impl WaitingRequests {
+    pub fn failing_for_ms(&self) -> Option<i64> {
+        self.failing_since_ms.map(|since_ms| self.now_ms - since_ms)
+    }
+}
 
 /// One 202 to store. Concurrent ones are batched into one statement.
 pub(super) struct AcceptWrite(Lease, OwnLimit);
@@ -144,15 +167,10 @@ impl Keys {
         self.db.execute(&FORGET_FAILURE, values).await.map(drop)
     }
 
-    /// The longest time since the first failure of a request with a 202 that may still be given up.
-    /// It leaves out a key that only waits for the end of its in-flight window.
-    pub async fn oldest_accepted_at_risk_ms(
-        &self,
-        window_ms: i64,
-    ) -> Result<Option<i64>, StoreError> {
-        let Some(row) = self.db.read(&OLDEST_AT_RISK, vec![window_ms.into()]).await?.pop() else {
-            return Ok(None);
-        };
-        Ok(row.try_get_by_index(0)?)
+    /// `window_ms` is the in-flight window.
+    pub async fn waiting_requests(&self, window_ms: i64) -> Result<WaitingRequests, StoreError> {
+        let row = self.db.read(&WAITING, vec![window_ms.into()]).await?.pop();
+        let waiting = row.map(|row| WaitingRequests::from_query_result(&row, ""));
+        Ok(waiting.transpose()?.unwrap_or_default())
     }
 }

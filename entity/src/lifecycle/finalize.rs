@@ -7,6 +7,8 @@ use sea_orm::Value;
 use sea_orm::sea_query::{Expr, OnConflict, Query};
 
 use super::fragments::{SAME_ATTEMPT, UNKNOWN_AND_IDLE, UNSENT};
+use super::outcomes::run_and_list_if_accepted;
+use super::read::FIND;
 use super::shared_write::{BatchedWrite, CompletionRow};
 use super::{Keys, Lease, Transition};
 use crate::database::sql::{Sql, guard, statement};
@@ -209,6 +211,23 @@ impl Keys {
                 event::insert_for_reservation(&self.db, lost, "reservation.cancelled", operation)?;
             tx.execute_built("write events", &events).await?;
             return Transition::Applied.commit_if_applied(tx).await;
+        }
+        tx.rollback().await?;
+        self.has_completed(lease).await
+    }
+
+    /// Stores the refusal of an accepted change that was not sent by its deadline, and lists it for
+    /// operators in the same commit. Like [`Keys::finalize`], it is safe to repeat.
+    pub async fn give_up_change(
+        &self,
+        lease: &Lease,
+        response: &StoredResponse,
+        retention_ms: i64,
+    ) -> Result<Transition, StoreError> {
+        let tx = self.db.begin().await?;
+        if KeyToFinalize::Lease(lease).store(&tx, response, retention_ms).await? {
+            let listed = run_and_list_if_accepted(&tx, &FIND, vec![lease.digest.into()]).await?;
+            return listed.commit_if_applied(tx).await;
         }
         tx.rollback().await?;
         self.has_completed(lease).await

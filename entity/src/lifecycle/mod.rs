@@ -37,7 +37,7 @@ mod write_check;
 
 use std::sync::Arc;
 
-pub use accepted::OwnLimit;
+pub use accepted::{OwnLimit, WaitingRequests};
 pub use adopt::{FollowedChange, ReleasedKey};
 pub use claim::{ClaimMode, ClaimResult};
 pub use closed_order::{OrderCheck, OrderId};

@@ -93,8 +93,9 @@ pub enum Caller {
     Has202,
 }
 
-/// Runs a statement that releases a key. If its request was accepted, also lists it as given up.
-pub(super) async fn release_and_list(
+/// Runs a statement that returns a key which is given up. If its request was accepted, also lists it
+/// for operators.
+pub(super) async fn run_and_list_if_accepted(
     tx: &Transaction<'_>,
     sql: &Sql,
     values: Vec<sea_orm::Value>,
@@ -159,7 +160,7 @@ impl Keys {
             Caller::GetsOutcome => tx.query(&LAST_EVENT, Vec::new()).await?.pop(),
             Caller::HasLeft | Caller::Has202 => None,
         };
-        let released = release_and_list(&tx, &RELEASE, values).await?;
+        let released = run_and_list_if_accepted(&tx, &RELEASE, values).await?;
         if let Some(row) = last_event {
             let id: i64 = row.try_get_by_index(0)?;
             tx.execute(&DROP_NEW_EVENTS, vec![lease.digest.into(), id.into()]).await?;

@@ -43,7 +43,8 @@ pub enum KeyOrder {
 pub struct Backlog {
     /// Keys in progress, including those with a stale lease.
     pub in_progress: i64,
-    /// Keys in progress whose lease is stale.
+    /// Keys in progress whose lease is stale, except accepted requests that wait after a failure.
+    /// Those wait for the booking system, and not for a worker.
     pub lapsed: i64,
     /// Unknown keys, except those that only wait for approval.
     pub outcome_unknown: i64,
@@ -74,7 +75,8 @@ statement!(
 );
 
 statement!(BACKLOG as Sql, {
-    let stale = "state = 'in_progress' AND lease_until_ms <= {now}";
+    let stale = "state = 'in_progress' AND lease_until_ms <= {now} \
+         AND (unsent_attempt = attempt AND unsent_failed_at_ms IS NOT NULL) IS NOT TRUE";
     let unknown = &is_unknown_sql();
     let count =
         |condition: &str| format!("(SELECT count(*) FROM idempotency_key WHERE {condition})");
@@ -118,7 +120,7 @@ statement!(FOR_A_PERSON as Sql, {
 
 // These reads are prepared SQL instead of built queries, because every replay and every poll runs
 // one.
-statement!(FIND = "find", "SELECT {} FROM idempotency_key WHERE digest = $1", *COLUMNS);
+statement!(pub(super) FIND = "find", "SELECT {} FROM idempotency_key WHERE digest = $1", *COLUMNS);
 statement!(FIND_MANY as BatchSql<1>, {
     let select = format!(
         " SELECT {} FROM idempotency_key WHERE digest IN (SELECT wanted FROM batch)",

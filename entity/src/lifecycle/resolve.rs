@@ -3,7 +3,7 @@
 
 use super::finalize::{KeyToFinalize, ReservationEffect};
 use super::fragments::UNKNOWN_AND_IDLE;
-use super::outcomes::release_and_list;
+use super::outcomes::run_and_list_if_accepted;
 use super::waiting::FORGET;
 use super::{Keys, Transition};
 use crate::database::StoreError;
@@ -70,7 +70,7 @@ impl Keys {
             expires_in_ms.into(),
         ];
         let tx = self.db.begin().await?;
-        let released = release_and_list(&tx, &RELEASE, values).await?;
+        let released = run_and_list_if_accepted(&tx, &RELEASE, values).await?;
         tx.execute(&FORGET, vec![seen.digest.into()]).await?;
         action.write(&tx, seen).await?;
         released.commit_if_applied(tx).await

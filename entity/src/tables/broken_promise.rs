@@ -1,5 +1,5 @@
 //! The table `broken_promise`: the requests with a 202 that were given up. Their callers may never
-//! ask again, and their keys are deleted or expire.
+//! ask again, and their keys expire.
 //!
 //! A row counts only while it `is_unresolved_sql`. So an entry goes in the commit that books the
 //! request or closes its order, and no booking pays for that. The cleanup job deletes the row
@@ -48,7 +48,7 @@ impl Model {
 
 /// The caller still lacks the result of its 202. That ends when its key has a final response, its
 /// order is closed after the claim, the order of an `ensure` has a reservation, or the reservation
-/// is adopted, or cancelled before its change.
+/// is adopted, or cancelled before its change. The refusal by which we give a change up does not count.
 fn is_unresolved_sql() -> String {
     let has_reservation = |number: &str| {
         format!(
@@ -58,7 +58,8 @@ fn is_unresolved_sql() -> String {
         )
     };
     let ends = [
-        "idempotency_key WHERE digest = broken_promise.digest AND state = 'completed'",
+        "idempotency_key WHERE digest = broken_promise.digest AND state = 'completed' \
+         AND (operation = 'createReservation' OR reference <> broken_promise.reference)",
         "closed_order WHERE digest = broken_promise.order_digest \
          AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms",
         &has_reservation("broken_promise.client_reference"),
@@ -100,7 +101,7 @@ statement!(
     is_unresolved_sql()
 );
 
-/// Follows the statement that unclaims or releases this key, in its transaction. A key without a
+/// Follows the statement that gives this key up, in its transaction. A key without a
 /// 202 leaves no row.
 pub(crate) async fn store_if_accepted(
     tx: &Transaction<'_>,

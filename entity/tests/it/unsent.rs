@@ -3,9 +3,10 @@
 use crate::on_both_databases;
 use crate::orders::order;
 use crate::support::{LONG_MS, TestDatabase, claim, lease, new_key, response, until_one_waits};
-use entity::lifecycle::Transition::{Applied, NotApplied};
+use entity::lifecycle::Transition::{self, Applied, NotApplied};
 use entity::lifecycle::{
-    Caller, ClaimResult, Lease, NewKey, OrderId, ReservationEffect, UnsentMark,
+    Caller, ClaimResult, Keys, Lease, LeasedKey, NewKey, OrderId, OwnLimit, ReservationEffect,
+    UnsentChoice, UnsentFacts, UnsentMark,
 };
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
@@ -20,9 +21,24 @@ on_both_databases!(
     a_refusal_and_sending_exclude_each_other,
     a_closed_order_is_neither_claimed_nor_sent,
     only_the_latest_closing_ends_the_checks,
+    only_the_first_202_sets_the_limit,
+    a_key_with_a_202_is_never_deleted,
+    a_cancellation_finds_an_unsent_key_with_or_without_its_order,
 );
 
-const NOT_SENT: UnsentMark = UnsentMark::NotSent { has_failed: false, leave_for_ms: None };
+const NOT_SENT: UnsentMark = not_sent(None);
+const OLDEST: UnsentChoice<'_> = UnsentChoice::Oldest { skipped_items: &[] };
+
+const fn not_sent(item_code: Option<String>) -> UnsentMark {
+    let facts =
+        UnsentFacts { item_code, order: None, has_failed: false, cause: None, leave_for_ms: None };
+    UnsentMark::NotSent(facts)
+}
+
+async fn mark(keys: &Keys, lease: &Lease, version: i64, mark: UnsentMark) -> Transition {
+    let stored = keys.write_unsent_mark(lease, version, OwnLimit::default(), mark).await;
+    stored.unwrap().map_or(NotApplied, |_| Applied)
+}
 
 fn stale(key: &str) -> NewKey {
     NewKey { lease_ms: 0, ..new_key(key) }
@@ -39,16 +55,13 @@ fn order_id(number: &str) -> OrderId {
 async fn a_takeover_carries_the_mark_and_counts_no_send(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let first = lease(keys, &stale("k")).await.lease;
-    assert_eq!(keys.write_unsent_mark(&first, 7, NOT_SENT).await.unwrap(), Applied);
+    assert_eq!(mark(keys, &first, 7, NOT_SENT).await, Applied);
     assert_eq!(keys.take_over_stale("t", LONG_MS, 9).await.unwrap(), []);
-    let second = keys.take_over_unsent("t", 0, 9, &[]).await.unwrap().remove(0);
+    let second = keys.take_over_unsent("t", 0, 9, OLDEST).await.unwrap().remove(0);
     assert_eq!(second.record.maybe_sent_until_ms, None);
     assert!(marks(&fresh, &second.lease).await.is_unsent);
-    assert_eq!(keys.write_unsent_mark(&first, 8, UnsentMark::Sending).await.unwrap(), NotApplied);
-    assert_eq!(
-        keys.write_unsent_mark(&second.lease, 1, UnsentMark::Sending).await.unwrap(),
-        Applied
-    );
+    assert_eq!(mark(keys, &first, 8, UnsentMark::Sending).await, NotApplied);
+    assert_eq!(mark(keys, &second.lease, 1, UnsentMark::Sending).await, Applied);
     let third = keys.take_over_stale("u", LONG_MS, 9).await.unwrap().remove(0);
     assert!(third.record.maybe_sent_until_ms.is_some());
 }
@@ -56,11 +69,11 @@ async fn a_takeover_carries_the_mark_and_counts_no_send(fresh: TestDatabase) {
 async fn a_takeover_by_an_earlier_version_voids_the_mark(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let first = lease(keys, &stale("k")).await;
-    keys.write_unsent_mark(&first.lease, 1, NOT_SENT).await.unwrap();
+    mark(keys, &first.lease, 1, NOT_SENT).await;
     let takeover = "UPDATE idempotency_key SET attempt = attempt + 1, lease_token = 'old'";
     fresh.raw.execute_unprepared(takeover).await.unwrap();
     assert_eq!(keys.refuse_unsent(&first.record, &response("x"), 1).await.unwrap(), NotApplied);
-    assert_eq!(keys.take_over_unsent("t", LONG_MS, 9, &[]).await.unwrap(), []);
+    assert_eq!(keys.take_over_unsent("t", LONG_MS, 9, OLDEST).await.unwrap(), []);
     let next = keys.take_over_stale("t", LONG_MS, 9).await.unwrap().remove(0);
     assert!(next.record.maybe_sent_until_ms.is_some());
 }
@@ -70,18 +83,19 @@ async fn a_listed_key_is_taken_only_while_it_is_stale_and_unsent(fresh: TestData
     let mut leases = Vec::new();
     for name in ["renewed", "sent", "left", "not listed"] {
         let leased = lease(keys, &stale(name)).await.lease;
-        keys.write_unsent_mark(&leased, 1, NOT_SENT).await.unwrap();
+        mark(keys, &leased, 1, NOT_SENT).await;
         leases.push(leased);
         // Each key gets another time of arrival.
         tokio::time::sleep(std::time::Duration::from_millis(2)).await;
     }
     let listed = keys.oldest_unsent(3, &[]).await.unwrap();
-    keys.store_item_code(&leases[0], "BLOCKED").await.unwrap();
-    keys.store_item_code(&leases[1], "FREE").await.unwrap();
+    mark(keys, &leases[0], 1, not_sent(Some("BLOCKED".into()))).await;
+    mark(keys, &leases[1], 1, not_sent(Some("FREE".into()))).await;
     assert_eq!(keys.oldest_unsent(2, &["BLOCKED".into()]).await.unwrap(), listed[1..]);
     keys.renew(&leases[0], LONG_MS).await.unwrap();
-    keys.write_unsent_mark(&leases[1], 2, UnsentMark::Sending).await.unwrap();
-    let taken = keys.take_over_listed("t", LONG_MS, &listed).await.unwrap();
+    mark(keys, &leases[1], 2, UnsentMark::Sending).await;
+    let taken =
+        keys.take_over_unsent("t", LONG_MS, 9, UnsentChoice::Listed(&listed)).await.unwrap();
     assert_eq!(Vec::from_iter(taken.iter().map(|key| key.lease.digest)), [leases[2].digest]);
 }
 
@@ -89,60 +103,109 @@ async fn only_the_latest_write_of_the_worker_counts(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let own = lease(keys, &new_key("k")).await.lease;
     let other = Lease { token: "other".into(), ..own.clone() };
-    assert_eq!(keys.write_unsent_mark(&other, 1, NOT_SENT).await.unwrap(), NotApplied);
-    assert_eq!(keys.write_unsent_mark(&own, 2, UnsentMark::Sending).await.unwrap(), Applied);
-    assert_eq!(keys.write_unsent_mark(&own, 2, UnsentMark::Sending).await.unwrap(), Applied);
-    assert_eq!(keys.write_unsent_mark(&own, 1, NOT_SENT).await.unwrap(), NotApplied);
+    assert_eq!(mark(keys, &other, 1, NOT_SENT).await, NotApplied);
+    assert_eq!(mark(keys, &own, 2, UnsentMark::Sending).await, Applied);
+    assert_eq!(mark(keys, &own, 2, UnsentMark::Sending).await, Applied);
+    assert_eq!(mark(keys, &own, 1, NOT_SENT).await, NotApplied);
     assert!(!marks(&fresh, &own).await.is_unsent);
 
     // The first write keeps the database busy, so the other two share a statement.
     let (_, set, sending) = tokio::join!(
-        keys.write_unsent_mark(&other, 1, NOT_SENT),
-        keys.write_unsent_mark(&own, 3, NOT_SENT),
-        keys.write_unsent_mark(&own, 4, UnsentMark::Sending)
+        mark(keys, &other, 1, NOT_SENT),
+        mark(keys, &own, 3, NOT_SENT),
+        mark(keys, &own, 4, UnsentMark::Sending)
     );
     let is_marked = marks(&fresh, &own).await.is_unsent;
-    assert_eq!(sending.unwrap() == Applied, !is_marked, "{set:?}");
+    assert_eq!(sending == Applied, !is_marked, "{set:?}");
 }
 
 async fn a_key_that_may_have_been_sent_gets_no_mark(fresh: TestDatabase) {
     lease(&fresh.keys, &stale("k")).await;
     let next = fresh.keys.take_over_stale("t", LONG_MS, 9).await.unwrap().remove(0);
-    assert_eq!(fresh.keys.write_unsent_mark(&next.lease, 1, NOT_SENT).await.unwrap(), NotApplied);
+    assert_eq!(mark(&fresh.keys, &next.lease, 1, NOT_SENT).await, NotApplied);
 }
 
 async fn a_202_outlives_its_worker_but_not_a_release(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let first = lease(keys, &stale("k")).await.lease;
-    assert!(!marks(&fresh, &first).await.is_accepted);
-    assert_eq!(keys.accept(&first).await.unwrap(), Applied);
-    assert_eq!(keys.oldest_accepted_at_risk_ms(0).await.unwrap(), None);
-    keys.store_first_failure(&first).await.unwrap();
-    assert!(keys.oldest_accepted_at_risk_ms(0).await.unwrap().is_some());
+    assert!(marks(&fresh, &first).await.acceptance.is_none());
+    assert!(keys.accept(&first, OwnLimit::default()).await.unwrap().is_some());
+    assert_eq!(keys.waiting_requests(0).await.unwrap().failing_since_ms, None);
+    keys.store_failure(&first, None).await.unwrap();
+    assert!(keys.waiting_requests(0).await.unwrap().failing_since_ms.is_some());
 
     let next = keys.take_over_stale("t", LONG_MS, 9).await.unwrap().remove(0).lease;
-    assert_eq!(keys.accept(&first).await.unwrap(), NotApplied);
+    assert!(keys.accept(&first, OwnLimit::default()).await.unwrap().is_none());
     let found = marks(&fresh, &next).await;
-    assert!(found.is_accepted && !found.is_unsent && found.first_failure_ms_ago.is_some());
+    assert!(found.acceptance.is_some() && !found.is_unsent && found.first_failure_ms_ago.is_some());
 
     keys.release(&next, None, None, LONG_MS, Caller::Has202).await.unwrap();
-    assert_eq!(keys.accept(&next).await.unwrap(), NotApplied);
-    assert_eq!(keys.oldest_accepted_at_risk_ms(0).await.unwrap(), None);
+    assert!(keys.accept(&next, OwnLimit::default()).await.unwrap().is_none());
+    assert_eq!(keys.waiting_requests(0).await.unwrap().failing_since_ms, None);
     let retry = lease(keys, &new_key("k")).await.lease;
     assert_eq!(marks(&fresh, &retry).await, Default::default());
+}
+
+async fn only_the_first_202_sets_the_limit(fresh: TestDatabase) {
+    let keys = &fresh.keys;
+    for (name, retry_for_ms, ends_in_ms, expected_ms) in [
+        ("none", None, None, None),
+        ("own", Some(LONG_MS), None, Some(LONG_MS)),
+        ("ended", Some(LONG_MS), Some(-1), Some(LONG_MS)),
+        ("ends later", Some(LONG_MS), Some(LONG_MS * 9), Some(LONG_MS)),
+        ("ends first", Some(LONG_MS * 9), Some(LONG_MS), None),
+        ("only ends", None, Some(LONG_MS), None),
+    ] {
+        let LeasedKey { lease: own, record, .. } = lease(keys, &new_key(name)).await;
+        let ends_at_ms = ends_in_ms.map(|ms| record.now_ms + ms);
+        let first =
+            keys.accept(&own, OwnLimit { retry_for_ms, ends_at_ms }).await.unwrap().unwrap();
+        assert_eq!(
+            first.retry_until_ms,
+            expected_ms.map(|ms| first.at_ms + ms).or(ends_at_ms),
+            "{name}"
+        );
+
+        let later = OwnLimit { retry_for_ms: Some(1), ends_at_ms: None };
+        assert_eq!(keys.accept(&own, later).await.unwrap(), Some(first));
+        assert_eq!(keys.write_unsent_mark(&own, 1, later, NOT_SENT).await.unwrap(), Some(first));
+    }
+}
+
+async fn a_key_with_a_202_is_never_deleted(fresh: TestDatabase) {
+    let own = lease(&fresh.keys, &new_key("k")).await.lease;
+    fresh.keys.accept(&own, OwnLimit::default()).await.unwrap();
+    for caller in [Caller::GetsOutcome, Caller::HasLeft, Caller::Has202] {
+        assert_eq!(fresh.keys.unclaim(&own, caller).await.unwrap(), NotApplied);
+    }
+}
+
+/// 0.18.0 marks a key without its order.
+async fn a_cancellation_finds_an_unsent_key_with_or_without_its_order(fresh: TestDatabase) {
+    let keys = &fresh.keys;
+    for (key, order) in [("new", Some(order_id("17").digest())), ("old", None)] {
+        let new = NewKey { request: br#"{"client_reference":"17"}"#.to_vec(), ..new_key(key) };
+        let facts = UnsentFacts { order, ..UnsentFacts::default() };
+        mark(keys, &lease(keys, &new).await.lease, 1, UnsentMark::NotSent(facts)).await;
+    }
+    assert_eq!(keys.unsettled_keys_of_order(&order_id("17")).await.unwrap().len(), 2);
+    assert_eq!(keys.unsettled_keys_of_order(&order_id("1")).await.unwrap(), []);
 }
 
 async fn the_keys_of_a_blocked_item_are_passed_over(fresh: TestDatabase) {
     let (keys, paused) = (&fresh.keys, ["a \"予\", b".to_owned()]);
     for (key, item) in [("paused", Some(&*paused[0])), ("other", Some("予")), ("new", None)] {
         let own = lease(keys, &stale(key)).await.lease;
-        keys.write_unsent_mark(&own, 1, NOT_SENT).await.unwrap();
-        if let Some(item) = item {
-            keys.store_item_code(&own, item).await.unwrap();
-        }
+        mark(keys, &own, 1, not_sent(item.map(str::to_owned))).await;
     }
-    assert_eq!(keys.take_over_unsent("t", LONG_MS, 9, &paused).await.unwrap().len(), 2);
-    let left = keys.take_over_unsent("u", LONG_MS, 9, &[]).await.unwrap().remove(0);
+    assert_eq!(
+        keys.take_over_unsent("t", LONG_MS, 9, UnsentChoice::Oldest { skipped_items: &paused })
+            .await
+            .unwrap()
+            .len(),
+        2
+    );
+    let left = keys.take_over_unsent("u", LONG_MS, 9, OLDEST).await.unwrap().remove(0);
     assert_eq!(left.record.digest, new_key("paused").digest);
 }
 
@@ -150,15 +213,12 @@ async fn a_refusal_and_sending_exclude_each_other(fresh: TestDatabase) {
     let (keys, refusal) = (&fresh.keys, response("refused"));
     let (sent, refused) = (lease(keys, &new_key("s")).await, lease(keys, &new_key("r")).await);
     for leased in [&sent, &refused] {
-        keys.write_unsent_mark(&leased.lease, 1, NOT_SENT).await.unwrap();
+        mark(keys, &leased.lease, 1, NOT_SENT).await;
     }
-    keys.write_unsent_mark(&sent.lease, 2, UnsentMark::Sending).await.unwrap();
+    mark(keys, &sent.lease, 2, UnsentMark::Sending).await;
     assert_eq!(keys.refuse_unsent(&sent.record, &refusal, LONG_MS).await.unwrap(), NotApplied);
     assert_eq!(keys.refuse_unsent(&refused.record, &refusal, LONG_MS).await.unwrap(), Applied);
-    assert_eq!(
-        keys.write_unsent_mark(&refused.lease, 2, UnsentMark::Sending).await.unwrap(),
-        NotApplied
-    );
+    assert_eq!(mark(keys, &refused.lease, 2, UnsentMark::Sending).await, NotApplied);
     let own = response("own");
     let finalized = keys.finalize(&refused.lease, &own, &ReservationEffect::Refused, LONG_MS).await;
     assert_eq!(finalized.unwrap(), NotApplied);
@@ -167,7 +227,7 @@ async fn a_refusal_and_sending_exclude_each_other(fresh: TestDatabase) {
 async fn a_closed_order_is_neither_claimed_nor_sent(fresh: TestDatabase) {
     let keys = &fresh.keys;
     let (waits, released) = (lease(keys, &order("waits")).await, lease(keys, &order("free")).await);
-    keys.write_unsent_mark(&waits.lease, 1, NOT_SENT).await.unwrap();
+    mark(keys, &waits.lease, 1, NOT_SENT).await;
     keys.release(&released.lease, None, Some(LONG_MS), LONG_MS, Caller::HasLeft).await.unwrap();
     for number in ["new", "waits", "free"] {
         keys.close_order(&order_id(number), 0).await.unwrap();
@@ -176,10 +236,7 @@ async fn a_closed_order_is_neither_claimed_nor_sent(fresh: TestDatabase) {
         let claimed = claim(keys, &order(number)).await;
         assert!(matches!(claimed, ClaimResult::PreconditionFailed), "{number}: {claimed:?}");
     }
-    assert_eq!(
-        keys.write_unsent_mark(&waits.lease, 2, UnsentMark::Sending).await.unwrap(),
-        NotApplied
-    );
+    assert_eq!(mark(keys, &waits.lease, 2, UnsentMark::Sending).await, NotApplied);
     let checks = keys.take_closed_orders(LONG_MS, 9).await.unwrap();
     let mut due: Vec<_> = checks.into_iter().map(|check| check.order).collect();
     due.sort_by(|a, b| a.number.cmp(&b.number));

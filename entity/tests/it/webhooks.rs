@@ -138,9 +138,15 @@ async fn every_settled_key_has_its_event(fresh: TestDatabase) {
     let released = keys.take_final_checks(LONG_MS, 10).await.unwrap().remove(0);
     assert_eq!(types(&fresh).await.len(), 5);
     keys.confirm_absence(&released, LONG_MS).await.unwrap();
-    keys.release(&lease(keys, &new_key("released")).await.lease, None, None, LONG_MS, false)
-        .await
-        .unwrap();
+    keys.release(
+        &lease(keys, &new_key("released")).await.lease,
+        None,
+        None,
+        LONG_MS,
+        Caller::HasLeft,
+    )
+    .await
+    .unwrap();
     assert_eq!(types(&fresh).await[5..], ["not_booked", "not_booked"]);
 
     // A lost lease settles nothing, so it says nothing.
@@ -274,7 +280,13 @@ async fn a_webhook_that_is_made_while_the_last_one_is_deleted_has_events() {
     assert!(deleting.await.unwrap().unwrap());
     fresh
         .keys
-        .release(&lease(&fresh.keys, &new_key("k")).await.lease, None, None, LONG_MS, false)
+        .release(
+            &lease(&fresh.keys, &new_key("k")).await.lease,
+            None,
+            None,
+            LONG_MS,
+            Caller::HasLeft,
+        )
         .await
         .unwrap();
     assert_eq!(types(&fresh).await, ["not_booked"]);
@@ -376,7 +388,13 @@ async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: TestDatab
         .unwrap();
     fresh
         .keys
-        .release(&lease(&fresh.keys, &new_key("b")).await.lease, None, None, LONG_MS, false)
+        .release(
+            &lease(&fresh.keys, &new_key("b")).await.lease,
+            None,
+            None,
+            LONG_MS,
+            Caller::HasLeft,
+        )
         .await
         .unwrap();
 
@@ -568,7 +586,13 @@ async fn an_answer_that_comes_late_changes_nothing_that_was_decided_since(fresh:
     let id = hook(&fresh, "local").await;
     fresh
         .keys
-        .release(&lease(&fresh.keys, &new_key("a")).await.lease, None, None, LONG_MS, false)
+        .release(
+            &lease(&fresh.keys, &new_key("a")).await.lease,
+            None,
+            None,
+            LONG_MS,
+            Caller::HasLeft,
+        )
         .await
         .unwrap();
     // The holds differ, because a test may take an event twice within a millisecond.
@@ -604,7 +628,13 @@ async fn events_are_locked_in_the_order_of_their_ids() {
     for name in ["a", "b"] {
         fresh
             .keys
-            .release(&lease(&fresh.keys, &new_key(name)).await.lease, None, None, LONG_MS, false)
+            .release(
+                &lease(&fresh.keys, &new_key(name)).await.lease,
+                None,
+                None,
+                LONG_MS,
+                Caller::HasLeft,
+            )
             .await
             .unwrap();
     }

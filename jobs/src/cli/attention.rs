@@ -12,8 +12,8 @@ use crate::operator::attention::{AttentionEntry, AttentionList, DismissibleKind}
 
 #[derive(Debug, Subcommand)]
 pub enum AttentionCommand {
-    /// List the bookings that closed orders still have, the requests with a 202 that were given
-    /// up, the keys that do not settle, and the webhooks that a move has disabled
+    /// List the bookings that closed orders still have, the requests with a 202 that keep failing or
+    /// were given up, the keys that do not settle, and the webhooks that a move has disabled
     List,
     /// Remove a failed cancellation or a dropped request from the list
     Dismiss {
@@ -59,8 +59,9 @@ fn table(items: Vec<AttentionEntry>) -> String {
     let row = |entry: AttentionEntry| {
         let webhook = entry.webhook.map(|id| id.to_string());
         let id = webhook.or(entry.key).unwrap_or(entry.reservation_id);
-        let order = entry.client_reference.unwrap_or_else(|| "-".into());
-        vec![format_time(entry.since), entry.kind, id, entry.account, order, entry.text]
+        let [id, account, order] = [id, entry.account, entry.client_reference.unwrap_or_default()]
+            .map(|cell| if cell.is_empty() { "-".into() } else { cell });
+        vec![format_time(entry.since), entry.kind, id, account, order, entry.text]
     };
     align_columns([head].into_iter().chain(items.into_iter().map(row)).collect())
 }

@@ -4,6 +4,7 @@
 use chrono::{DateTime, Utc};
 use entity::database::StoreError;
 use entity::key::{KeyMarks, Operation, Record, RecoveryObstacle, State};
+use entity::lifecycle::WaitingRequests;
 use entity::spelling::operator_id;
 use entity::tables::audit_word::AuditWord;
 use entity::tables::operator_action::OperatorAction;
@@ -22,9 +23,11 @@ use super::{Cause, CauseCode, Operator};
 const MAX_ENTRIES: u32 = 50;
 /// An unknown key that is older than this will hardly settle by itself.
 const ESCALATE_AFTER_MS: i64 = 600_000;
+/// Accepted requests that have failed for this long are listed, as their alert fires.
+const LIST_WAITING_AFTER_MS: i64 = 120_000;
 
-/// What needs a person: webhooks that a move has disabled, refused cancellations, failing ones,
-/// broken promises, and then keys. The oldest of each kind come first.
+/// What needs a person: accepted requests that keep failing, webhooks that a move has disabled, refused
+/// cancellations, failing ones, broken promises, and then keys. The oldest of each kind come first.
 #[derive(Debug, Object)]
 #[oai(rename = "AttentionList")]
 pub struct AttentionList {
@@ -37,20 +40,24 @@ pub struct AttentionList {
 }
 
 /// A booking that a closed order still has, a request with a 202 that was given up, a key that
-/// does not settle, or a webhook that a move has disabled.
+/// does not settle, a webhook that a move has disabled, or all accepted requests that wait.
 #[derive(Debug, Object)]
 #[oai(rename = "AttentionEntry")]
 pub struct AttentionEntry {
     /// `not_cancelled` (the service has given up), `cancellation_failing` (the service goes on),
-    /// `broken_promise`, `outcome_unknown`, `waiting` or `webhook_disabled`. The first three can be dismissed.
+    /// `broken_promise`, `outcome_unknown`, `waiting`, `webhook_disabled` or `requests_waiting`. The first three can be dismissed.
     pub kind: String,
     pub since: DateTime<Utc>,
+    /// Empty for `requests_waiting`.
     pub account: String,
-    /// Empty for a webhook.
+    /// Empty for a webhook, and for `requests_waiting`.
     pub reservation_id: String,
     /// The id of the disabled webhook.
     #[oai(skip_serializing_if_is_none)]
     pub webhook: Option<i64>,
+    /// For `requests_waiting`: how many accepted requests wait.
+    #[oai(skip_serializing_if_is_none)]
+    pub count: Option<i64>,
     pub client_reference: Option<String>,
     pub item_code: Option<String>,
     /// The reference of the key whose outcome is unknown.
@@ -68,6 +75,7 @@ impl AttentionEntry {
             account: listed.account,
             reservation_id: listed.reservation_id,
             webhook: None,
+            count: None,
             client_reference: listed.client_reference,
             item_code: Some(listed.item_code),
             key: None,
@@ -83,6 +91,7 @@ impl AttentionEntry {
             account: broken.account,
             reservation_id: broken.reservation_id,
             webhook: None,
+            count: None,
             client_reference: broken.client_reference,
             item_code: broken.item_code,
             key: None,
@@ -104,6 +113,31 @@ impl AttentionEntry {
             account,
             reservation_id: String::new(),
             webhook: Some(id),
+            count: None,
+            client_reference: None,
+            item_code: None,
+            key: None,
+            cause: (&cause).into(),
+            text: cause.text,
+        }
+    }
+
+    fn of_waiting_requests(waiting: WaitingRequests) -> Self {
+        let WaitingRequests { count, failing_since_ms, cause, .. } = waiting;
+        let why = cause.unwrap_or_else(|| "an open circuit breaker".into());
+        let subject = if count == 1 { "request waits" } else { "requests wait" };
+        let text = format!(
+            "{count} accepted {subject} for the booking system; the service keeps trying until \
+             each one's deadline. Last failure: {why}"
+        );
+        let cause = Cause::with_value(CauseCode::RequestsWaiting, &why, text);
+        Self {
+            kind: "requests_waiting".into(),
+            since: Timestamp::from_millis(failing_since_ms.unwrap_or_default()).into(),
+            account: String::new(),
+            reservation_id: String::new(),
+            webhook: None,
+            count: Some(count),
             client_reference: None,
             item_code: None,
             key: None,
@@ -155,6 +189,7 @@ impl AttentionEntry {
             account: key.account,
             reservation_id: key.reservation_id,
             webhook: None,
+            count: None,
             client_reference: field("client_reference"),
             item_code: field("item_code"),
             key: Some(key.reference),
@@ -196,7 +231,10 @@ impl Operator {
         let more_given_up_requests =
             Some(all_accepted_requests - i64::from(MAX_ENTRIES)).filter(|more| *more > 0);
         let webhooks = webhook::disabled_for_move(db).await?;
-        let mut items = Vec::from_iter(webhooks.into_iter().map(AttentionEntry::of_webhook));
+        let waiting = Some(self.keys.waiting_requests(window_ms).await?)
+            .filter(|waiting| waiting.failing_for_ms() >= Some(LIST_WAITING_AFTER_MS));
+        let mut items = Vec::from_iter(waiting.map(AttentionEntry::of_waiting_requests));
+        items.extend(webhooks.into_iter().map(AttentionEntry::of_webhook));
         for listed in bookings.into_iter().take(shown) {
             let cause = self.why_not_cancelled(&listed).await?;
             items.push(AttentionEntry::of_booking(listed, cause));

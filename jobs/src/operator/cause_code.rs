@@ -58,6 +58,7 @@ pub enum CauseCode {
     ChangedSince,
     AskAfterRestore,
     DisabledByMove,
+    RequestsWaiting,
 
     // The booking system says otherwise.
     BookingExists,

@@ -233,7 +233,10 @@ impl Exposition {
                 runs,
                 oldest_event_ms,
                 oldest_unknown_ms: keys.oldest_overdue_unknown_ms(window_ms).await?,
-                oldest_accepted_request_ms: keys.oldest_accepted_at_risk_ms(window_ms).await?,
+                oldest_accepted_request_ms: keys
+                    .waiting_requests(window_ms)
+                    .await?
+                    .failing_for_ms(),
                 disabled_webhooks,
                 uncancelled_bookings: standing_booking::count(keys.db()).await?,
                 open_given_up_requests: broken_promise::count(keys.db()).await?,
@@ -428,7 +431,7 @@ impl Exposition {
             ),
             (
                 "oldest_promise_at_risk",
-                "How long a request with a 202 has failed, or waited through a pause",
+                "How long a request with a 202 has failed, or waited behind an open circuit breaker",
                 oldest_accepted_request_ms,
             ),
             (

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use entity::key::State;
-use entity::lifecycle::{Caller, LeasedKey, NewKey, NextRecheck, UnsentMark};
+use entity::lifecycle::{
+    Caller, LeasedKey, NewKey, NextRecheck, OwnLimit, UnsentFacts, UnsentMark,
+};
 use entity::tables::broken_promise;
 use entity::tables::reservation::Details;
 use jobs::engine::settle::policy::Trigger;
@@ -26,15 +28,16 @@ const BUSY: (u16, &str) = (429, "{}");
 
 fn start_job(settler: &Settler, calls: usize) -> JoinHandle<ReleaseReport> {
     let time_limit = Duration::from_secs(600);
-    let job = ReleaseStaleLeases { settler: settler.clone(), calls, time_limit };
+    let job =
+        ReleaseStaleLeases { settler: settler.clone(), calls, backlog_calls: calls, time_limit };
     tokio::spawn(async move { job.run_once(&CancellationToken::new()).await.unwrap() })
 }
 
 /// A key with a 202, as a process leaves it that has not sent it.
 async fn handed_over(world: &World) -> LeasedKey {
     let leased = world.claim().await;
-    let mark = UnsentMark::NotSent { has_failed: false, leave_for_ms: Some(0) };
-    world.keys.write_unsent_mark(&leased.lease, 1, mark).await.unwrap();
+    let mark = UnsentMark::NotSent(UnsentFacts { leave_for_ms: Some(0), ..UnsentFacts::default() });
+    world.keys.write_unsent_mark(&leased.lease, 1, OwnLimit::default(), mark).await.unwrap();
     leased
 }
 
@@ -42,7 +45,8 @@ async fn handed_over(world: &World) -> LeasedKey {
 async fn start_accepted(world: &World, settler: Settler, leased: LeasedKey) -> JoinHandle<Outcome> {
     let accepted_request = AttemptSetup::default();
     assert!(accepted_request.acceptance.accept());
-    world.keys.accept(&leased.lease).await.unwrap();
+    let first_202 = world.keys.accept(&leased.lease, OwnLimit::default()).await.unwrap();
+    assert!(accepted_request.acceptance.record_stored(first_202));
     let now = BootInstant::now();
     tokio::spawn(async move {
         settler.run_attempt(leased, now, Trigger::Request, None, accepted_request).await.outcome
@@ -74,7 +78,7 @@ async fn an_accepted_request_ends_after_its_time() {
     let second = world.booking.next_request().await;
     skip_for_test(world.retry_accepted_for);
     respond(second, 429, "{}").await;
-    assert!(matches!(worker.await.unwrap(), Outcome::Unclaimed(_)));
+    assert_eq!(worker.await.unwrap(), Outcome::Released);
     assert_eq!(broken(&world).await, 1);
 }
 
@@ -88,7 +92,7 @@ async fn an_accepted_request_ends_in_an_open_breaker_that_lasts_too_long() {
     world.limiter = Some(ConcurrencyLimiter::new(&LimiterSettings { concurrency, rate, timeout }));
     let worker = start_accepted(&world, world.settler(NEITHER), world.claim().await).await;
     world.booking.respond(&[BUSY]).await;
-    assert!(matches!(worker.await.unwrap(), Outcome::Unclaimed(_)));
+    assert_eq!(worker.await.unwrap(), Outcome::Released);
     assert_eq!((broken(&world).await, world.booking.methods().len()), (1, 1));
 }
 
@@ -98,8 +102,12 @@ async fn a_202_outlives_a_wrong_token_and_a_wrong_url() {
         let mut world = World::new().await;
         let leased = world.claim().await;
         let worker = start_accepted(&world, world.settler(NEITHER), leased.clone()).await;
-        world.booking.respond(&[(status, "{}"), (201, &booked(&leased))]).await;
-        assert!(is_completed(&worker.await.unwrap(), 201), "{status}");
+        world.booking.respond(&[(status, "{}")]).await;
+        assert_eq!(worker.await.unwrap(), Outcome::Pending);
+        world.execute("UPDATE idempotency_key SET lease_until_ms = 1").await;
+        let job = start_job(&world.settler(NEITHER), 8);
+        world.booking.respond(&[(201, &booked(&leased))]).await;
+        assert_eq!(job.await.unwrap().completed, 1, "{status}");
     });
     futures_util::future::join_all(each).await;
 }

@@ -29,7 +29,12 @@ async fn is_cancelled_after_429(lane: Lane, retry_afters_s: &[u64]) -> bool {
     let settings =
         LimiterSettings { concurrency: "8".parse().unwrap(), rate: None, timeout: TIMEOUT };
     let limiter = world.limiter.insert(ConcurrencyLimiter::new(&settings)).clone();
-    let job = ReleaseStaleLeases { settler: world.settler(BOTH), calls: 4, time_limit: TIMEOUT };
+    let job = ReleaseStaleLeases {
+        settler: world.settler(BOTH),
+        calls: 4,
+        backlog_calls: 4,
+        time_limit: TIMEOUT,
+    };
     for &retry_after_s in retry_afters_s {
         let slot = limiter.slot(lane, Priority::New, TIMEOUT).await.unwrap();
         slot.call(async { WriteReply::<()>::NoEffect(Fault::Busy { retry_after_s }) }).await;

@@ -639,6 +639,7 @@ async fn the_final_check_cancels_a_late_hold() {
     let job = ReleaseStaleLeases {
         settler: settler(&world, &supplier),
         calls: 1,
+        backlog_calls: 1,
         time_limit: Duration::from_secs(60),
     };
     job.run_once(&CancellationToken::new()).await.unwrap();

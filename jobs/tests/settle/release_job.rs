@@ -14,7 +14,7 @@ use super::booking::{NO_BOOKING, respond};
 use super::world::{LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json, new_key};
 
 fn job(settler: Settler, calls: usize) -> ReleaseStaleLeases {
-    ReleaseStaleLeases { settler, calls, time_limit: Duration::from_secs(60) }
+    ReleaseStaleLeases { settler, calls, backlog_calls: calls, time_limit: Duration::from_secs(60) }
 }
 
 /// Creates a key whose worker ended its lease. Its call can no longer take effect.
@@ -50,6 +50,7 @@ async fn a_run_settles_all_due_keys_and_counts_them() {
         taken_over: 2,
         rechecked: 1,
         final_checks: 1,
+        inconclusive_checks: 0,
         completed: 2,
         released: 1,
         unclaimed: 0,

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use entity::database::{Database, DatabaseSettings};
 use entity::key::{Fingerprint, KeyDigest, Operation, Record, State};
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, CommitDecision, Keys, LeasedKey, NewKey, OrderId, Precondition,
-    ReservationEffect,
+    ClaimMode, ClaimResult, CommitDecision, Keys, LeasedKey, NewKey, OrderId, OwnLimit,
+    Precondition, ReservationEffect,
 };
 use entity::tables::reservation::{self, Details, Reservation};
 use jobs::booking::HttpSettings;
@@ -155,7 +155,7 @@ impl World {
         let new = NewKey { request: serde_json::to_vec(&details).unwrap(), ..new_key("k") };
         let digest = if is_ensure { KeyDigest::of_order("local", "17") } else { new.digest };
         let leased = self.claim_key(NewKey { digest, ..new }).await;
-        self.keys.accept(&leased.lease).await.unwrap();
+        self.keys.accept(&leased.lease, OwnLimit::default()).await.unwrap();
         leased
     }
 

@@ -5,7 +5,6 @@
 //! index of keys in progress.
 
 use sea_orm_migration::prelude::*;
-use sea_orm_migration::sea_orm::DatabaseBackend;
 
 use crate::late_indexes::LateIndex;
 
@@ -42,16 +41,10 @@ pub(crate) const UNSENT_BY_ORDER: LateIndex = LateIndex {
 #[async_trait::async_trait]
 impl MigrationTrait for Migration {
     async fn up(&self, manager: &SchemaManager) -> Result<(), DbErr> {
-        let add_order = match manager.get_database_backend() {
-            DatabaseBackend::Postgres => {
-                "ALTER TABLE idempotency_key ADD COLUMN unsent_order bytea"
-            }
-            _ => "ALTER TABLE idempotency_key ADD COLUMN unsent_order blob",
-        };
         let columns = [
-            "ALTER TABLE idempotency_key ADD COLUMN retry_until_ms bigint",
+            "ALTER TABLE idempotency_key ADD COLUMN retry_until_ms {int}",
             "ALTER TABLE idempotency_key ADD COLUMN unsent_cause text",
-            add_order,
+            "ALTER TABLE idempotency_key ADD COLUMN unsent_order {bytes}",
         ];
         crate::add_columns(manager, &columns).await?;
         for index in [SENT, UNSENT_BY_AGE, UNSENT_BY_LIMIT, UNSENT_BY_ORDER] {

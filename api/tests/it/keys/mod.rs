@@ -3,6 +3,7 @@
 mod accepted;
 mod booking_responses;
 mod caller_gone;
+mod deadline;
 mod expired;
 mod given_up;
 mod key_syntax;
@@ -12,4 +13,5 @@ mod refusals;
 mod responses;
 mod scenarios;
 mod scope;
+mod waiting_queue;
 mod withdrawn_changes;

@@ -296,8 +296,8 @@ impl Attempt<'_> {
         backoff.map_or(RETAKE_DELAY, |pause| pause.mul_f64(rand::random_range(1.0..1.25)))
     }
 
-    /// Logs and counts an accepted request that this worker has just given up, by releasing
-    /// its key. The table `broken_promise` says whether that happened. The result of the
+    /// Logs and counts an accepted request that this worker has just given up.
+    /// The table `broken_promise` says whether that happened. The result of the
     /// statement does not: a retry after a lost acknowledgement changes no row, and so looks like a
     /// lost lease.
     pub(super) async fn report_if_given_up(&self) {

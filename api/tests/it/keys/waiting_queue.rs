@@ -1,0 +1,139 @@
+//! Accepted requests wait in the database. They cost few calls there, and hold up nobody.
+
+use crate::support::prelude::*;
+
+tests!(both [
+    a_wrong_token_costs_a_run_few_calls_however_many_wait,
+    rejected_orders_and_items_hold_up_no_other: "slow",
+    an_outage_keeps_no_request_in_memory_and_ends_oldest_first,
+    operators_see_how_many_wait_and_why_after_two_minutes,
+] sqlite [
+    a_backlog_does_not_starve_a_caller_who_waits,
+    failing_final_checks_cost_a_run_few_calls,
+]);
+
+const RELEASE: [&str; 3] = ["--once", "--job", "release"];
+
+/// Leaves each request waiting in the database after an outage, and returns their keys.
+async fn hand_over(
+    case: &Case,
+    upstream: &Upstream,
+    service: &Service,
+    bodies: &[&Value],
+) -> Vec<String> {
+    upstream.close().await;
+    let keys = Vec::from_iter(bodies.iter().map(|_| case.key()));
+    for (key, body) in keys.iter().zip(bodies) {
+        assert_eq!(service.post(key, body).prefer("respond-async").await.status, 202);
+        // Each key gets another time of arrival.
+        sleep_ms(2).await;
+    }
+    case.wait_for_workers().await;
+    case.expire_leases().await;
+    upstream.open().await;
+    keys
+}
+
+async fn a_wrong_token_costs_a_run_few_calls_however_many_wait(case: &Case) {
+    let (upstream, service) = case.start_without_scheduler().await;
+    let bodies = Vec::from_iter((0..150).map(|_| case.body()));
+    hand_over(case, &upstream, &service, &Vec::from_iter(&bodies)).await;
+    upstream.on_lookup([vec![Status(401)]]);
+    case.jobs(&upstream).arguments(RELEASE).run().await;
+    assert!((16..75).contains(&upstream.request_count()), "{}", upstream.request_count());
+
+    upstream.on_lookup([]);
+    case.expire_leases().await;
+    case.jobs(&upstream).arguments(RELEASE).run().await.expect_success();
+    assert_eq!(upstream.bookings().len(), 150);
+}
+
+async fn rejected_orders_and_items_hold_up_no_other(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let (rejected, good) = (case.body(), case.body());
+    let bodies = [&[&rejected; 100][..], &[&good], &[&rejected; 100]].concat();
+    let keys = hand_over(case, &upstream, &service, &bodies).await;
+    upstream.on_post(&rejected, [vec![Status(403)]]);
+    let _jobs = case.jobs(&upstream).spawn();
+    service.wait_for_state(&keys[100], "completed").await;
+    assert!(upstream.posts(&rejected).len() < 100, "the job went through the rejected item");
+
+    // Now only single orders of that item are rejected, and the others get through.
+    upstream.on_post(&rejected, [vec![Status(403)], vec![Status(403)], vec![Answer]]);
+    eventually("all are booked", async || (upstream.bookings().len() == 201).then_some(())).await;
+}
+
+async fn an_outage_keeps_no_request_in_memory_and_ends_oldest_first(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let bodies = Vec::from_iter((0..20).map(|_| case.body()));
+    hand_over(case, &upstream, &service, &Vec::from_iter(&bodies)).await;
+    assert!(service.metrics().await.contains("reservation_api_booking_gate_waiting 0\n"));
+    case.jobs(&upstream).set("RECOVERY_CALLS", 1).arguments(RELEASE).run().await.expect_success();
+    let sent = upstream.requests("POST").into_iter().map(|post| post.body["item_code"].clone());
+    assert!(sent.eq(bodies.iter().map(|body| body["item_code"].clone())));
+}
+
+async fn operators_see_how_many_wait_and_why_after_two_minutes(case: &Case) {
+    let (upstream, service) = case.start_without_scheduler().await;
+    let body = case.body();
+    upstream.on_post(&body, [vec![Status(401)]]);
+    for _ in 0..3 {
+        assert_eq!(service.post(&case.key(), &body).prefer("respond-async").await.status, 202);
+    }
+    case.wait_for_workers().await;
+    let list = async || case.jobs(&upstream).arguments(["attention", "list"]).run().await.stdout;
+    assert_eq!(list().await, "nothing needs a person\n");
+
+    let older = "UPDATE idempotency_key SET unsent_failed_at_ms = unsent_failed_at_ms - 120000, \
+         lease_until_ms = 1";
+    case.database.execute(older).await;
+    let listed = list().await;
+    assert!(listed.contains("3 accepted requests wait") && listed.contains("401"), "{listed}");
+    let entry = &service.get("/operator/attention").unchecked().await.json()["items"][0];
+    assert_eq!((&entry["kind"], &entry["count"]), (&json!("requests_waiting"), &json!(3)));
+    let metrics = service.metrics().await;
+    assert!(metrics.contains("reservation_api_oldest_lapsed_lease_seconds 0"), "{metrics}");
+
+    // A key inside its in-flight window does not count.
+    let sent = "UPDATE idempotency_key SET unsent_attempt = NULL, \
+         maybe_sent_until_ms = created_at_ms + 3600000";
+    case.database.execute(sent).await;
+    assert_eq!(list().await, "nothing needs a person\n");
+}
+
+async fn a_backlog_does_not_starve_a_caller_who_waits(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let (body, first) = (case.body(), case.api(&upstream).set("SCHEDULER", "off").start().await);
+    hand_over(case, &upstream, &first, &[&body; 6]).await;
+    upstream.on_post(&body, [vec![Barrier("go on"), Answer]]);
+    let setup = case.api(&upstream).set("BOOKING_CONCURRENCY", 1).set("BOOKING_TIMEOUT", "60s");
+    let service = setup.set("ANSWER_WITHIN", "60s").start().await;
+    let until_waiting = async |count: u8| {
+        let line = format!("reservation_api_booking_gate_waiting {count}\n");
+        eventually(&line, async || service.metrics().await.contains(&line).then_some(())).await;
+    };
+    until_waiting(5).await;
+    let caller = service.post(&case.key(), &changed(&body, json!({"quantity": 2}))).in_flight();
+    until_waiting(6).await;
+    upstream.open_barrier("go on");
+    caller.await.unwrap().expect_created();
+    let position = upstream.posts(&body).iter().position(|post| post.body["quantity"] == 2);
+    assert!(position <= Some(2), "{position:?}");
+}
+
+async fn failing_final_checks_cost_a_run_few_calls(case: &Case) {
+    let (upstream, service) = case.start_without_scheduler().await;
+    let body = case.body();
+    hand_over(case, &upstream, &service, &[&body; 100]).await;
+    upstream.on_lookup([vec![Status(401)]]);
+    case.database.execute("UPDATE idempotency_key SET retry_until_ms = accepted_at_ms + 1").await;
+    case.jobs(&upstream).arguments(RELEASE).run().await;
+    let due = "SELECT count(next_look_at_ms) AS n FROM idempotency_key WHERE state = 'released'";
+    assert_eq!(case.database.number(due).await, 100);
+    case.database.execute("UPDATE idempotency_key SET next_look_at_ms = 1").await;
+    let before = upstream.request_count();
+    case.jobs(&upstream).arguments(RELEASE).run().await;
+    assert!((8..30).contains(&(upstream.request_count() - before)));
+}
