@@ -7,7 +7,7 @@ use crate::mutations::Mutation;
 use crate::reports::{self, BrokenAssumption};
 use crate::settings::Settings;
 use crate::state::{State, WorkerKind, WorkerStage};
-use crate::{closing, unsent};
+use crate::{closing, deadline, unsent};
 
 /// The booking system's response to a call, as its worker sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,6 +41,7 @@ impl Reply {
 pub enum Action {
     /// One tick passes.
     Tick,
+    DeadlinePasses,
     /// A client sends its request, for the first time or again, and a worker starts.
     Request,
     /// Only with a mutation: a request finds no reservation for its order.
@@ -125,7 +126,10 @@ pub fn push_enabled_actions(settings: &Settings, state: &State, actions: &mut Ve
     if settings.order {
         push_order_actions(settings, state, actions);
     }
-    if settings.marks {
+    if settings.deadline_passes && deadline::may_pass(state) {
+        actions.push(Action::DeadlinePasses);
+    }
+    if settings.accepts {
         unsent::push_enabled_actions(settings, state, actions);
     }
     if settings.closes {

@@ -4,8 +4,11 @@
 //! One worker at a time has the lease. It may vanish between any two steps, and what it sent may
 //! take effect later. The production rules decide every step; the steps are written again here,
 //! after `jobs/src/engine/settle/create.rs`.
+//!
+//! In some runs the request has a 202, and its deadline may pass at any moment.
 
 use entity::lifecycle::LeaseOrigin;
+use jobs::engine::settle::accepted_policy::{SendConditions, SendVerdict};
 use jobs::engine::settle::policy::{Capabilities, KeySituation, Step, Timing, Trigger};
 use stateright::{Checker, Model, Property};
 
@@ -20,6 +23,8 @@ const TIMING: Timing = Timing {
     booking_key_retention_ms: i64::MAX,
 };
 const REFERENCES: usize = 3;
+
+const NO_LATE_STEP: &str = "no new hold and no new reference after the deadline";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 enum HoldState {
@@ -47,6 +52,7 @@ struct InFlightCall {
 enum Key {
     Open,
     Booked,
+    Released,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -68,6 +74,9 @@ struct State {
     key: Key,
     worker: Option<Worker>,
     faults_left: u8,
+    is_overdue: bool,
+    /// After the deadline, a worker has asked for a hold or has taken a new reference.
+    has_late_step: bool,
 }
 
 /// What becomes of a request and its response.
@@ -87,6 +96,7 @@ enum CallFate {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Action {
     Tick,
+    DeadlinePasses,
     Expire(usize),
     TakeEffect(usize),
     Start,
@@ -105,6 +115,9 @@ struct HoldsModel {
     /// Leaves out the rule that a spent reference is replaced only once no confirmation can revive
     /// its hold.
     without_waiting: bool,
+    has_deadline: bool,
+    /// Leaves the deadline out of the check before a new reference.
+    replaces_reference_late: bool,
 }
 
 impl HoldsModel {
@@ -116,6 +129,22 @@ impl HoldsModel {
             0,
             state.unknown_call_age.map(|age| i64::from(age) * TICK_MS),
         )
+    }
+
+    /// Like `wanted::check_still_wanted`. `ON_ABSENT=rebook` allows the most.
+    fn verdict(&self, state: &State, worker: Worker) -> SendVerdict {
+        let ignores_deadline = self.replaces_reference_late && worker.step == Step::NewReference;
+        let conditions = SendConditions {
+            trigger: Trigger::Recovery { rebook: true },
+            is_marked: false,
+            has_202: self.has_deadline,
+            is_overdue: state.is_overdue && !ignores_deadline,
+            is_absent_for_good: worker.absent,
+            is_closed: false,
+            order_has_reservation: false,
+            can_cancel: true,
+        };
+        conditions.verdict(worker.step, &Self::situation(state), &TIMING)
     }
 
     fn after_hold_expired(&self, situation: &KeySituation) -> Step {
@@ -178,6 +207,15 @@ impl HoldsModel {
         worker: &mut Worker,
         fate: CallFate,
     ) -> Option<Step> {
+        let verdict = self.verdict(state, *worker);
+        if verdict == SendVerdict::Release {
+            state.key = Key::Released;
+        }
+        if verdict != SendVerdict::Go {
+            return None;
+        }
+        state.has_late_step |=
+            state.is_overdue && matches!(worker.step, Step::Send | Step::NewReference);
         let before = Self::situation(state);
         let absent = std::mem::take(&mut worker.absent);
         match worker.step {
@@ -243,12 +281,17 @@ impl Model for HoldsModel {
             key: Key::Open,
             worker,
             faults_left: 9,
+            is_overdue: false,
+            has_late_step: false,
         }]
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {
         if state.in_flight.iter().all(|sent| sent.ticks_left > 1) {
             actions.push(Action::Tick);
+        }
+        if self.has_deadline && !state.is_overdue {
+            actions.push(Action::DeadlinePasses);
         }
         actions.extend(
             (0..REFERENCES).filter(|r| state.holds[*r] == HoldState::Held).map(Action::Expire),
@@ -283,6 +326,7 @@ impl Model for HoldsModel {
                 state.unknown_call_age =
                     state.unknown_call_age.map(|age| (age + 1).min(MAX_AGE_TICKS));
             }
+            Action::DeadlinePasses => state.is_overdue = true,
             Action::Expire(reference) => state.holds[reference] = HoldState::Expired,
             Action::TakeEffect(index) => {
                 let sent = state.in_flight.remove(index);
@@ -301,7 +345,8 @@ impl Model for HoldsModel {
                     Step::Confirm => Some(Request::Confirm),
                     _ => None,
                 };
-                if let Some(request) = request.filter(|_| sent) {
+                let is_wanted = self.verdict(&state, worker) == SendVerdict::Go;
+                if let Some(request) = request.filter(|_| sent && is_wanted) {
                     state.in_flight.push(InFlightCall {
                         request,
                         reference: state.reference,
@@ -328,6 +373,10 @@ impl Model for HoldsModel {
             Property::always("at most one booking", |_, state| bookings(state) <= 1),
             Property::always("a booked key has its booking", |_, state: &State| {
                 state.key != Key::Booked || bookings(state) == 1
+            }),
+            Property::always(NO_LATE_STEP, |_, state: &State| !state.has_late_step),
+            Property::always("a released key has no booking", |_, state: &State| {
+                state.key != Key::Released || bookings(state) == 0
             }),
             Property::sometimes("a booking under a later reference", |_, state: &State| {
                 state.key == Key::Booked && state.reference > 0
@@ -360,4 +409,12 @@ fn a_supplier_that_confirms_immediately_books_once_unless_its_5xx_is_trusted() {
     supplier().checker().spawn_bfs().join().assert_properties();
     let checker = HoldsModel { trusts_5xx: true, ..supplier() }.checker().spawn_bfs().join();
     assert!(checker.discovery("at most one booking").is_some());
+}
+
+#[test]
+fn after_the_deadline_no_worker_takes_a_new_reference() {
+    let accepted = || HoldsModel { has_deadline: true, ..HoldsModel::default() };
+    accepted().checker().spawn_bfs().join().assert_properties();
+    let late = HoldsModel { replaces_reference_late: true, ..accepted() };
+    late.checker().spawn_bfs().join().assert_any_discovery(NO_LATE_STEP);
 }

@@ -11,6 +11,8 @@
 //! of the key. An order adds a request with another body, and allows one booking in all lives.
 //!
 //! `unsent.rs` adds an unsent request with a 202, which must be booked without its caller.
+//! `deadline.rs` lets its deadline pass at any moment. These runs have one life of the key, and only
+//! one request if the order is cancelled too.
 //! `closing.rs` cancels an order at any moment. `holds.rs` models systems that hold first and
 //! confirm later, and `waiting.rs` a booking that waits for approval. `reports.rs` adds a system
 //! that books, responds unreadably and denies the booking, and `denies_all` one whose lookups find
@@ -20,6 +22,7 @@
 mod actions;
 mod booking;
 mod closing;
+mod deadline;
 mod holds;
 mod mutations;
 mod properties;
@@ -66,6 +69,10 @@ impl ModelCheck {
         let changed = match action {
             Action::Tick => {
                 self.tick(state);
+                true
+            }
+            Action::DeadlinePasses => {
+                deadline::pass(state);
                 true
             }
             Action::Request => {
@@ -165,7 +172,7 @@ impl ModelCheck {
                 true
             }
         };
-        state.sort();
+        state.normalize();
         changed
     }
 

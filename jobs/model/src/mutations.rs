@@ -46,8 +46,6 @@ pub enum Mutation {
     SendingWithoutToken,
     /// A delayed statement can write the mark *not sent* after "sending".
     MarkWithoutVersion,
-    /// The mark *not sent* still counts after a takeover by 0.4.0.
-    MarkOutlivesItsAttempt,
     /// A worker writes the mark *not sent* after a call with an unknown outcome.
     MarkAfterUnknownCall,
     /// The release job treats a marked key as `ON_ABSENT` says.
@@ -55,6 +53,12 @@ pub enum Mutation {
     /// The release job treats a key with a 202 and a call with an unknown outcome as `ON_ABSENT`
     /// says.
     SentKeyReleased,
+    /// The check before a call ignores the deadline.
+    DeadlineNotChecked,
+    /// A worker gives an unsent request up by deleting its key.
+    GiveUpDeletesKey,
+    /// After the deadline, any "no such booking" releases the key, even inside the in-flight window.
+    OverdueReleasedImmediately,
     /// `DELETE` stores a refusal for any key in progress.
     WithdrawWithoutMark,
     /// A request checks that its order is open before its claim, and not under a lock.

@@ -12,8 +12,9 @@ use stateright::Property;
 
 use crate::actions::{Action, Reply, push_enabled_actions};
 use crate::closing::OrderState;
+use crate::deadline::Deadline;
 use crate::settings::{FaultBudget, LEASE};
-use crate::state::{State, WorkerStage};
+use crate::state::{Outcome, ReferenceIndex, State, WorkerStage};
 use crate::{ModelCheck, closing, reports, unsent};
 
 /// Guarantee 1.
@@ -25,6 +26,10 @@ pub const NOT_STUCK: &str = "no key stays stuck";
 /// Guarantee 4.
 pub const NO_ORPHAN: &str = "no booking is orphaned";
 pub const ACCEPTED_IS_BOOKED: &str = "a request with a 202 is booked";
+/// A call may still begin if its caller has asked again, or if nothing else can reveal the outcome.
+pub const NO_LATE_CALL: &str = "no booking call begins after the deadline";
+pub const ACCEPTED_KEY_IS_KEPT: &str = "the key of a request with a 202 is not deleted";
+pub const GIVEN_UP_TRULY: &str = "a request that is given up has no booking and gets none";
 pub const CANCELLED_PERMANENTLY: &str = "no booking of a cancelled order stands";
 
 /// The duration of two runs of the release job, in ticks.
@@ -55,11 +60,40 @@ pub fn all() -> Vec<Property<ModelCheck>> {
         Property::always(ACCEPTED_IS_BOOKED, |check: &ModelCheck, state: &State| {
             check.verdict(state).accepted_is_booked
         }),
+        Property::always(NO_LATE_CALL, |_, state: &State| {
+            let mut stages = state.workers.iter().map(|worker| worker.stage);
+            !stages.any(|stage| matches!(stage, WorkerStage::LeaseChecked { is_late: true, .. }))
+        }),
+        Property::always(ACCEPTED_KEY_IS_KEPT, |_, state: &State| {
+            state.key.is_none_or(|key| key.deadline == Deadline::None)
+                || !is_about_to_store(state, Outcome::Unclaim)
+        }),
+        Property::always(GIVEN_UP_TRULY, |_, state: &State| {
+            let Some(key) = state.key.filter(|key| key.deadline == Deadline::Passed) else {
+                return true;
+            };
+            let is_released = is_about_to_store(state, Outcome::Release)
+                || is_about_to_store(state, Outcome::FinalRelease);
+            // A closed order may be released sooner, because its late booking is cancelled.
+            !is_released || state.order.is_closed() || !has_or_may_get_booking(state, key.reference)
+        }),
         Property::always(CANCELLED_PERMANENTLY, |_, state: &State| {
             state.order != OrderState::Cancelled
                 || state.references.iter().all(|r| r.bookings <= u8::from(r.cancelled))
         }),
     ]
+}
+
+fn is_about_to_store(state: &State, outcome: Outcome) -> bool {
+    state.workers.iter().any(|w| w.has_token && w.stage == WorkerStage::Ending(outcome))
+}
+
+fn has_or_may_get_booking(state: &State, reference: ReferenceIndex) -> bool {
+    let is_calling =
+        |stage| matches!(stage, WorkerStage::LeaseChecked { .. } | WorkerStage::Sent { .. });
+    state.references[usize::from(reference)].bookings > 0
+        || state.in_flight.iter().any(|call| call.reference == reference)
+        || state.workers.iter().any(|w| w.reference == reference && is_calling(w.stage))
 }
 
 /// Whether guarantees 3 and 4 hold in the future of a state.
@@ -157,7 +191,7 @@ impl ModelCheck {
         start.final_response = None;
         start.other_body = None;
         start.late_mark = false;
-        start.sort();
+        start.normalize();
         start
     }
 
@@ -199,7 +233,7 @@ impl ModelCheck {
             state.in_flight.clear();
         }
         let accepted = state.key.filter(|key| {
-            (key.is_marked || key.is_accepted) && future.accepts && !state.order.is_closed()
+            key.deadline == Deadline::Ahead && future.accepts && !state.order.is_closed()
         });
         let deadline = u32::from(LEASE.unsigned_abs()) + TWO_JOB_RUNS_TICKS;
         for tick in 0..MAX_TICKS {

@@ -10,7 +10,10 @@ use entity::key::Event;
 use stateright::{Checker, HasDiscoveries, Model};
 
 use crate::mutations::Mutation;
-use crate::properties::{ACCEPTED_IS_BOOKED, CANCELLED_PERMANENTLY, NO_ORPHAN, ONE_BOOKING};
+use crate::properties::{
+    ACCEPTED_IS_BOOKED, ACCEPTED_KEY_IS_KEPT, CANCELLED_PERMANENTLY, GIVEN_UP_TRULY, NO_LATE_CALL,
+    NO_ORPHAN, ONE_BOOKING,
+};
 use crate::reports::{BrokenAssumption, UnreadableSystem};
 use crate::settings::{ABSENT_AFTER, FaultBudget, LEASE, Settings, TIMEOUT};
 use crate::{ModelCheck, trace};
@@ -162,11 +165,37 @@ fn every_broken_rule_of_an_order_breaks_a_guarantee() {
     assert_mutation_breaks(Mutation::ReplacedWithoutAttempt, order, NO_ORPHAN);
 }
 
+/// With one life of the key, because a second one multiplies the states.
+const fn with_202(settings: Settings) -> Settings {
+    Settings { accepts: true, deadline_passes: true, references: 1, ..settings }
+}
+
 #[test]
 #[ignore = "slow"]
-fn a_request_that_got_202_is_booked_once_also_beside_the_version_before() {
+fn a_request_that_got_202_is_booked_once_or_given_up_at_its_deadline() {
     for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
-        assert_guarantees_hold(Settings { marks: true, operator: true, ..settings });
+        assert_guarantees_hold(Settings { operator: true, ..with_202(settings) });
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_deadline_holds_if_the_release_job_rebooks() {
+    for settings in [BOTH, LOOKUP] {
+        assert_guarantees_hold(Settings { rebook: true, ..with_202(settings) });
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_broken_rule_of_the_deadline_breaks_its_guarantee() {
+    for (mutation, settings, guarantee) in [
+        (Mutation::DeadlineNotChecked, LOOKUP, NO_LATE_CALL),
+        (Mutation::DeadlineNotChecked, Settings { rebook: true, ..BOTH }, NO_LATE_CALL),
+        (Mutation::GiveUpDeletesKey, BOTH, ACCEPTED_KEY_IS_KEPT),
+        (Mutation::OverdueReleasedImmediately, BOTH, GIVEN_UP_TRULY),
+    ] {
+        assert_mutation_breaks(mutation, with_202(settings), guarantee);
     }
 }
 
@@ -177,28 +206,18 @@ fn every_broken_rule_of_the_mark_breaks_a_guarantee() {
         (Mutation::SendingNotCommitted, NEITHER, ONE_BOOKING),
         (Mutation::SendingWithoutToken, NEITHER, NO_ORPHAN),
         (Mutation::MarkWithoutVersion, NEITHER, ONE_BOOKING),
-        (Mutation::MarkOutlivesItsAttempt, NEITHER, ONE_BOOKING),
         (Mutation::MarkAfterUnknownCall, DEDUPLICATION, NO_ORPHAN),
         (Mutation::MarkedKeyReleased, BOTH, ACCEPTED_IS_BOOKED),
+        (Mutation::SentKeyReleased, LOOKUP, ACCEPTED_IS_BOOKED),
         (Mutation::WithdrawWithoutMark, BOTH, NO_ORPHAN),
     ] {
-        assert_mutation_breaks(mutation, Settings { marks: true, ..settings }, guarantee);
+        assert_mutation_breaks(mutation, with_202(settings), guarantee);
     }
 }
 
-#[test]
-#[ignore = "slow"]
-fn a_202_is_booked_once_after_an_unknown_call() {
-    let resent = |settings| Settings { marks: true, resends: true, references: 1, ..settings };
-    for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
-        assert_guarantees_hold(resent(settings));
-    }
-    assert_mutation_breaks(Mutation::SentKeyReleased, resent(LOOKUP), ACCEPTED_IS_BOOKED);
-}
-
-/// With one life of the key, because a second one multiplies the states.
+/// The deadline does not pass here, because it multiplies the states of two requests.
 const fn with_order_cancellation(settings: Settings) -> Settings {
-    Settings { order: true, closes: true, marks: true, references: 1, ..settings }
+    Settings { order: true, closes: true, deadline_passes: false, ..with_202(settings) }
 }
 
 #[test]
@@ -211,11 +230,12 @@ fn no_booking_of_a_cancelled_order_is_active() {
 
 #[test]
 #[ignore = "slow"]
-fn a_202_that_is_sent_again_leaves_no_booking_of_a_cancelled_order() {
-    for settings in [LOOKUP, DEDUPLICATION] {
+fn a_request_that_is_given_up_leaves_no_booking_of_a_cancelled_order() {
+    for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
         assert_guarantees_hold(Settings {
-            resends: true,
+            deadline_passes: true,
             operator: true,
+            budget: FaultBudget { requests: 1, ..settings.budget },
             ..with_order_cancellation(settings)
         });
     }
@@ -236,7 +256,7 @@ fn every_broken_rule_of_a_cancelled_order_breaks_its_guarantee() {
 #[test]
 #[ignore = "slow"]
 fn a_post_with_an_order_number_leaves_no_booking_after_its_cancellation() {
-    let keyed = Settings { order: false, marks: false, ..with_order_cancellation(LOOKUP) };
+    let keyed = Settings { order: false, accepts: false, ..with_order_cancellation(LOOKUP) };
     assert_guarantees_hold(keyed);
     assert_mutation_breaks(Mutation::PostIgnoresClosing, keyed, CANCELLED_PERMANENTLY);
 }
@@ -246,7 +266,7 @@ fn a_post_with_an_order_number_leaves_no_booking_after_its_cancellation() {
 fn a_system_whose_lookups_find_nothing_books_once() {
     let blind = Settings { denies_all: true, operator: true, ..LOOKUP };
     assert_guarantees_hold(blind);
-    assert_guarantees_hold(Settings { marks: true, resends: true, references: 1, ..blind });
+    assert_guarantees_hold(with_202(blind));
     assert_mutation_breaks(Mutation::EveryDenialBelieved, blind, ONE_BOOKING);
 }
 

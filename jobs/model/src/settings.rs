@@ -53,11 +53,10 @@ pub struct Settings {
     pub order: bool,
     /// The order may be cancelled at any moment (`closing.rs`).
     pub closes: bool,
-    /// Requests may get a 202 before they are sent (`unsent.rs`).
-    pub marks: bool,
-    /// Their keys also store the 202, so the release job sends them again after a call with an
-    /// unknown outcome.
-    pub resends: bool,
+    /// Each claim gets a 202 (`unsent.rs`).
+    pub accepts: bool,
+    /// The deadline of a 202 may pass at any moment (`deadline.rs`).
+    pub deadline_passes: bool,
     /// The system does not speak our protocol, whatever `capabilities` claims (`reports.rs`).
     pub unreadable: Option<UnreadableSystem>,
     /// The system has confirmed a booking of another key, but its lookups deny every booking.
@@ -88,8 +87,8 @@ impl Settings {
             operator: false,
             order: false,
             closes: false,
-            marks: false,
-            resends: false,
+            accepts: false,
+            deadline_passes: false,
             unreadable: None,
             denies_all: false,
             workers: 2,
@@ -137,8 +136,8 @@ impl Settings {
             (self.denies_all, ", denies all"),
             (self.order, ", order"),
             (self.closes, ", cancelled"),
-            (self.marks, ", 202"),
-            (self.resends, ", sent again"),
+            (self.accepts, ", 202"),
+            (self.deadline_passes, ", deadline"),
             (self.operator, ", operator"),
         ];
         name.extend(parts.into_iter().filter_map(|(is_set, part)| is_set.then_some(part)));

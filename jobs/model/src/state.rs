@@ -6,6 +6,7 @@
 use entity::key::KeyState;
 
 use crate::closing::OrderState;
+use crate::deadline::Deadline;
 use crate::settings::{FaultBudget, MAX_AGE, MAX_RECHECK_COUNT};
 
 /// Index of a reference in [`State::references`].
@@ -41,8 +42,7 @@ pub struct Key {
     pub response: Option<FinalResponse>,
     /// The key is in progress, and `unsent_attempt` is its attempt.
     pub is_marked: bool,
-    /// The key is not settled, its caller has a 202, and `RETRY_ACCEPTED_FOR` is not over.
-    pub is_accepted: bool,
+    pub deadline: Deadline,
     /// The mark `Doubt::ReportedCreated`.
     pub has_report: bool,
 }
@@ -103,19 +103,37 @@ pub struct Worker {
     pub maybe_sent: Option<MaybeSent>,
     /// `CreationWorker::absent`: a lookup found no booking, and that result is certain.
     pub absent: bool,
-    /// The worker may mark the key as not sent: it claimed a new key or took over one with that
-    /// mark, and none of its calls can have had an effect.
+    /// The worker may mark the key as not sent: it claimed a key that was never sent or took over
+    /// one with that mark, and none of its calls can have had an effect. Only runs with 202s note this.
     pub is_untouched: bool,
     /// The worker has written the mark *not sent* or taken it over, and has not committed "sending"
     /// since.
     pub may_be_marked: bool,
-    /// The worker claimed a new key. Only runs with 202s note this.
+    /// The worker claimed a new key, and none of its calls can have had an effect.
     pub is_first: bool,
-    /// The worker found an accepted request when it took the key, and sends where it would release.
-    pub may_send_unattended: bool,
+    pub deadline: Deadline,
     /// The worker has got a report, or has found one on the key.
     pub has_report: bool,
     pub stage: WorkerStage,
+}
+
+impl Worker {
+    /// Resets what the statement that ends an attempt does not read.
+    fn forget_if_ending(&mut self) {
+        if matches!(self.stage, WorkerStage::Ending(_)) {
+            *self = Self {
+                lease_left: 0,
+                maybe_sent: self.maybe_sent.filter(|call| call.own),
+                absent: false,
+                is_untouched: false,
+                may_be_marked: false,
+                is_first: false,
+                deadline: Deadline::None,
+                has_report: false,
+                ..*self
+            };
+        }
+    }
 }
 
 /// How far a worker has come. It may pause or vanish at every stage.
@@ -128,8 +146,8 @@ pub enum WorkerStage {
     /// The next step is the check of the lease.
     ReadyToSend,
     /// The lease was good, but nothing is sent yet. The state of knowledge at the check decides
-    /// what the response will prove.
-    LeaseChecked { age: i8, believes_refusal: bool, no_call_in_doubt: bool },
+    /// what the response will prove. The call begins here, and `is_late` if the deadline forbids it.
+    LeaseChecked { age: i8, is_late: bool, believes_refusal: bool, no_call_in_doubt: bool },
     /// The worker has sent the booking and waits for the response. `left` is as in
     /// [`InFlightCall`].
     Sent { left: i8, believes_refusal: bool, no_call_in_doubt: bool },
@@ -155,6 +173,8 @@ pub enum StepAfterNotFound {
     Stop,
     /// The lookup followed a refusal, which is now final.
     Reject,
+    /// This is the last lookup of a request that was not sent by its deadline.
+    GiveUp,
 }
 
 /// The transition that ends an attempt or a final check.
@@ -164,6 +184,8 @@ pub enum Outcome {
     Rejected,
     Unclaim,
     Release,
+    /// A release that needs no final check.
+    FinalRelease,
     MarkUnknown {
         next_check: Option<i16>,
     },
@@ -230,8 +252,9 @@ impl State {
         self.references.iter().any(|reference| reference.confirmed)
     }
 
-    /// Makes states equal that differ only in the order of their lists.
-    pub fn sort(&mut self) {
+    /// Makes states equal that differ only in the order of their lists, or in what no step reads.
+    pub fn normalize(&mut self) {
+        self.workers.iter_mut().for_each(Worker::forget_if_ending);
         self.workers.sort_unstable();
         self.in_flight.sort_unstable();
     }

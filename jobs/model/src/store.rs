@@ -9,6 +9,7 @@ use entity::key::{Event, KeyState, next};
 use entity::lifecycle::LeaseOrigin;
 use strum::VariantArray as _;
 
+use crate::deadline::Deadline;
 use crate::mutations::Mutation;
 use crate::settings::{ABSENT_AFTER, LEASE, RETENTION, Settings, TIMEOUT};
 use crate::state::{
@@ -54,8 +55,9 @@ impl Store<'_> {
                 if let Some(key) = &mut state.key {
                     key.state = to;
                     key.is_marked &= to == KeyState::InProgress;
-                    key.is_accepted &=
-                        matches!(to, KeyState::InProgress | KeyState::OutcomeUnknown);
+                    if matches!(to, KeyState::Completed | KeyState::Released) {
+                        key.deadline = Deadline::None;
+                    }
                 }
             }
             None => {
@@ -73,10 +75,9 @@ impl Store<'_> {
                 if !self.claim_new_key(state) {
                     return false;
                 }
-                let is_first = self.settings.marks;
                 let worker = Worker {
-                    is_first,
-                    is_untouched: is_first,
+                    is_first: true,
+                    is_untouched: self.settings.accepts,
                     ..self.new_lease_holder(state, WorkerKind::Request)
                 };
                 state.workers.push(begin(self.settings, worker, LeaseOrigin::First, state));
@@ -90,11 +91,16 @@ impl Store<'_> {
             return false;
         }
         self.new_attempt(state);
-        if let Some(key) = &mut state.key {
-            key.expires = None;
-            key.next_check = None;
+        let Some(key) = &mut state.key else { return false };
+        key.expires = None;
+        key.next_check = None;
+        if event == Event::Claim {
+            key.deadline = Deadline::of_claim(self.settings.accepts);
         }
-        let worker = self.new_lease_holder(state, WorkerKind::Request);
+        // Like `Attempt::restore_accepted_state`: this retry may wait like a new request.
+        let is_like_new = event == Event::Claim && key.maybe_sent.is_none();
+        let mut worker = self.new_lease_holder(state, WorkerKind::Request);
+        worker.is_untouched |= is_like_new && self.settings.accepts;
         state.workers.push(begin(self.settings, worker, origin, state));
         true
     }
@@ -116,7 +122,7 @@ impl Store<'_> {
                 .then_some(RETENTION),
             response: None,
             is_marked: false,
-            is_accepted: self.settings.resends,
+            deadline: Deadline::of_claim(self.settings.accepts),
             has_report: false,
         });
         true
@@ -160,7 +166,6 @@ impl Store<'_> {
     /// The worker that has just got the lease of the key.
     fn new_lease_holder(&self, state: &State, kind: WorkerKind) -> Worker {
         let key = state.key.unwrap_or_else(|| unreachable!("the key was just leased"));
-        let has_202 = key.is_accepted && !self.settings.has_mutation(Mutation::SentKeyReleased);
         Worker {
             kind,
             has_token: true,
@@ -172,7 +177,7 @@ impl Store<'_> {
             absent: false,
             is_untouched: key.is_marked,
             may_be_marked: key.is_marked,
-            may_send_unattended: key.is_marked || has_202,
+            deadline: key.deadline.for_worker(kind),
             is_first: false,
             has_report: key.has_report,
             stage: WorkerStage::ReadyToSend,
@@ -194,7 +199,7 @@ impl Store<'_> {
             absent: false,
             is_untouched: false,
             may_be_marked: false,
-            may_send_unattended: false,
+            deadline: Deadline::None,
             is_first: false,
             has_report: false,
             // A final check ignores `if_not_found`: only the lookup itself counts.
@@ -235,14 +240,15 @@ impl Store<'_> {
                     self.complete(state, Event::Finalize, response);
                 }
             }
+            // The statement also spares an accepted key. The model does not, to check the rules alone.
             Outcome::Unclaim => {
                 if has_token {
                     self.transition(state, Event::Unclaim);
                 }
             }
-            Outcome::Release => {
+            Outcome::Release | Outcome::FinalRelease => {
                 if has_token && self.transition(state, Event::Release) {
-                    self.set_released_columns(state, own_sent);
+                    self.set_released_columns(state, own_sent, outcome == Outcome::FinalRelease);
                 }
             }
             Outcome::MarkUnknown { next_check } => {
@@ -275,8 +281,9 @@ impl Store<'_> {
     }
 
     /// Sets the columns of a key that was just released.
-    fn set_released_columns(&self, state: &mut State, own_sent: Option<i8>) {
+    fn set_released_columns(&self, state: &mut State, own_sent: Option<i8>, is_final: bool) {
         let final_check = self.settings.capabilities.lookup
+            && !is_final
             && self.settings.mutation != Some(Mutation::NoFinalCheck);
         if let Some(key) = &mut state.key {
             key.lease = None;
@@ -367,7 +374,7 @@ impl Store<'_> {
         if in_flight || waited_for || !self.transition(state, Event::Release) {
             return false;
         }
-        self.set_released_columns(state, None);
+        self.set_released_columns(state, None, false);
         if let Some(key) = &mut state.key {
             key.maybe_sent = None;
         }

@@ -54,6 +54,7 @@ fn describe_action(state: &State, action: Action) -> String {
         |worker: usize, text: &str| format!("{}: {text}", worker_label(&state.workers[worker]));
     match action {
         Action::Tick => String::from("a tick passes"),
+        Action::DeadlinePasses => String::from("the deadline passes"),
         Action::Request => match state.key {
             Some(Key { state: KeyState::InProgress, .. }) => {
                 String::from("a request takes over the key")
@@ -70,15 +71,8 @@ fn describe_action(state: &State, action: Action) -> String {
             }
             unsent::UnsentStep::LateMark => String::from("the delayed mark arrives"),
             unsent::UnsentStep::Sending { worker } => by(worker, r#"tries to commit "sending""#),
-            unsent::UnsentStep::Stop { worker, is_overdue: false } => {
-                by(worker, "stops with its process")
-            }
-            unsent::UnsentStep::Stop { worker, .. } => by(worker, "has waited for too long"),
-            unsent::UnsentStep::RunOut => String::from("the time of the promise ends"),
+            unsent::UnsentStep::Stop { worker } => by(worker, "stops waiting for its slot"),
             unsent::UnsentStep::Withdraw => String::from("a DELETE stores a refusal"),
-            unsent::UnsentStep::OldTakeOver(_) => {
-                String::from("a worker of 0.4.0 takes over the key")
-            }
         },
         Action::Closing(step) => String::from(match step {
             closing::ClosingStep::Close => "the order is closed",
@@ -136,6 +130,7 @@ fn describe_action(state: &State, action: Action) -> String {
                     Outcome::Rejected => "finalizes the key as rejected",
                     Outcome::Unclaim => "unclaims the key",
                     Outcome::Release => "releases the key",
+                    Outcome::FinalRelease => "releases the key without a final check",
                     Outcome::MarkUnknown { .. } => "marks the outcome unknown",
                     Outcome::EndLease => "ends its lease",
                     Outcome::HandOver => "marks the key and ends its lease",

@@ -1,17 +1,17 @@
 //! The mark *not sent*, which saves an accepted request when its worker vanishes.
 //!
-//! In these runs, the caller of each new key has a 202. Any worker that may write the mark may do
+//! In these runs, the caller of each claim has a 202. Any worker that may write the mark may do
 //! so before each call, or not.
 
 use entity::key::{Event, KeyState};
-use entity::lifecycle::LeaseOrigin;
+use jobs::engine::settle::policy::Step;
 
 use crate::actions::Action;
 use crate::mutations::Mutation;
 use crate::settings::Settings;
-use crate::state::{FinalResponse, Outcome, State, Worker, WorkerKind, WorkerStage};
+use crate::state::{FinalResponse, Outcome, State, Worker, WorkerStage};
 use crate::store::{Store, invalidate_tokens};
-use crate::worker::stop;
+use crate::worker::enter_step;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UnsentStep {
@@ -21,15 +21,10 @@ pub enum UnsentStep {
     LateMark,
     /// The worker commits "sending", which clears the mark.
     Sending { worker: usize },
-    /// The worker stops waiting: its process stops, or the accepted request `is_overdue`.
-    Stop { worker: usize, is_overdue: bool },
+    /// The worker stops waiting: its process stops, an outage begins, or the deadline has passed.
+    Stop { worker: usize },
     /// A `DELETE` of the reservation stores a refusal.
     Withdraw,
-    /// `RETRY_ACCEPTED_FOR` ends. To a process of 0.5.0, every key without the mark looks like
-    /// this.
-    RunOut,
-    /// A process of 0.4.0 takes the key over. It knows nothing of the mark.
-    OldTakeOver(WorkerKind),
 }
 
 /// Whether the worker must commit "sending" before it checks its lease.
@@ -45,8 +40,7 @@ pub fn push_enabled_actions(settings: &Settings, state: &State, actions: &mut Ve
         }
         if w.may_be_marked {
             push(UnsentStep::Sending { worker });
-            push(UnsentStep::Stop { worker, is_overdue: false });
-            push(UnsentStep::Stop { worker, is_overdue: true });
+            push(UnsentStep::Stop { worker });
         } else if w.is_untouched && w.has_token {
             push(UnsentStep::Mark { worker, is_late: false });
             push(UnsentStep::Mark { worker, is_late: true });
@@ -55,20 +49,9 @@ pub fn push_enabled_actions(settings: &Settings, state: &State, actions: &mut Ve
     if state.late_mark {
         push(UnsentStep::LateMark);
     }
-    if state.key.is_some_and(|key| key.is_accepted && !key.is_marked) {
-        push(UnsentStep::RunOut);
-    }
     let Some(key) = state.key.filter(|key| key.state == KeyState::InProgress) else { return };
     if key.is_marked || settings.has_mutation(Mutation::WithdrawWithoutMark) {
         push(UnsentStep::Withdraw);
-    }
-    let is_stale = key.lease.is_some_and(|left| left <= 0);
-    // It would also claim a closed order, which the contract says.
-    if key.is_marked && is_stale && !settings.closes && state.workers.len() < settings.workers {
-        push(UnsentStep::OldTakeOver(WorkerKind::Job));
-        if state.budget.requests > 0 {
-            push(UnsentStep::OldTakeOver(WorkerKind::Request));
-        }
     }
 }
 
@@ -101,18 +84,11 @@ impl Store<'_> {
                     state.late_mark &= breaks(Mutation::MarkWithoutVersion);
                 }
             }
-            UnsentStep::Stop { worker, is_overdue } => {
-                let outcome = stop(self.settings, &state.workers[worker], state, is_overdue);
-                state.workers[worker].stage = WorkerStage::Ending(outcome);
+            UnsentStep::Stop { worker } => {
+                state.workers[worker] =
+                    enter_step(self.settings, state.workers[worker], Step::Stop, state);
             }
-            UnsentStep::RunOut => state.key.iter_mut().for_each(|key| key.is_accepted = false),
             UnsentStep::Withdraw => self.refuse(state),
-            UnsentStep::OldTakeOver(kind) => {
-                state.budget.requests -= u8::from(kind == WorkerKind::Request);
-                set_unsent_mark(state, false);
-                self.lease_and_start_worker(state, Event::TakeOver, LeaseOrigin::TakeOver, kind);
-                set_unsent_mark(state, breaks(Mutation::MarkOutlivesItsAttempt));
-            }
         }
     }
 

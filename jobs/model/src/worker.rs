@@ -17,6 +17,7 @@ use jobs::engine::settle::policy::{
 use jobs::engine::settle::report_policy::{ReportAction, ResponseKind};
 
 use crate::actions::Reply;
+use crate::deadline::Deadline;
 use crate::mutations::{Mutation, Rules};
 use crate::settings::{CONNECT_TIMEOUT, Settings, TICK_MS};
 use crate::state::{
@@ -46,14 +47,22 @@ const fn trigger(worker: &Worker) -> Trigger {
 
 /// Like `wanted::check_still_wanted`, for a call. Returns the outcome if nobody wants it.
 fn outcome_if_unwanted(settings: &Settings, worker: &Worker, state: &State) -> Option<Outcome> {
+    let forgets_202 = settings.has_mutation(if worker.is_untouched {
+        Mutation::MarkedKeyReleased
+    } else {
+        Mutation::SentKeyReleased
+    });
     let demand = SendConditions {
         trigger: match trigger(worker) {
             Trigger::Request => Trigger::Request,
             Trigger::Recovery { .. } => Trigger::Recovery { rebook: settings.rebook },
         },
         is_marked: worker.may_be_marked,
-        may_send_unattended: worker.may_send_unattended
-            && !settings.has_mutation(Mutation::MarkedKeyReleased),
+        has_202: worker.deadline != Deadline::None && !forgets_202,
+        is_overdue: worker.deadline == Deadline::Passed
+            && !settings.has_mutation(Mutation::DeadlineNotChecked),
+        is_absent_for_good: worker.absent
+            || settings.has_mutation(Mutation::OverdueReleasedImmediately),
         is_closed: state.order.is_closed(),
         order_has_reservation: settings.order && state.has_reservation(),
         can_cancel: true,
@@ -63,7 +72,7 @@ fn outcome_if_unwanted(settings: &Settings, worker: &Worker, state: &State) -> O
         SendVerdict::Release => Some(Outcome::Release),
         SendVerdict::Withdraw => Some(Outcome::Rejected),
         SendVerdict::CancelHold | SendVerdict::LeaveToOperator | SendVerdict::Stop => {
-            Some(stop(settings, worker, state, false))
+            Some(stop(settings, worker, state))
         }
     }
 }
@@ -91,8 +100,11 @@ pub fn begin(settings: &Settings, worker: Worker, origin: LeaseOrigin, state: &S
     enter_step(settings, worker, step, state)
 }
 
-/// Moves the worker to the stage in which it does this step.
-fn enter_step(settings: &Settings, worker: Worker, step: Step, state: &State) -> Worker {
+/// Moves the worker to the stage in which it does this step, like `CreationWorker::run_step`.
+pub fn enter_step(settings: &Settings, worker: Worker, step: Step, state: &State) -> Worker {
+    if must_give_up(&worker, state) {
+        return give_up(settings, worker);
+    }
     let stage = match step {
         Step::LookUp => {
             WorkerStage::LookingUp { if_not_found: if_not_found(settings, &worker, state) }
@@ -100,10 +112,29 @@ fn enter_step(settings: &Settings, worker: Worker, step: Step, state: &State) ->
         Step::Send => outcome_if_unwanted(settings, &worker, state)
             .map_or(WorkerStage::ReadyToSend, WorkerStage::Ending),
         Step::Release => WorkerStage::Ending(Outcome::Release),
-        Step::Stop => WorkerStage::Ending(stop(settings, &worker, state, false)),
+        Step::Stop => WorkerStage::Ending(stop(settings, &worker, state)),
         Step::Confirm | Step::NewReference => {
             unreachable!("this booking system makes no holds: see holds.rs")
         }
+    };
+    Worker { stage, ..worker }
+}
+
+fn must_give_up(worker: &Worker, state: &State) -> bool {
+    retry_context(worker, state).stop_action() == StopAction::GiveUp
+}
+
+/// Like `CreationWorker::give_up`. A lookup that gets no slot counts as one that fails.
+fn give_up(settings: &Settings, worker: Worker) -> Worker {
+    let stage = if settings.has_mutation(Mutation::GiveUpDeletesKey) {
+        WorkerStage::Ending(Outcome::Unclaim)
+    } else if settings.capabilities.lookup {
+        let certain = !settings.denies_all;
+        WorkerStage::LookingUp {
+            if_not_found: IfNotFound { certain, then: StepAfterNotFound::GiveUp },
+        }
+    } else {
+        WorkerStage::Ending(Outcome::Release)
     };
     Worker { stage, ..worker }
 }
@@ -131,7 +162,7 @@ fn if_not_found(settings: &Settings, worker: &Worker, state: &State) -> IfNotFou
 }
 
 /// Like `Attempt::retry_context`.
-fn retry_context(worker: &Worker, state: &State, is_overdue: bool) -> RetryContext {
+fn retry_context(worker: &Worker, state: &State) -> RetryContext {
     let origin = match state.key.map(|key| key.state) {
         _ if worker.is_first => LeaseOrigin::First,
         Some(KeyState::OutcomeUnknown) => LeaseOrigin::Recheck,
@@ -143,19 +174,16 @@ fn retry_context(worker: &Worker, state: &State, is_overdue: bool) -> RetryConte
         origin,
         trigger: trigger(worker),
         effects: if has_no_effect { PossibleEffects::None } else { PossibleEffects::Any },
-        has_202: worker.is_untouched || worker.may_send_unattended,
-        is_overdue,
-        // A worker that waits may still stop, so this covers both.
-        may_wait: true,
+        has_202: worker.deadline != Deadline::None,
+        is_overdue: worker.deadline == Deadline::Passed,
+        may_wait: false,
     }
 }
 
 /// Like `Attempt::stop`.
-pub fn stop(settings: &Settings, worker: &Worker, state: &State, is_overdue: bool) -> Outcome {
-    match retry_context(worker, state, is_overdue).stop_action() {
-        StopAction::HandOver => return Outcome::HandOver,
-        StopAction::Unclaim => return Outcome::Unclaim,
-        StopAction::AsUsual => {}
+fn stop(settings: &Settings, worker: &Worker, state: &State) -> Outcome {
+    if retry_context(worker, state).stop_action() != StopAction::AsUsual {
+        return Outcome::HandOver;
     }
     let situation = situation(settings, worker, state);
     match situation.leave(trigger(worker), worker.maybe_sent.is_some_and(|m| m.own), false) {
@@ -202,6 +230,11 @@ pub fn lookup_returns(settings: &Settings, worker: Worker, state: &State) -> Wor
                 StepAfterNotFound::Reject => {
                     return Worker { stage: WorkerStage::Ending(Outcome::Rejected), ..worker };
                 }
+                StepAfterNotFound::GiveUp => {
+                    let release =
+                        if if_not_found.certain { Outcome::FinalRelease } else { Outcome::Release };
+                    return Worker { stage: WorkerStage::Ending(release), ..worker };
+                }
             };
             return enter_step(
                 settings,
@@ -215,13 +248,11 @@ pub fn lookup_returns(settings: &Settings, worker: Worker, state: &State) -> Wor
 }
 
 pub fn lookup_fails(settings: &Settings, worker: Worker, state: &State, retries: bool) -> Worker {
-    let after_refusal = matches!(
-        worker.stage,
-        WorkerStage::LookupRead {
-            if_not_found: IfNotFound { then: StepAfterNotFound::Reject, .. },
-            ..
-        }
-    );
+    let WorkerStage::LookupRead { if_not_found, .. } = worker.stage else { return worker };
+    if if_not_found.then == StepAfterNotFound::GiveUp {
+        return Worker { stage: WorkerStage::Ending(Outcome::Release), ..worker };
+    }
+    let after_refusal = if_not_found.then == StepAfterNotFound::Reject;
     match worker.kind {
         WorkerKind::FinalCheck => {
             Worker { stage: WorkerStage::Ending(Outcome::Postpone), ..worker }
@@ -231,14 +262,21 @@ pub fn lookup_fails(settings: &Settings, worker: Worker, state: &State, retries:
             enter_step(settings, worker, Step::Stop, state)
         }
         WorkerKind::Request | WorkerKind::Job => {
-            after_inconclusive(settings, worker, state, retries)
+            after_inconclusive(settings, record_failed_call(worker), state, retries)
         }
     }
+}
+
+const fn record_failed_call(worker: Worker) -> Worker {
+    Worker { deadline: worker.deadline.after_failed_call(), ..worker }
 }
 
 /// Checks the lease and whether a call is safe. What the worker knows now decides what it may
 /// conclude from the response.
 pub fn check_lease(settings: &Settings, worker: Worker, state: &State) -> Worker {
+    if must_give_up(&worker, state) {
+        return give_up(settings, worker);
+    }
     if let Some(outcome) = outcome_if_unwanted(settings, &worker, state) {
         return Worker { stage: WorkerStage::Ending(outcome), ..worker };
     }
@@ -250,15 +288,18 @@ pub fn check_lease(settings: &Settings, worker: Worker, state: &State) -> Worker
     }
     let believes_refusal = rules.refusal_is_trusted(&before);
     let no_call_in_doubt = rules.no_call_in_doubt(&before);
+    let only_a_call_can_tell = !settings.capabilities.lookup && worker.maybe_sent.is_some();
+    let is_late = worker.deadline == Deadline::Passed && !only_a_call_can_tell;
     Worker {
         absent: false,
-        stage: WorkerStage::LeaseChecked { age: 0, believes_refusal, no_call_in_doubt },
+        stage: WorkerStage::LeaseChecked { age: 0, is_late, believes_refusal, no_call_in_doubt },
         ..worker
     }
 }
 
 pub fn send(settings: &Settings, worker: Worker) -> Worker {
-    let WorkerStage::LeaseChecked { age, believes_refusal, no_call_in_doubt } = worker.stage else {
+    let WorkerStage::LeaseChecked { age, believes_refusal, no_call_in_doubt, .. } = worker.stage
+    else {
         return worker;
     };
     // After a pause that is longer than assumed, the call still has one tick in which to take
@@ -316,21 +357,20 @@ pub fn send_returns(
     let is_untouched = worker.is_untouched
         && (reply == Reply::NoEffect || settings.has_mutation(Mutation::MarkAfterUnknownCall));
     // What no later step reads would only multiply the states.
-    let is_first = worker.is_first && is_untouched;
-    let may_send_unattended = worker.may_send_unattended && reply == Reply::NoEffect;
-    let worker = Worker { is_untouched, is_first, may_send_unattended, ..worker };
+    let is_first = worker.is_first
+        && (reply == Reply::NoEffect || settings.has_mutation(Mutation::UnclaimAfterUnknownCall));
+    let worker = Worker { is_untouched, is_first, ..worker };
     let end = |outcome| Worker { stage: WorkerStage::Ending(outcome), ..worker };
     let age = (settings.takes_effect_within - left).min(crate::settings::MAX_AGE);
     let maybe_sent = Some(MaybeSent { age, own: true });
     if matches!(reply, Reply::Refused { copy_books: true } | Reply::Unreadable(_)) {
         booking::book(settings, state, worker.reference);
     }
-    let busy = Fault::Busy { retry_after_s: 1 };
     let sent = match reply {
         Reply::Booked => WriteReply::Done { status: 201, result: () },
         Reply::Unreadable(_) => WriteReply::Unknown(Fault::Unreadable(None)),
         Reply::Refused { .. } => WriteReply::Refused(Refusal::with_status(409)),
-        Reply::NoEffect => WriteReply::NoEffect(busy.clone()),
+        Reply::NoEffect => WriteReply::NoEffect(Fault::Busy { retry_after_s: 1 }),
         Reply::Unknown { .. } => WriteReply::Unknown(Fault::TimedOut),
     };
     let reading = ReplyCertainty::of(&sent, believes_refusal, no_call_in_doubt);
@@ -354,7 +394,10 @@ pub fn send_returns(
         }
         Reply::Refused { .. } => end(Outcome::Rejected),
         Reply::NoEffect => {
-            match retry_context(&worker, state, !retries).after_no_effect(&busy) {
+            let worker = record_failed_call(worker);
+            let context = RetryContext { may_wait: retries, ..retry_context(&worker, state) };
+            match context.after_no_effect() {
+                AfterNoEffect::Release => end(Outcome::Release),
                 AfterNoEffect::Unclaim => end(Outcome::Unclaim),
                 AfterNoEffect::Stop => enter_step(settings, worker, Step::Stop, state),
                 // The mark *not sent* is a step of its own, in `unsent.rs`.
@@ -367,7 +410,7 @@ pub fn send_returns(
             if takes_effect {
                 booking::leave_in_flight(state, worker.reference, left);
             }
-            after_inconclusive(settings, worker, state, retries)
+            after_inconclusive(settings, record_failed_call(worker), state, retries)
         }
     }
 }
