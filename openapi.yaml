@@ -464,7 +464,7 @@ paths:
             minLength: 1
             type: "string"
         -
-          description: "`wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240)."
+          description: "`wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240). `retry-for=N`: after a 202, keep trying for at most N seconds, instead of the server's limit (24 hours by default). Example: `respond-async, retry-for=600`."
           in: "header"
           name: "Prefer"
           required: false
@@ -500,7 +500,7 @@ paths:
               schema:
                 type: "string"
             Preference-Applied:
-              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              description: "The preferences that the server applied (RFC 7240). In a 202, `retry-for=N` has the seconds that count, from the first 202 of the request."
               schema:
                 type: "string"
           links:
@@ -535,7 +535,7 @@ paths:
               schema:
                 type: "string"
             Preference-Applied:
-              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              description: "The preferences that the server applied (RFC 7240). In a 202, `retry-for=N` has the seconds that count, from the first 202 of the request."
               schema:
                 type: "string"
             Retry-After:
@@ -640,7 +640,7 @@ paths:
               schema:
                 type: "string"
             Preference-Applied:
-              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              description: "The preferences that the server applied (RFC 7240). In a 202, `retry-for=N` has the seconds that count, from the first 202 of the request."
               schema:
                 type: "string"
             Retry-After:
@@ -710,7 +710,7 @@ paths:
               schema:
                 type: "string"
             Preference-Applied:
-              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              description: "The preferences that the server applied (RFC 7240). In a 202, `retry-for=N` has the seconds that count, from the first 202 of the request."
               schema:
                 type: "string"
         "429":
@@ -1024,7 +1024,7 @@ paths:
       operationId: "ensureReservation"
       parameters:
         -
-          description: "`wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240)."
+          description: "`wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240). `retry-for=N`: after a 202, keep trying for at most N seconds, instead of the server's limit (24 hours by default). Example: `respond-async, retry-for=600`."
           in: "header"
           name: "Prefer"
           required: false
@@ -1056,7 +1056,7 @@ paths:
               schema:
                 type: "string"
             Preference-Applied:
-              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              description: "The preferences that the server applied (RFC 7240). In a 202, `retry-for=N` has the seconds that count, from the first 202 of the request."
               schema:
                 type: "string"
           links:
@@ -1091,7 +1091,7 @@ paths:
               schema:
                 type: "string"
             Preference-Applied:
-              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              description: "The preferences that the server applied (RFC 7240). In a 202, `retry-for=N` has the seconds that count, from the first 202 of the request."
               schema:
                 type: "string"
           links:
@@ -1126,7 +1126,7 @@ paths:
               schema:
                 type: "string"
             Preference-Applied:
-              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              description: "The preferences that the server applied (RFC 7240). In a 202, `retry-for=N` has the seconds that count, from the first 202 of the request."
               schema:
                 type: "string"
             Retry-After:
@@ -1229,7 +1229,7 @@ paths:
               schema:
                 type: "string"
             Preference-Applied:
-              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              description: "The preferences that the server applied (RFC 7240). In a 202, `retry-for=N` has the seconds that count, from the first 202 of the request."
               schema:
                 type: "string"
             Retry-After:
@@ -1285,7 +1285,7 @@ paths:
               schema:
                 type: "string"
             Preference-Applied:
-              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              description: "The preferences that the server applied (RFC 7240). In a 202, `retry-for=N` has the seconds that count, from the first 202 of the request."
               schema:
                 type: "string"
         "429":
@@ -1784,7 +1784,7 @@ paths:
           schema:
             type: "string"
         -
-          description: "`wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240)."
+          description: "`wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240). `retry-for=N`: after a 202, keep trying for at most N seconds, instead of the server's limit (24 hours by default). Example: `respond-async, retry-for=600`."
           in: "header"
           name: "Prefer"
           required: false
@@ -1816,7 +1816,7 @@ paths:
               schema:
                 type: "string"
             Preference-Applied:
-              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              description: "The preferences that the server applied (RFC 7240). In a 202, `retry-for=N` has the seconds that count, from the first 202 of the request."
               schema:
                 type: "string"
           links:
@@ -1851,7 +1851,7 @@ paths:
               schema:
                 type: "string"
             Preference-Applied:
-              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              description: "The preferences that the server applied (RFC 7240). In a 202, `retry-for=N` has the seconds that count, from the first 202 of the request."
               schema:
                 type: "string"
             Retry-After:
@@ -1972,7 +1972,7 @@ paths:
               schema:
                 type: "string"
             Preference-Applied:
-              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              description: "The preferences that the server applied (RFC 7240). In a 202, `retry-for=N` has the seconds that count, from the first 202 of the request."
               schema:
                 type: "string"
             Retry-After:
@@ -2056,7 +2056,7 @@ paths:
               schema:
                 type: "string"
             Preference-Applied:
-              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              description: "The preferences that the server applied (RFC 7240). In a 202, `retry-for=N` has the seconds that count, from the first 202 of the request."
               schema:
                 type: "string"
         "428":
@@ -3794,7 +3794,7 @@ components:
         - "key_id"
       type: "object"
     WebhookEventType:
-      description: "What happened. A later version may add values.\n\n- `reservation.confirmed`: it is booked.\n- `reservation.changed`: the change took effect.\n- `reservation.cancelled`: the cancellation took effect.\n- `reservation.rejected`: the booking system refused what `operation` names.\n- `reservation.not_booked`: this request booked nothing, but a retry may have booked since, under another id. Repeat it only if you still want it. If the order used `ensure`, repeat that. Repeat a key only within `KEY_RETENTION` of its first attempt, because an expired key can book twice. Later, search by `client_reference` or ask the operator.\n- `reservation.outcome_unknown`: the outcome is not known yet. Wait for the next event.\n- `webhook.test`: somebody tests the webhook."
+      description: "What happened. A later version may add values.\n\n- `reservation.confirmed`: it is booked.\n- `reservation.changed`: the change took effect.\n- `reservation.cancelled`: the cancellation took effect.\n- `reservation.rejected`: what `operation` names was refused or withdrawn, or a change has missed its deadline.\n- `reservation.not_booked`: this request booked nothing, but a retry may have booked since, under another id. Repeat it only if you still want it. If the order used `ensure`, repeat that. Repeat a key only within `KEY_RETENTION` of its first attempt, because an expired key can book twice. Later, search by `client_reference` or ask the operator.\n- `reservation.outcome_unknown`: the outcome is not known yet. Wait for the next event.\n- `webhook.test`: somebody tests the webhook."
       enum:
         - "reservation.confirmed"
         - "reservation.changed"

@@ -117,7 +117,7 @@ tests:
     alert_rule_test:
       - eval_time: 22m30s
         alertname: ReservationPromiseAtRisk
-        exp_alerts: [{ exp_labels: { severity: page }, exp_annotations: { summary: Requests with a 202 have failed for two minutes and will be given up or need an operator } }]
+        exp_alerts: [{ exp_labels: { severity: page }, exp_annotations: { summary: Requests with a 202 have failed for two minutes and wait for the booking system until their deadlines } }]
       - { eval_time: 22m30s, alertname: ReservationPromiseBroken }
       - eval_time: 26m
         alertname: ReservationPromiseBroken

@@ -7,7 +7,10 @@ const TYPES: [(&str, &str); 7] = [
     ("reservation.confirmed", "it is booked."),
     ("reservation.changed", "the change took effect."),
     ("reservation.cancelled", "the cancellation took effect."),
-    ("reservation.rejected", "the booking system refused what `operation` names."),
+    (
+        "reservation.rejected",
+        "what `operation` names was refused or withdrawn, or a change has missed its deadline.",
+    ),
     (
         "reservation.not_booked",
         "this request booked nothing, but a retry may have booked since, under another id. Repeat \

@@ -1,19 +1,15 @@
-//! An operator and the callers follow "After a long stop" in `docs/operate/jobs.md`. Each wanted
-//! request must take effect once, and no unwanted one.
+//! After a long stop, no old request is carried out. "After a long stop" in `docs/operate/jobs.md`
+//! has the steps for a booking system that purges its bookings.
 
-use super::{accept, between, offers_without_warning, run};
+use super::{accept, run};
 use crate::support::prelude::*;
 
 tests!(both [
-    only_the_wanted_bookings_stand,
+    no_old_request_is_booked_unless_its_caller_asks_again,
     only_the_wanted_change_is_made,
 ]);
 
 const DAY_MS: i64 = 86_400_000;
-
-fn steps() -> &'static str {
-    between(include_str!("../../../../docs/operate/jobs.md"), "## After a long stop", "\n## ")
-}
 
 async fn age_keys(case: &Case, ms: i64) {
     let tables = case.database.columns().await;
@@ -28,7 +24,7 @@ async fn run_jobs(case: &Case, upstream: &Upstream) {
 }
 
 /// Stops the service for 30 days, parks and releases its keys, and starts it. None of the
-/// interrupted calls has had an effect. Returns the list of step 4.
+/// interrupted calls has had an effect. Returns the list for operators.
 async fn stop_for_a_month(case: &Case, upstream: &Upstream, service: &Service) -> String {
     service.kill_9();
     age_keys(case, 30 * DAY_MS).await;
@@ -45,7 +41,7 @@ async fn stop_for_a_month(case: &Case, upstream: &Upstream, service: &Service) -
     run(case.jobs(upstream), "attention list").await.expect_success().stdout.clone()
 }
 
-async fn only_the_wanted_bookings_stand(case: &Case) {
+async fn no_old_request_is_booked_unless_its_caller_asks_again(case: &Case) {
     let (upstream, service) = case.start_without_scheduler().await;
     let [room, tour, dinner, seat] = ["trip", "trip", "evening", "concert"]
         .map(|order| changed(&case.body(), json!({"client_reference": order})));
@@ -59,7 +55,11 @@ async fn only_the_wanted_bookings_stand(case: &Case) {
         ids.push(accept(request).await);
         upstream.wait_for_post(body).await;
     }
-    let list = stop_for_a_month(case, &upstream, &service).await;
+    service.kill_9();
+    age_keys(case, 30 * DAY_MS).await;
+    service.restart().await;
+    run(case.jobs(&upstream).set("ON_ABSENT", "rebook"), "--once").await.expect_success();
+    let list = run(case.jobs(&upstream), "attention list").await.stdout;
     assert!(ids.iter().all(|id| list.contains(id)), "{list}");
 
     // The guests still want the room and the seat, but neither the tour nor the dinner.
@@ -67,10 +67,6 @@ async fn only_the_wanted_bookings_stand(case: &Case) {
     // A cancellation succeeds only after the final check of the released key.
     age_keys(case, DAY_MS / 24).await;
     run_jobs(case, &upstream).await;
-    if offers_without_warning(steps(), &["cancel the order"], "its other bookings") {
-        let order = json!({"client_reference": "trip"});
-        service.request("POST", "/reservations/cancel").json(&order).await.expect_no_content();
-    }
     for id in &ids[..2] {
         service.delete(id).await.expect_no_content();
     }

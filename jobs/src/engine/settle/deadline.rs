@@ -38,7 +38,7 @@ impl Attempt<'_> {
         let first_202 = self.accepted.acceptance.stored()?;
         let settings = self.settings();
         let mut deadline_ms = deadline_ms(&self.record, first_202, settings.retry_accepted_for);
-        // A caller who asks when no time is left gets one try, as a caller without a 202 would.
+        // A caller who asks when no time is left is served like one without a 202, until a call fails.
         let asked_at_ms = self.record.now_ms.max(first_202.at_ms);
         let has_asked = self.trigger == Trigger::Request && deadline_ms <= asked_at_ms;
         if has_asked && self.accepted.last_fault.is_none() {

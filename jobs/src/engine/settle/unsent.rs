@@ -231,7 +231,7 @@ impl Attempt<'_> {
         None
     }
 
-    /// Collects the facts for `accepted_policy.rs`. If the key may be given up, call
+    /// Collects the facts for `accepted_policy.rs`. If the key may be deleted, call
     /// [`super::accepted::AcceptedRequest::freeze_acceptance`] first.
     pub(super) fn retry_context(&self) -> RetryContext {
         let got_429 = self.accepted.last_fault.as_ref().is_some_and(Fault::is_429);
