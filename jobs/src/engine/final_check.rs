@@ -14,15 +14,6 @@ use crate::booking::lookups;
 use crate::limiter::{CallKind, CallResult as _, Lane, Priority};
 use crate::process::boot_clock::millis;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum FinalCheckResult {
-    /// It has stored a late booking.
-    Booked,
-    Conclusive,
-    /// The lookup showed nothing, so the check comes up again.
-    Inconclusive,
-}
-
 impl Settler {
     /// Looks up the booking of a released key, and cancels a hold that arrived late.
     ///
@@ -87,7 +78,7 @@ impl Settler {
         &self,
         record: &Record,
         permits: &RecoveryPermits,
-    ) -> FinalCheckResult {
+    ) -> Option<Transition> {
         let keys = self.keys();
         let retention_ms = millis(self.settings().retention);
         // Lookup may have been switched off since the release.
@@ -147,14 +138,9 @@ impl Settler {
                     .map(|()| None)
             }
         };
-        let stored = stored.unwrap_or_else(|error| {
+        stored.unwrap_or_else(|error| {
             tracing::warn!(%error, "cannot store the result of a final check; it comes up again");
             None
-        });
-        match (stored, looked.fault()) {
-            (Some(Transition::Applied), _) => FinalCheckResult::Booked,
-            (_, None) => FinalCheckResult::Conclusive,
-            (_, Some(_)) => FinalCheckResult::Inconclusive,
-        }
+        })
     }
 }

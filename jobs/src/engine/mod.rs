@@ -3,7 +3,7 @@
 
 pub mod cancel;
 pub mod closed_order;
-pub(crate) mod final_check;
+mod final_check;
 pub mod representation;
 pub(crate) mod retry;
 pub mod settle;

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use entity::database::StoreError;
-use entity::lifecycle::LeasedKey;
+use entity::lifecycle::{LeasedKey, Transition};
 use entity::tables::withdrawal;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -21,7 +21,6 @@ use super::search_results::{KeyKind, SearchResults};
 use crate::booking::adapter::Adapter;
 use crate::booking::identity::{IdentityCheck, IdentityError, Occasion};
 use crate::config::{self, ServerSettingsReader};
-use crate::engine::final_check::FinalCheckResult;
 use crate::engine::settle::policy::Trigger;
 use crate::engine::settle::{AttemptResult, AttemptSetup, Outcome, RecoveryPermits, Settler};
 use crate::limiter::Priority;
@@ -60,8 +59,6 @@ pub struct ReleaseReport {
     pub taken_over: u64,
     pub rechecked: u64,
     pub final_checks: u64,
-    /// Those of the `final_checks` that have to be repeated.
-    pub inconclusive_checks: u64,
     /// Keys that got a final response, including late bookings that a final check found.
     pub completed: u64,
     pub released: u64,
@@ -90,7 +87,7 @@ pub(super) enum FinishedTask {
     Sent(AttemptResult),
     /// The recheck of a key that waits for approval has ended, so the next one may start.
     Waited(AttemptResult),
-    FinalChecked(FinalCheckResult),
+    FinalChecked(Option<Transition>),
     OrderChecked,
 }
 
@@ -169,9 +166,8 @@ impl ReleaseStaleLeases {
                             report.count(&ended.outcome);
                         }
                     }
-                    Some(Ok(FinishedTask::FinalChecked(result))) => {
-                        report.completed += u64::from(result == FinalCheckResult::Booked);
-                        report.inconclusive_checks += u64::from(result == FinalCheckResult::Inconclusive);
+                    Some(Ok(FinishedTask::FinalChecked(found))) => {
+                        report.completed += u64::from(found == Some(Transition::Applied));
                     }
                     Some(Ok(FinishedTask::OrderChecked)) => {}
                     Some(Err(error)) => {
@@ -277,13 +273,7 @@ impl ReleaseStaleLeases {
             found.note(KeyKind::Unknown, taken, left);
             report.rechecked += taken;
         }
-        // While most final checks fail, the others wait for a later run. Otherwise a wrong token
-        // would cost a call for every request that was given up.
-        let checks_fail = report.inconclusive_checks >= self.calls as u64
-            && report.inconclusive_checks * 2 > report.final_checks;
-        if let Some(left) =
-            room(running).filter(|_| found.may_have(KeyKind::Released) && !checks_fail)
-        {
+        if let Some(left) = room(running).filter(|_| found.may_have(KeyKind::Released)) {
             let records = keys.take_final_checks(lease_ms, left).await?;
             found.note(KeyKind::Released, records.len() as u64, left);
             for record in records {
@@ -416,7 +406,6 @@ impl ReleaseReport {
             taken_over,
             rechecked,
             final_checks,
-            inconclusive_checks: _,
             completed,
             released,
             unclaimed,

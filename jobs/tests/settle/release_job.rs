@@ -50,7 +50,6 @@ async fn a_run_settles_all_due_keys_and_counts_them() {
         taken_over: 2,
         rechecked: 1,
         final_checks: 1,
-        inconclusive_checks: 0,
         completed: 2,
         released: 1,
         unclaimed: 0,

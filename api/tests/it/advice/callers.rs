@@ -81,8 +81,12 @@ async fn a_late_not_booked_event_books_nothing_again(case: &Case) {
     let post = || service.post(&key, &keyed);
     let ensure = || service.request("POST", "/reservations/ensure").json(&ensured);
     for (body, request) in [(&keyed, post()), (&ensured, ensure())] {
-        upstream.on_post(body, [vec![Status(401)], vec![Answer]]);
-        request.clone().await.expect_problem(502, "booking-system-misconfigured");
+        upstream.on_post(body, [vec![Status(401)]]);
+        assert_eq!(request.clone().prefer("respond-async, retry-for=1").await.status, 202);
+        let released = "SELECT count(*) AS n FROM idempotency_key WHERE state = 'released'";
+        eventually(released, async || (case.database.number(released).await == 1).then_some(()))
+            .await;
+        upstream.on_post(body, []);
         request.until_final().await.expect_created();
     }
     let events = eventually("both events arrive", async || {

@@ -29,7 +29,6 @@ tests!(both [
     closed_orders_leave_permits_to_a_202,
     a_queue_that_was_taken_over_is_not_fed_into_failures,
     a_blocked_item_does_not_keep_the_release_job_from_others,
-    an_unanswered_lookup_unclaims_nothing,
     a_cancellation_does_not_wait_behind_new_bookings,
     a_request_that_gives_up_does_not_deny_its_waiting_duplicate,
     an_unclaimed_request_does_not_deny_its_waiting_duplicate,
@@ -214,16 +213,6 @@ async fn an_outdated_mark_is_looked_up_first(case: &Case) {
     upstream.on_lookup([vec![Status(500)], vec![Answer]]);
     service.restart().await;
     service.wait_for_state(&key, "completed").await;
-    assert_eq!(upstream.posts(&body).len(), 1);
-}
-
-async fn an_unanswered_lookup_unclaims_nothing(case: &Case) {
-    let upstream = case.upstream_with(false, true).await;
-    let service = one_at_a_time(case, &upstream).set("RETRY_ACCEPTED_FOR", "1s").start().await;
-    let (key, body) = restore_a_mark(case, &upstream, &service).await;
-    upstream.on_lookup([vec![Status(500)]]);
-    service.restart().await;
-    service.wait_for_state(&key, "outcome_unknown").await;
     assert_eq!(upstream.posts(&body).len(), 1);
 }
 
@@ -453,7 +442,7 @@ async fn the_202_of_a_change_is_reported_as_broken_by_the_next_worker(case: &Cas
     assert_eq!(change.prefer("respond-async").await.status, 202);
     eventually("it is sent", async || upstream.requests("PATCH").pop()).await;
     service.kill_9();
-    let left = "UPDATE idempotency_key SET lease_ended_at_ms = 1 WHERE state = 'in_progress'";
+    let left = "UPDATE idempotency_key SET unsent_attempt = attempt WHERE state = 'in_progress'";
     case.database.execute(left).await;
     case.expire_leases().await;
     service.restart().await;

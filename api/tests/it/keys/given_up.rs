@@ -55,7 +55,8 @@ async fn a_202_is_not_reported_if_its_order_is_closed_during_its_last_send(case:
     cancel.await.expect_problem(503, "outcome-pending");
     upstream.open_barrier("answer");
     assert_eq!(reports(&service).await, 0);
-    assert_eq!(case.database.number("SELECT count(*) AS n FROM idempotency_key").await, 0);
+    let open = "SELECT count(*) AS n FROM idempotency_key WHERE state <> 'released'";
+    assert_eq!(case.database.number(open).await, 0);
 }
 
 async fn a_202_is_not_reported_after_a_takeover(case: &Case) {
@@ -122,6 +123,7 @@ async fn a_given_up_request_is_listed_until_it_is_booked_closed_or_dismissed(cas
 async fn a_request_that_cron_gives_up_is_listed_also_after_a_crash(case: &Case) {
     let (_, service) = during_the_last_send(case).await;
     service.kill_9();
+    case.database.execute("UPDATE idempotency_key SET unsent_attempt = attempt").await;
     case.expire_leases().await;
     let upstream = case.upstream().await;
     let cron = case.jobs(&upstream).set("RETRY_ACCEPTED_FOR", "0s").set("CRASH_AT", "commit:after");

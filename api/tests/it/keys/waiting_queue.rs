@@ -9,7 +9,6 @@ tests!(both [
     operators_see_how_many_wait_and_why_after_two_minutes,
 ] sqlite [
     a_backlog_does_not_starve_a_caller_who_waits,
-    failing_final_checks_cost_a_run_few_calls,
 ]);
 
 const RELEASE: [&str; 3] = ["--once", "--job", "release"];
@@ -121,19 +120,4 @@ async fn a_backlog_does_not_starve_a_caller_who_waits(case: &Case) {
     caller.await.unwrap().expect_created();
     let position = upstream.posts(&body).iter().position(|post| post.body["quantity"] == 2);
     assert!(position <= Some(2), "{position:?}");
-}
-
-async fn failing_final_checks_cost_a_run_few_calls(case: &Case) {
-    let (upstream, service) = case.start_without_scheduler().await;
-    let body = case.body();
-    hand_over(case, &upstream, &service, &[&body; 100]).await;
-    upstream.on_lookup([vec![Status(401)]]);
-    case.database.execute("UPDATE idempotency_key SET retry_until_ms = accepted_at_ms + 1").await;
-    case.jobs(&upstream).arguments(RELEASE).run().await;
-    let due = "SELECT count(next_look_at_ms) AS n FROM idempotency_key WHERE state = 'released'";
-    assert_eq!(case.database.number(due).await, 100);
-    case.database.execute("UPDATE idempotency_key SET next_look_at_ms = 1").await;
-    let before = upstream.request_count();
-    case.jobs(&upstream).arguments(RELEASE).run().await;
-    assert!((8..30).contains(&(upstream.request_count() - before)));
 }

@@ -5,7 +5,7 @@ use crate::support::service::Setup;
 
 tests!(both [
     cron_without_the_settings_of_the_server_books_nothing_twice,
-    cron_retries_a_202_as_long_as_the_server_unless_it_has_its_own_value,
+    cron_retries_a_202_as_long_as_the_server_unless_it_has_a_longer_value,
 ] sqlite [
     cron_waits_as_long_as_the_server_and_warns_only_of_its_own_values,
     cron_forgets_a_key_as_early_as_the_server,
@@ -159,7 +159,7 @@ async fn without_a_note_the_release_job_warns_and_goes_on(case: &Case) {
     assert_eq!(state(case).await, "completed");
 }
 
-async fn cron_retries_a_202_as_long_as_the_server_unless_it_has_its_own_value(case: &Case) {
+async fn cron_retries_a_202_as_long_as_the_server_unless_it_has_a_longer_value(case: &Case) {
     let (upstream, body) = (case.upstream().await, case.body());
     let server = case.api(&upstream).set("RETRY_ACCEPTED_FOR", "2h").set("BOOKING_RATE", "1/h");
     let service = server.set("SCHEDULER", "off").start().await;
@@ -167,10 +167,14 @@ async fn cron_retries_a_202_as_long_as_the_server_unless_it_has_its_own_value(ca
     assert_eq!(service.post(&case.key(), &body).prefer("respond-async").await.status, 202);
     service.kill_9();
     upstream.on_post(&body, [vec![Status(403)]]);
-    let an_hour_ago = "UPDATE idempotency_key SET unsent_failed_at_ms = created_at_ms - 3600000";
-    case.database.execute(an_hour_ago).await;
-    let own = cron(case, &upstream).set("RETRY_ACCEPTED_FOR", "5m");
-    for (run, expected) in [(cron(case, &upstream), (1, 0)), (own, (2, 1))] {
+    let earlier = "UPDATE idempotency_key SET accepted_at_ms = accepted_at_ms - 3000000, \
+         created_at_ms = created_at_ms - 3000000";
+    let own = |limit| cron(case, &upstream).set("RETRY_ACCEPTED_FOR", limit);
+    let unset = || cron(case, &upstream);
+    for (run, expected) in
+        [(own("5m"), (1, 0)), (unset(), (2, 0)), (own("3h"), (3, 0)), (unset(), (3, 1))]
+    {
+        case.database.execute(earlier).await;
         case.expire_leases().await;
         run.run().await;
         let given_up = case.database.number("SELECT count(*) AS n FROM broken_promise").await;

@@ -27,6 +27,7 @@ use super::recovery_permits::RecoveryPermits;
 use super::rejections::Rejections;
 use crate::booking::adapter::Fault;
 use crate::engine::representation;
+use crate::process::boot_clock::BootInstant;
 
 /// The delay before the release job takes an unsent key again. It prevents a busy loop on a key
 /// that cannot be sent yet.
@@ -45,7 +46,8 @@ struct SharedDecision {
     is_accepted: OnceLock<bool>,
     /// The caller's preference `retry-for`.
     retry_for: Option<Duration>,
-    stored: OnceLock<Acceptance>,
+    /// The first 202, and when this process learnt of it.
+    stored: OnceLock<(Acceptance, BootInstant)>,
 }
 
 impl AcceptanceDecision {
@@ -67,12 +69,19 @@ impl AcceptanceDecision {
     /// Records what such a statement has returned, which may be the 202 of a duplicate. Returns
     /// whether it has stored anything.
     pub fn record_stored(&self, first_202: Option<Acceptance>) -> bool {
-        first_202.map(|first_202| self.0.stored.get_or_init(|| first_202)).is_some()
+        first_202
+            .map(|first_202| self.0.stored.get_or_init(|| (first_202, BootInstant::now())))
+            .is_some()
     }
 
     /// The first 202 of the request, once it is stored.
     pub fn stored(&self) -> Option<Acceptance> {
-        self.0.stored.get().copied()
+        self.0.stored.get().map(|(first_202, _)| *first_202)
+    }
+
+    /// Returns a lower bound for the database's current time, once the 202 is stored.
+    pub(super) fn now_ms(&self) -> Option<i64> {
+        self.0.stored.get().map(|(first_202, learnt)| first_202.at_ms + learnt.elapsed_ms())
     }
 
     /// Whether the caller gets a 202. Returns false while that is undecided.

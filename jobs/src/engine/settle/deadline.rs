@@ -44,7 +44,8 @@ impl Attempt<'_> {
         if has_asked && self.accepted.last_fault.is_none() {
             deadline_ms = asked_at_ms + millis(settings.answer_within);
         }
-        Some(deadline_ms - self.now_ms())
+        // The attempt's clock lacks the time that storing the 202 has taken.
+        Some(deadline_ms - self.now_ms().max(self.accepted.acceptance.now_ms()?))
     }
 
     pub(super) fn is_overdue(&self) -> bool {

@@ -24,6 +24,15 @@ use crate::process::boot_clock::millis;
 /// A statement has failed, and was not retried any further. The error is in the log.
 pub(super) struct DatabaseFailed;
 
+/// When a release becomes final, and its caller gets the event `not_booked`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Release {
+    /// Immediately, because no call has gone out.
+    Final,
+    /// After a final check for a late booking, if the system has lookups.
+    AfterCheck,
+}
+
 impl Attempt<'_> {
     /// Stores the final response and what it says about the reservation. Callers see the response
     /// only after this commits.
@@ -70,18 +79,17 @@ impl Attempt<'_> {
         let caller =
             if self.accepted.caller_gets_outcome() { Caller::GetsOutcome } else { Caller::HasLeft };
         let stored = match keeps_key {
-            true => self.store_release(caller, false).await,
+            true => self.store_release(caller, Release::Final).await,
             false => self.store_outcome(|| self.settler.keys().unclaim(&self.lease, caller)).await,
         };
         outcome_if_stored(stored, Outcome::Unclaimed(why))
     }
 
-    /// Releases the key, because nothing is booked. With lookups, the release becomes final only
-    /// after a final check, unless it `is_final` already.
-    pub(super) async fn release(&mut self, is_final: bool) -> Outcome {
+    /// Releases the key, because nothing is booked.
+    pub(super) async fn release(&mut self, release: Release) -> Outcome {
         let caller =
             if self.accepted.freeze_acceptance() { Caller::Has202 } else { Caller::HasLeft };
-        let stored = self.store_release(caller, is_final).await;
+        let stored = self.store_release(caller, release).await;
         self.report_if_given_up().await;
         match stored {
             // The release may have failed because a duplicate got a 202 meanwhile. End the lease,
@@ -91,8 +99,8 @@ impl Attempt<'_> {
         }
     }
 
-    async fn store_release(&self, caller: Caller, is_final: bool) -> Option<Transition> {
-        let needs_check = self.settings().capabilities.lookup && !is_final;
+    async fn store_release(&self, caller: Caller, release: Release) -> Option<Transition> {
+        let needs_check = self.settings().capabilities.lookup && release == Release::AfterCheck;
         let final_check = needs_check.then(|| self.timing().in_flight_window_ms());
         let sent = self.last_sent_ms_ago();
         let retention_ms = millis(self.settings().retention);
