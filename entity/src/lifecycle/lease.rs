@@ -115,7 +115,7 @@ impl Keys {
             token,
             lease_ms,
             limit,
-            None,
+            Vec::new(),
         )
         .await
     }
@@ -139,7 +139,7 @@ impl Keys {
             token,
             lease_ms,
             limit,
-            None,
+            Vec::new(),
         )
         .await
     }
@@ -158,7 +158,7 @@ impl Keys {
             token,
             lease_ms,
             1,
-            None,
+            Vec::new(),
         )
         .await?
         .pop())
@@ -171,11 +171,11 @@ impl Keys {
         token: &str,
         lease_ms: i64,
         limit: u64,
-        fourth_value: Option<sea_orm::Value>,
+        further_values: Vec<sea_orm::Value>,
     ) -> Result<Vec<LeasedKey>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let mut values = vec![token.into(), lease_ms.into(), limit.into()];
-        values.extend(fourth_value);
+        values.extend(further_values);
         let rows = db.write(sql, values).await?;
         let leased = |record: Record| LeasedKey {
             lease: Lease { digest: record.digest, token: token.to_owned() },

@@ -15,7 +15,7 @@ use crate::database::batch::{BatchSql, ColumnType, WriteBatches as _};
 use crate::database::group_commit::BatchRow;
 use crate::database::sql::statement;
 use crate::database::{Database, StoreError};
-use crate::key::{Acceptance, Event, KeyDigest, Operation, Record};
+use crate::key::{Acceptance, Event, KeyDigest, Operation, Record, Rejected};
 
 /// A write that sets or removes the mark *not sent*.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,11 +35,13 @@ pub struct UnsentFacts {
     /// A call has failed, or a circuit breaker has blocked it. The key keeps the first such time.
     pub has_failed: bool,
     pub cause: Option<String>,
+    /// [`Rejected::Never`] keeps the stored value.
+    pub rejected: Rejected,
     /// Ends the lease, and lets the next worker take over after this time.
     pub leave_for_ms: Option<i64>,
 }
 
-statement!(WRITE as BatchSql<11>, {
+statement!(WRITE as BatchSql<12>, {
     let columns = [
         ("leased_digest", ColumnType::Bytes),
         ("leased_token", ColumnType::Text),
@@ -50,6 +52,7 @@ statement!(WRITE as BatchSql<11>, {
         ("new_item", ColumnType::Text),
         ("new_order", ColumnType::Bytes),
         ("new_cause", ColumnType::Text),
+        ("new_rejections", ColumnType::Number),
         ("retry_for_ms", ColumnType::Number),
         ("ends_at_ms", ColumnType::Number),
     ];
@@ -58,6 +61,7 @@ statement!(WRITE as BatchSql<11>, {
          WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, \
          CASE WHEN has_failed = 1 THEN {{now}} END), unsent_item = coalesce(new_item, unsent_item), \
          unsent_order = coalesce(new_order, unsent_order), \
+         unsent_rejections = coalesce(nullif(new_rejections, 0), unsent_rejections), \
          unsent_cause = coalesce(new_cause, unsent_cause), {STORE_FIRST_202}, \
          lease_until_ms = coalesce({{now}} + leave_for_ms, lease_until_ms), lease_ended_at_ms = \
          CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE {{now}} END \
@@ -106,6 +110,7 @@ impl BatchRow for UnsentMarkWrite {
                 facts.item_code.into(),
                 facts.order.map(|order| order.as_bytes().to_vec()).into(),
                 facts.cause.into(),
+                (facts.rejected as i64).into(),
                 limit.retry_for_ms.into(),
                 limit.ends_at_ms.into(),
             ]

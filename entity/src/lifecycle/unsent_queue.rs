@@ -8,7 +8,7 @@ use super::lease::{STALE, lease_due_keys_sql};
 use super::{Keys, LeaseOrigin, LeasedKey};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, guard, statement};
-use crate::key::Event;
+use crate::key::{Event, Rejected};
 
 /// Selects the texts of the JSON list in this parameter, on PostgreSQL and on SQLite.
 fn list_sql(parameter: &str) -> [String; 2] {
@@ -18,14 +18,19 @@ fn list_sql(parameter: &str) -> [String; 2] {
     ]
 }
 
-/// Matches a stale key, unless the query `skipped_items` gives its item.
-fn is_due_sql(skipped_items: &str) -> String {
-    format!("{STALE} AND (unsent_item IN ({skipped_items})) IS NOT TRUE")
+/// The key's [`Rejected`]. The index by age begins with it.
+const REJECTED: &str = "coalesce(unsent_rejections, 0)";
+
+/// Matches a stale key with this [`Rejected`], unless the query `skipped_items` gives its item.
+fn is_due_sql(rejected: &str, skipped_items: &str) -> String {
+    format!(
+        "{REJECTED} = {rejected} AND {STALE} AND (unsent_item IN ({skipped_items})) IS NOT TRUE"
+    )
 }
 
 statement!(TAKE_OLDEST as Sql, {
     let [postgres, sqlite] = list_sql("$4").map(|skipped| {
-        let due = format!("{INDEXED_UNSENT} AND {}", is_due_sql(&skipped));
+        let due = format!("{INDEXED_UNSENT} AND {}", is_due_sql("$5", &skipped));
         lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms")
     });
     Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite)
@@ -36,7 +41,7 @@ statement!(LIST_OLDEST as Sql, {
         format!(
             "SELECT reference FROM idempotency_key WHERE {INDEXED_UNSENT} AND {} \
              ORDER BY created_at_ms LIMIT $1",
-            is_due_sql(&skipped)
+            is_due_sql("0", &skipped)
         )
     });
     Sql::per_backend("list unsent keys", &postgres, &sqlite)
@@ -53,34 +58,36 @@ statement!(TAKE_LISTED as Sql, {
     Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite)
 });
 
-statement!(TAKE_LONGEST_DUE as Sql, {
-    let [postgres, sqlite] = list_sql("$4").map(|skipped| {
-        let due =
-            format!("state = 'in_progress' AND {} AND {}", guard(UNSENT), is_due_sql(&skipped));
-        lease_due_keys_sql(Event::TakeOver, &due, "lease_until_ms")
-    });
-    Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite)
+statement!(TAKE_OF_NEXT_ITEM as Sql, {
+    let due = format!(
+        "{INDEXED_UNSENT} AND (unsent_rejections IS NULL) = $5 AND unsent_item IS NOT NULL \
+         AND unsent_item{{by_bytes}} > $4 AND {STALE}"
+    );
+    let order = "unsent_item{by_bytes}, lease_until_ms";
+    Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, order))
 });
 
 statement!(TAKE_FROM_POSITION as Sql, {
     let [oldest, newest] = ["ASC", "DESC"].map(|order| {
         format!(
-            "(SELECT created_at_ms FROM idempotency_key WHERE {INDEXED_UNSENT} \
+            "(SELECT created_at_ms FROM idempotency_key WHERE {INDEXED_UNSENT} AND {REJECTED} = $5 \
              ORDER BY created_at_ms {order} LIMIT 1)"
         )
     });
     let from = format!("{oldest} + ({newest} - {oldest}) * $4 / {}", u16::MAX);
-    let due = format!("{INDEXED_UNSENT} AND created_at_ms >= {from} AND {STALE}");
+    let due =
+        format!("{INDEXED_UNSENT} AND {REJECTED} = $5 AND created_at_ms >= {from} AND {STALE}");
     Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms"))
 });
 
 // No key is accepted before its claim, so the time of the claim limits the search.
 statement!(TAKE_PAST_SETTING as Sql, {
     let due = format!(
-        "{INDEXED_UNSENT} AND created_at_ms <= {{now}} - $4 AND {STALE} \
+        "{INDEXED_UNSENT} AND {REJECTED} IN (0, 1, 2) AND created_at_ms <= {{now}} - $4 AND {STALE} \
          AND coalesce(accepted_at_ms, created_at_ms) <= {{now}} - $4"
     );
-    Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms"))
+    let order = format!("{REJECTED}, created_at_ms");
+    Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, &order))
 });
 
 statement!(TAKE_PAST_OWN_LIMIT as Sql, {
@@ -95,16 +102,21 @@ statement!(TAKE_PAST_OWN_LIMIT as Sql, {
 #[derive(Debug, Clone, Copy)]
 pub enum UnsentChoice<'a> {
     Oldest {
+        rejected: Rejected,
         skipped_items: &'a [String],
     },
     /// Those of these references that no other worker has taken since [`Keys::oldest_unsent`].
     Listed(&'a [String]),
-    /// Those whose last attempt is longest ago.
-    LongestDue {
-        skipped_items: &'a [String],
+    /// Those of the item whose code follows `after`. The one that was tried longest ago comes first.
+    OfNextItem {
+        is_rejected: bool,
+        after: &'a str,
     },
-    /// The oldest from this point of the queue's time span. 0 is its start, and the maximum its end.
-    FromPosition(u16),
+    /// The oldest from a point of their time span. Position 0 is its start, and the maximum its end.
+    FromPosition {
+        rejected: Rejected,
+        position: u16,
+    },
     /// Those whose 202 is at least this many milliseconds ago.
     AcceptedFor(i64),
     /// Those whose own limit has passed.
@@ -126,29 +138,32 @@ impl Keys {
         choice: UnsentChoice<'_>,
     ) -> Result<Vec<LeasedKey>, StoreError> {
         let ordered = self.db.in_index_order();
-        let (db, sql, value): (_, &Sql, _) = match choice {
-            UnsentChoice::Oldest { skipped_items } => {
-                (&ordered, &TAKE_OLDEST, Some(json_list(skipped_items)))
+        let (db, sql, values): (_, &Sql, _) = match choice {
+            UnsentChoice::Oldest { rejected, skipped_items } => {
+                (&ordered, &TAKE_OLDEST, vec![json_list(skipped_items), (rejected as i64).into()])
             }
             UnsentChoice::Listed(references) => {
-                (&self.db, &TAKE_LISTED, Some(json_list(references)))
+                (&self.db, &TAKE_LISTED, vec![json_list(references)])
             }
-            UnsentChoice::LongestDue { skipped_items } => {
-                (&ordered, &TAKE_LONGEST_DUE, Some(json_list(skipped_items)))
+            UnsentChoice::OfNextItem { is_rejected, after } => {
+                (&ordered, &TAKE_OF_NEXT_ITEM, vec![after.into(), (!is_rejected).into()])
             }
-            UnsentChoice::FromPosition(position) => {
-                (&ordered, &TAKE_FROM_POSITION, Some(i64::from(position).into()))
+            UnsentChoice::FromPosition { rejected, position } => {
+                let values = vec![i64::from(position).into(), (rejected as i64).into()];
+                (&ordered, &TAKE_FROM_POSITION, values)
             }
-            UnsentChoice::AcceptedFor(ms) => (&ordered, &TAKE_PAST_SETTING, Some(ms.into())),
-            UnsentChoice::PastOwnLimit => (&ordered, &TAKE_PAST_OWN_LIMIT, None),
+            UnsentChoice::AcceptedFor(ms) => (&ordered, &TAKE_PAST_SETTING, vec![ms.into()]),
+            UnsentChoice::PastOwnLimit => (&ordered, &TAKE_PAST_OWN_LIMIT, Vec::new()),
         };
         let mut taken =
-            Self::lease_keys(db, sql, LeaseOrigin::TakeOver, token, lease_ms, limit, value).await?;
+            Self::lease_keys(db, sql, LeaseOrigin::TakeOver, token, lease_ms, limit, values)
+                .await?;
         taken.sort_by_key(|leased| leased.record.created_at_ms);
         Ok(taken)
     }
 
-    /// Returns the references of the next `limit` keys that [`UnsentChoice::Oldest`] would take.
+    /// Returns the references of the next `limit` keys that [`UnsentChoice::Oldest`] would take of
+    /// those that were never rejected.
     pub async fn oldest_unsent(
         &self,
         limit: u32,

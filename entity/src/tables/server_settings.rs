@@ -21,11 +21,14 @@ pub struct Model {
     pub absent_after_ms: i64,
     pub key_retention_ms: i64,
     pub booking_key_retention_ms: i64,
-    /// `None` until a server of 0.8.0 or later has started.
+    /// Releases up to 0.18.0 read it, and count it from the first failure.
     pub retry_accepted_for_ms: Option<i64>,
-    /// `None` until a server of 0.19.0 or later has started, as the next.
+    /// `None` until a server of 0.19.0 or later has started, as the next two.
     pub booking_partial_patch: Option<i64>,
     pub booking_statuses: Option<String>,
+    /// `RETRY_ACCEPTED_FOR`. It has its own column, because a start of 0.18.0 would otherwise shorten
+    /// the deadline to that release's five minutes.
+    pub deadline_after_202_ms: Option<i64>,
 }
 
 #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]

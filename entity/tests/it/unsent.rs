@@ -3,6 +3,7 @@
 use crate::on_both_databases;
 use crate::orders::order;
 use crate::support::{LONG_MS, TestDatabase, claim, lease, new_key, response, until_one_waits};
+use entity::key::Rejected;
 use entity::lifecycle::Transition::{self, Applied, NotApplied};
 use entity::lifecycle::{
     Caller, ClaimResult, Keys, Lease, LeasedKey, NewKey, OrderId, OwnLimit, ReservationEffect,
@@ -27,11 +28,18 @@ on_both_databases!(
 );
 
 const NOT_SENT: UnsentMark = not_sent(None);
-const OLDEST: UnsentChoice<'_> = UnsentChoice::Oldest { skipped_items: &[] };
+const OLDEST: UnsentChoice<'_> =
+    UnsentChoice::Oldest { rejected: Rejected::Never, skipped_items: &[] };
 
 const fn not_sent(item_code: Option<String>) -> UnsentMark {
-    let facts =
-        UnsentFacts { item_code, order: None, has_failed: false, cause: None, leave_for_ms: None };
+    let facts = UnsentFacts {
+        item_code,
+        order: None,
+        has_failed: false,
+        cause: None,
+        rejected: Rejected::Never,
+        leave_for_ms: None,
+    };
     UnsentMark::NotSent(facts)
 }
 
@@ -199,10 +207,15 @@ async fn the_keys_of_a_blocked_item_are_passed_over(fresh: TestDatabase) {
         mark(keys, &own, 1, not_sent(item.map(str::to_owned))).await;
     }
     assert_eq!(
-        keys.take_over_unsent("t", LONG_MS, 9, UnsentChoice::Oldest { skipped_items: &paused })
-            .await
-            .unwrap()
-            .len(),
+        keys.take_over_unsent(
+            "t",
+            LONG_MS,
+            9,
+            UnsentChoice::Oldest { rejected: Rejected::Never, skipped_items: &paused }
+        )
+        .await
+        .unwrap()
+        .len(),
         2
     );
     let left = keys.take_over_unsent("u", LONG_MS, 9, OLDEST).await.unwrap().remove(0);

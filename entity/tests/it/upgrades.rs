@@ -68,7 +68,11 @@ async fn no_new_migration_builds_an_index_on_a_large_table() {
     migration::up_to(&raw, RELEASED).await.unwrap();
     let one_event = "INSERT INTO webhook_event (webhook_id, event_type, operation, reservation_id, \
          key_id, created_at_ms) VALUES (1, 't', 'o', 'r', 'k', 1)";
-    raw.execute_unprepared(&format!("{ONE_RESERVATION}; {one_event}")).await.unwrap();
+    let one_key = "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, \
+         fingerprint, request, reservation_id, reference, state, attempt, looks, created_at_ms) \
+         VALUES (sha256(''), 'a', 'createReservation', 1, sha256(''), '{}', 'k', 'k', \
+         'outcome_unknown', 1, 0, 1)";
+    raw.execute_unprepared(&format!("{ONE_RESERVATION}; {one_event}; {one_key}")).await.unwrap();
     let before = texts(&raw, files).await;
     assert!(before.len() > 10, "{before:?}");
     migration::up(&raw, Sessions::Own).await.unwrap();

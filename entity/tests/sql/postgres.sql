@@ -9,19 +9,21 @@ SELECT id FROM reservation
   WHERE id COLLATE "C" < $1 ORDER BY id COLLATE "C" DESC LIMIT 1 OFFSET 1999;
 
 -- entity::lifecycle::accepted::ACCEPT
-WITH batch(leased_digest, leased_token) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[]) AS item) UPDATE idempotency_key
-  SET accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint) FROM batch
+WITH batch(leased_digest, leased_token, retry_for_ms, ends_at_ms) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bigint[]) AS item) UPDATE idempotency_key
+  SET accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (ends_at_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms END FROM batch
   WHERE digest = ANY (ARRAY[leased_digest])
   AND lease_token = leased_token
   AND state <> 'released'
-  RETURNING digest, lease_token;
+  RETURNING digest, lease_token, accepted_at_ms, retry_until_ms;
 -- for one row
-WITH batch(leased_digest, leased_token) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text) UPDATE idempotency_key
-  SET accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint) FROM set_config('lock_timeout', '1s', true), batch
+WITH batch(leased_digest, leased_token, retry_for_ms, ends_at_ms) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bigint) UPDATE idempotency_key
+  SET accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (ends_at_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms END FROM set_config('lock_timeout', '1s', true), batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND state <> 'released'
-  RETURNING digest, lease_token;
+  RETURNING digest, lease_token, accepted_at_ms, retry_until_ms;
 
 -- entity::lifecycle::accepted::FORGET_FAILURE
 UPDATE idempotency_key
@@ -31,29 +33,33 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::accepted::NOTE_FAILURE
 UPDATE idempotency_key
-  SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), unsent_cause = coalesce($3, unsent_cause)
   WHERE digest = $1
   AND lease_token = $2;
 
--- entity::lifecycle::accepted::OLDEST_AT_RISK
-SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(unsent_failed_at_ms) FROM (SELECT unsent_failed_at_ms FROM idempotency_key
+-- entity::lifecycle::accepted::WAITING
+WITH waiting AS (SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms AS tried_at_ms FROM idempotency_key
   WHERE state = 'in_progress'
-  AND (operation = 'createReservation' OR state = 'in_progress'
-  AND unsent_attempt = attempt)
+  AND accepted_at_ms IS NOT NULL
+  AND (operation = 'createReservation' OR (state = 'in_progress'
+  AND unsent_attempt = attempt) IS TRUE)
   AND (operation = 'createReservation'
   AND looks <= 1
   AND obstacle IS NULL
   AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
   AND maybe_sent_until_ms + $1 * 3 / 2 > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE UNION ALL
-  SELECT unsent_failed_at_ms FROM idempotency_key
+  SELECT unsent_failed_at_ms, unsent_cause, next_look_at_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND operation = 'createReservation'
   AND next_look_at_ms IS NOT NULL
+  AND unsent_failed_at_ms IS NOT NULL
   AND (operation = 'createReservation'
   AND looks <= 1
   AND obstacle IS NULL
   AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
-  AND maybe_sent_until_ms + $1 * 3 / 2 > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE) AS unsettled;
+  AND maybe_sent_until_ms + $1 * 3 / 2 > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE)
+  SELECT count(*) AS count, min(unsent_failed_at_ms) AS failing_since_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT unsent_cause FROM waiting
+  WHERE unsent_cause <> '' ORDER BY tried_at_ms DESC NULLS LAST LIMIT 1) AS cause FROM waiting;
 
 -- entity::lifecycle::adopt::CORRECT
 UPDATE reservation
@@ -71,7 +77,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND ($12 IS NULL OR version = $12) FOR UPDATE) AS reservation
   WHERE CASE WHEN $14 IS NULL THEN true ELSE key_is_free($1, $14) END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::INSERT_CHANGE
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
@@ -83,7 +89,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND version = $12 FOR UPDATE) AS reservation
   WHERE CASE WHEN $14 IS NULL THEN true ELSE key_is_free($1, $14) END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_LAPSED
 UPDATE idempotency_key
@@ -104,7 +110,7 @@ UPDATE idempotency_key
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $6
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_RELEASED
 UPDATE idempotency_key
@@ -132,7 +138,7 @@ UPDATE idempotency_key
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $6
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::closed_order::CLOSE
 INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_check_at_ms)
@@ -174,17 +180,34 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::UNSETTLED
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
-  WHERE state = 'in_progress'
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE (unsent_attempt = attempt) IS NOT TRUE
+  AND (state = 'in_progress') IS TRUE
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND (operation = 'createReservation') IS TRUE
+  AND unsent_order = $3
+  AND account = $1
+  AND operation = 'createReservation'
+  AND position($2::bytea in request) = 1 UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND (operation = 'createReservation') IS TRUE
+  AND unsent_order IS NULL
+  AND account = $1
+  AND operation = 'createReservation'
+  AND position($2::bytea in request) = 1 UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL
   AND account = $1
@@ -346,7 +369,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE digest IN (SELECT digest FROM due)
   AND (state IN ('released')) IS TRUE
   AND (next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::finalize::CANCEL
 UPDATE reservation
@@ -415,13 +438,6 @@ UPDATE idempotency_key
   AND lease_token = $2
   AND (state IN ('in_progress')) IS TRUE;
 
--- entity::lifecycle::lease::OLDEST_UNSENT
-SELECT reference FROM idempotency_key
-  WHERE lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt
-  AND (unsent_item IN (SELECT json_array_elements_text($2::text::json))) IS NOT TRUE ORDER BY created_at_ms LIMIT $1;
-
 -- entity::lifecycle::lease::RECHECK
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE (state IN ('outcome_unknown')) IS TRUE
@@ -444,7 +460,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::lease::RECHECK_WAITING
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -468,15 +484,14 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE (state IN ('in_progress')) IS TRUE
-  AND state = 'in_progress'
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND (state = 'in_progress'
-  AND unsent_attempt = attempt) IS NOT TRUE ORDER BY lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  AND (unsent_attempt = attempt) IS NOT TRUE
+  AND (state = 'in_progress') IS TRUE
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
@@ -484,57 +499,29 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
   WHERE digest IN (SELECT digest FROM due)
   AND (state IN ('in_progress')) IS TRUE
-  AND (state = 'in_progress'
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND (state = 'in_progress'
-  AND unsent_attempt = attempt) IS NOT TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
-
--- entity::lifecycle::lease::TAKE_OVER_LISTED
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND reference COLLATE "C" = ANY (ARRAY(SELECT json_array_elements_text($4::text::json)))
-  AND (lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt) IS TRUE ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest IN (SELECT digest FROM due)
-  AND (state IN ('in_progress')) IS TRUE
-  AND (reference COLLATE "C" = ANY (ARRAY(SELECT json_array_elements_text($4::text::json)))
-  AND (lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt) IS TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
-
--- entity::lifecycle::lease::TAKE_OVER_UNSENT
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt
-  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest IN (SELECT digest FROM due)
-  AND (state IN ('in_progress')) IS TRUE
-  AND (lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt
-  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND ((unsent_attempt = attempt) IS NOT TRUE
+  AND (state = 'in_progress') IS TRUE
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::order::GIVE_WAY
 DELETE FROM idempotency_key
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND (state IN ('completed', 'released')) IS TRUE;
+
+-- entity::lifecycle::outcomes::DELETE_TOLD
+DELETE FROM idempotency_key
+  WHERE digest = $1;
+
+-- entity::lifecycle::outcomes::DROP_NEW_EVENTS
+DELETE FROM webhook_event
+  WHERE id > $2
+  AND key_id = (SELECT reference FROM idempotency_key
+  WHERE digest = $1);
+
+-- entity::lifecycle::outcomes::LAST_EVENT
+SELECT coalesce(max(id), 0) FROM webhook_event;
 
 -- entity::lifecycle::outcomes::MARK_UNKNOWN
 UPDATE idempotency_key
@@ -545,12 +532,13 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::outcomes::RELEASE
 UPDATE idempotency_key
-  SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = 0, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $5
+  SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = 0, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $5, unsent_cause = coalesce(unsent_cause, CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN '' END)
   WHERE digest = $1
   AND lease_token = $2
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   AND ($6 OR accepted_at_ms IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::outcomes::TELL_NOT_BOOKED
 UPDATE idempotency_key
@@ -558,7 +546,8 @@ UPDATE idempotency_key
   WHERE digest = $1
   AND lease_token = $2
   AND (state IN ('in_progress')) IS TRUE
-  AND operation = 'createReservation';
+  AND operation = 'createReservation'
+  AND accepted_at_ms IS NULL;
 
 -- entity::lifecycle::outcomes::UNCLAIM
 DELETE FROM idempotency_key
@@ -566,22 +555,14 @@ DELETE FROM idempotency_key
   AND lease_token = $2
   AND (state IN ('in_progress')) IS TRUE;
 
--- entity::lifecycle::outcomes::UNCLAIM_AND_TELL
-DELETE FROM idempotency_key
-  WHERE digest = $1
-  AND lease_token = $2
-  AND ((state IN ('in_progress')) IS TRUE OR $4)
-  AND ($3 OR accepted_at_ms IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
-
 -- entity::lifecycle::outcomes::UNCLAIM_WITHOUT_EVENT
 DELETE FROM idempotency_key
   WHERE digest = $1
   AND lease_token = $2
   AND (state IN ('in_progress')) IS TRUE
-  AND NOT (operation = 'createReservation'
+  AND ($3 OR NOT (operation = 'createReservation'
   AND EXISTS (SELECT 1 FROM webhook
-  WHERE webhook.account = idempotency_key.account))
+  WHERE webhook.account = idempotency_key.account)))
   AND accepted_at_ms IS NULL;
 
 -- entity::lifecycle::park::FIND_UNPARKED
@@ -627,13 +608,15 @@ UPDATE idempotency_key
   AND (operation <> 'createReservation' OR state = 'released' OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::read::BACKLOG
 SELECT (SELECT count(*) FROM idempotency_key
   WHERE state = 'in_progress') AS in_progress, (SELECT count(*) FROM idempotency_key
   WHERE state = 'in_progress'
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) AS lapsed, (SELECT count(*) FROM idempotency_key
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (unsent_attempt = attempt
+  AND unsent_failed_at_ms IS NOT NULL) IS NOT TRUE) AS lapsed, (SELECT count(*) FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
@@ -641,7 +624,9 @@ SELECT (SELECT count(*) FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL) AS released, (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(lease_until_ms) FROM idempotency_key
   WHERE state = 'in_progress'
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) AS oldest_lapsed_ms, (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(created_at_ms) FROM idempotency_key
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (unsent_attempt = attempt
+  AND unsent_failed_at_ms IS NOT NULL) IS NOT TRUE) AS oldest_lapsed_ms, (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(created_at_ms) FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
@@ -649,20 +634,20 @@ SELECT (SELECT count(*) FROM idempotency_key
   WHERE expires_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) AS oldest_expired_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::read::FIND
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = $1;
 
 -- entity::lifecycle::read::FIND_MANY
 WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[]) AS item)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT wanted FROM batch));
 -- for one row
 WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::bytea)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT wanted FROM set_config('lock_timeout', '1s', true), batch);
 
 -- entity::lifecycle::read::FOR_A_PERSON
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
@@ -673,12 +658,12 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND obstacle IS NULL
   AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
   AND maybe_sent_until_ms + $3 * 3 / 2 > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE THEN created_at_ms + $2 END) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'in_progress'
   AND obstacle IS NOT NULL UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'released'
@@ -686,7 +671,7 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND obstacle IS NOT NULL ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::read::OF_RESERVATION
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE reference COLLATE "C" = ANY (ARRAY(SELECT reference COLLATE "C" FROM idempotency_key
   WHERE reference COLLATE "C" >= $1
   AND reference COLLATE "C" < $2 EXCEPT
@@ -710,12 +695,12 @@ SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(created_
 
 -- entity::lifecycle::read::UNCOMPLETED
 WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::text[]) AS item)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reference COLLATE "C" = ANY (ARRAY(SELECT wanted FROM batch))
   AND state <> 'completed' UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reservation_id COLLATE "C" = ANY (ARRAY(SELECT wanted FROM batch))
@@ -723,12 +708,12 @@ WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true)
   AND state IN ('in_progress', 'outcome_unknown');
 -- for one row
 WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::text)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reference COLLATE "C" IN (SELECT wanted FROM set_config('lock_timeout', '1s', true), batch)
   AND state <> 'completed' UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reservation_id COLLATE "C" IN (SELECT wanted FROM batch)
@@ -817,13 +802,13 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::resolve::RELEASE
 UPDATE idempotency_key
-  SET state = 'released', lease_until_ms = NULL, looks = 0, parked_at_ms = NULL, unchecked_refusal = NULL, doubted_reference = NULLIF(doubted_reference, 'created'), maybe_sent_until_ms = NULL, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4
+  SET state = 'released', lease_until_ms = NULL, looks = 0, parked_at_ms = NULL, unchecked_refusal = NULL, unsent_cause = NULL, doubted_reference = NULLIF(doubted_reference, 'created'), maybe_sent_until_ms = NULL, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND (state = 'outcome_unknown') IS TRUE
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::shared_write::completion::COMPLETE_BATCH
 WITH batch(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::text[], $7::bytea[], $8::bigint[], $9::text[], $10::text[], $11::bigint[], $12::text[], $13::bigint[], $14::bigint[], $15::text[], $16::text[], $17::text[], $18::text[]) AS item), completed AS (UPDATE idempotency_key
@@ -856,9 +841,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE true
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text, $13::bytea, $14::bytea), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
@@ -866,9 +851,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE true
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 
 -- entity::lifecycle::shared_write::insert::INSERT_NUMBERED
@@ -879,9 +864,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text, $13::bytea, $14::bytea), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
@@ -891,9 +876,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
@@ -916,9 +901,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text, $13::bytea, $14::bytea), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
@@ -940,9 +925,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 
 -- entity::lifecycle::shared_write::renewal::RENEW
@@ -964,32 +949,173 @@ WITH batch(leased_digest, leased_token, lease_ms) AS NOT MATERIALIZED (SELECT $1
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   RETURNING digest, lease_token;
 
--- entity::lifecycle::unsent::NOTE_ITEM
-UPDATE idempotency_key
-  SET unsent_item = $3
-  WHERE digest = $1
-  AND lease_token = $2;
-
 -- entity::lifecycle::unsent::WRITE
-WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bigint[]) AS item) UPDATE idempotency_key
-  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM batch
+WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms, new_item, new_order, new_cause, retry_for_ms, ends_at_ms) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bigint[], $7::text[], $8::bytea[], $9::text[], $10::bigint[], $11::bigint[]) AS item) UPDATE idempotency_key
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (ends_at_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms END, lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM batch
   WHERE digest = ANY (ARRAY[leased_digest])
   AND lease_token = leased_token
   AND (state IN ('in_progress')) IS TRUE
   AND coalesce(unsent_version, 0) <= new_version
   AND CASE WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE (SELECT 1 FROM closed_order
   WHERE closed_order.digest = leased_digest) IS NULL END
-  RETURNING digest, lease_token, unsent_version;
+  RETURNING digest, lease_token, accepted_at_ms, retry_until_ms, unsent_version;
 -- for one row
-WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bigint, $5::bigint, $6::bigint) UPDATE idempotency_key
-  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM set_config('lock_timeout', '1s', true), batch
+WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms, new_item, new_order, new_cause, retry_for_ms, ends_at_ms) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bigint, $5::bigint, $6::bigint, $7::text, $8::bytea, $9::text, $10::bigint, $11::bigint) UPDATE idempotency_key
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (ends_at_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms END, lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM set_config('lock_timeout', '1s', true), batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND (state IN ('in_progress')) IS TRUE
   AND coalesce(unsent_version, 0) <= new_version
   AND CASE WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE (SELECT 1 FROM closed_order
   WHERE closed_order.digest = leased_digest) IS NULL END
-  RETURNING digest, lease_token, unsent_version;
+  RETURNING digest, lease_token, accepted_at_ms, retry_until_ms, unsent_version;
+
+-- entity::lifecycle::unsent_queue::LIST_OLDEST
+SELECT reference FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (unsent_item IN (SELECT json_array_elements_text($2::text::json))) IS NOT TRUE ORDER BY created_at_ms LIMIT $1;
+
+-- entity::lifecycle::unsent_queue::TAKE_FROM_POSITION
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND created_at_ms >= (SELECT created_at_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE ORDER BY created_at_ms ASC LIMIT 1) + ((SELECT created_at_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE ORDER BY created_at_ms DESC LIMIT 1) - (SELECT created_at_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE ORDER BY created_at_ms ASC LIMIT 1)) * $4 / 65535
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND created_at_ms >= (SELECT created_at_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE ORDER BY created_at_ms ASC LIMIT 1) + ((SELECT created_at_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE ORDER BY created_at_ms DESC LIMIT 1) - (SELECT created_at_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE ORDER BY created_at_ms ASC LIMIT 1)) * $4 / 65535
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+
+-- entity::lifecycle::unsent_queue::TAKE_LISTED
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND reference COLLATE "C" = ANY (ARRAY(SELECT json_array_elements_text($4::text::json)))
+  AND (lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND state = 'in_progress'
+  AND unsent_attempt = attempt) IS TRUE ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (reference COLLATE "C" = ANY (ARRAY(SELECT json_array_elements_text($4::text::json)))
+  AND (lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND state = 'in_progress'
+  AND unsent_attempt = attempt) IS TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+
+-- entity::lifecycle::unsent_queue::TAKE_LONGEST_DUE
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND state = 'in_progress'
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt) IS TRUE
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE ORDER BY lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (state = 'in_progress'
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt) IS TRUE
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+
+-- entity::lifecycle::unsent_queue::TAKE_OLDEST
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+
+-- entity::lifecycle::unsent_queue::TAKE_PAST_OWN_LIMIT
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND retry_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND retry_until_ms > accepted_at_ms
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY retry_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND retry_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND retry_until_ms > accepted_at_ms
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+
+-- entity::lifecycle::unsent_queue::TAKE_PAST_SETTING
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND created_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $4
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND coalesce(accepted_at_ms, created_at_ms) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $4 ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND created_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $4
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND coalesce(accepted_at_ms, created_at_ms) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $4) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::waiting::ANY_ENDED
 SELECT 1 FROM waiting_key
@@ -1053,7 +1179,7 @@ UPDATE idempotency_key
   AND state IN ('in_progress', 'outcome_unknown')
   AND parked_at_ms IS NULL
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::write_check::COMPLETE
 UPDATE idempotency_key
@@ -1171,7 +1297,8 @@ INSERT INTO booking_system (id, origin, mapping) VALUES (1, $1, $2)
 SELECT 1 FROM broken_promise
   WHERE NOT ((SELECT 1 FROM idempotency_key
   WHERE digest = broken_promise.digest
-  AND state = 'completed' LIMIT 1) IS NULL
+  AND state = 'completed'
+  AND (operation = 'createReservation' OR reference <> broken_promise.reference) LIMIT 1) IS NULL
   AND (SELECT 1 FROM closed_order
   WHERE digest = broken_promise.order_digest
   AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL
@@ -1194,7 +1321,8 @@ SELECT 1 FROM broken_promise
 DELETE FROM broken_promise
   WHERE NOT ((SELECT 1 FROM idempotency_key
   WHERE digest = broken_promise.digest
-  AND state = 'completed' LIMIT 1) IS NULL
+  AND state = 'completed'
+  AND (operation = 'createReservation' OR reference <> broken_promise.reference) LIMIT 1) IS NULL
   AND (SELECT 1 FROM closed_order
   WHERE digest = broken_promise.order_digest
   AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL
@@ -1218,7 +1346,8 @@ DELETE FROM broken_promise
   WHERE (reference = $1 OR reservation_id = $1)
   AND (SELECT 1 FROM idempotency_key
   WHERE digest = broken_promise.digest
-  AND state = 'completed' LIMIT 1) IS NULL
+  AND state = 'completed'
+  AND (operation = 'createReservation' OR reference <> broken_promise.reference) LIMIT 1) IS NULL
   AND (SELECT 1 FROM closed_order
   WHERE digest = broken_promise.order_digest
   AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL
@@ -1241,7 +1370,8 @@ DELETE FROM broken_promise
 -- entity::tables::broken_promise::IS_OPEN
 (SELECT 1 FROM idempotency_key
   WHERE digest = broken_promise.digest
-  AND state = 'completed' LIMIT 1) IS NULL
+  AND state = 'completed'
+  AND (operation = 'createReservation' OR reference <> broken_promise.reference) LIMIT 1) IS NULL
   AND (SELECT 1 FROM closed_order
   WHERE digest = broken_promise.order_digest
   AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL

@@ -137,12 +137,19 @@ CREATE TABLE idempotency_key (
     was_pending bigint,
     unchecked_refusal text,
     found_booking text,
-    refusal_words text
+    refusal_words text,
+    retry_until_ms bigint,
+    unsent_cause text,
+    unsent_order bytea
 );
 CREATE INDEX idempotency_key_expiry_idx ON idempotency_key USING btree (expires_at_ms) WHERE (expires_at_ms IS NOT NULL);
 CREATE INDEX idempotency_key_lease_idx ON idempotency_key USING btree (lease_until_ms) WHERE (state = 'in_progress'::text);
 CREATE INDEX idempotency_key_look_idx ON idempotency_key USING btree (next_look_at_ms) WHERE (next_look_at_ms IS NOT NULL);
+CREATE INDEX idempotency_key_sent_idx ON idempotency_key USING btree (lease_until_ms) WHERE (((unsent_attempt = attempt) IS NOT TRUE) AND ((state = 'in_progress'::text) IS TRUE));
 CREATE INDEX idempotency_key_unknown_idx ON idempotency_key USING btree (state) WHERE (state = 'outcome_unknown'::text);
+CREATE INDEX idempotency_key_unsent_age_idx ON idempotency_key USING btree (created_at_ms) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE));
+CREATE INDEX idempotency_key_unsent_limit_idx ON idempotency_key USING btree (retry_until_ms) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE) AND (retry_until_ms IS NOT NULL));
+CREATE INDEX idempotency_key_unsent_order_idx ON idempotency_key USING btree (unsent_order) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE) AND ((operation = 'createReservation'::text) IS TRUE));
 CREATE UNIQUE INDEX idempotency_key_one_change_c_idx ON idempotency_key USING btree (reservation_id COLLATE "C") WHERE ((operation <> 'createReservation'::text) AND (state = ANY (ARRAY['in_progress'::text, 'outcome_unknown'::text])));
 CREATE UNIQUE INDEX idempotency_key_pkey ON idempotency_key USING btree (digest);
 CREATE UNIQUE INDEX idempotency_key_reference_c_idx ON idempotency_key USING btree (reference COLLATE "C");

@@ -109,7 +109,7 @@ CREATE TABLE idempotency_key (
     answer_body         blob,
     created_at_ms       integer NOT NULL,
     completed_at_ms     integer,
-    expires_at_ms       integer, trace text, unsent_attempt integer, unsent_version integer, unsent_failed_at_ms integer, doubted_reference text, accepted_at_ms integer, unsent_item text, parked_at_ms integer, obstacle text, was_pending integer, unchecked_refusal text, found_booking text, refusal_words text,
+    expires_at_ms       integer, trace text, unsent_attempt integer, unsent_version integer, unsent_failed_at_ms integer, doubted_reference text, accepted_at_ms integer, unsent_item text, parked_at_ms integer, obstacle text, was_pending integer, unchecked_refusal text, found_booking text, refusal_words text, retry_until_ms integer, unsent_cause text, unsent_order blob,
     CONSTRAINT idempotency_key_digest CHECK (length(digest) = 32 AND length(fingerprint) = 32),
     CONSTRAINT idempotency_key_operation CHECK (operation IN ('createReservation', 'changeReservation', 'cancelReservation')),
     CONSTRAINT idempotency_key_change CHECK ((operation = 'changeReservation') = (change_to IS NOT NULL)),
@@ -137,7 +137,11 @@ CREATE INDEX idempotency_key_lease_idx ON idempotency_key (lease_until_ms) WHERE
 CREATE INDEX idempotency_key_look_idx ON idempotency_key (next_look_at_ms) WHERE next_look_at_ms IS NOT NULL;
 CREATE UNIQUE INDEX idempotency_key_one_change_idx ON idempotency_key (reservation_id) WHERE operation <> 'createReservation' AND state IN ('in_progress', 'outcome_unknown');
 CREATE UNIQUE INDEX idempotency_key_reference_idx ON idempotency_key (reference);
+CREATE INDEX idempotency_key_sent_idx ON idempotency_key (lease_until_ms) WHERE (unsent_attempt = attempt) IS NOT TRUE AND (state = 'in_progress') IS TRUE;
 CREATE INDEX idempotency_key_unknown_idx ON idempotency_key (state) WHERE state = 'outcome_unknown';
+CREATE INDEX idempotency_key_unsent_age_idx ON idempotency_key (created_at_ms) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE;
+CREATE INDEX idempotency_key_unsent_limit_idx ON idempotency_key (retry_until_ms) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE AND retry_until_ms IS NOT NULL;
+CREATE INDEX idempotency_key_unsent_order_idx ON idempotency_key (unsent_order) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE AND (operation = 'createReservation') IS TRUE;
 CREATE TRIGGER webhook_event AFTER UPDATE ON idempotency_key WHEN NEW.state <> 'in_progress' AND (NEW.state <> 'released' OR NEW.next_look_at_ms IS NULL)
     AND (NEW.state <> OLD.state OR (NEW.state = 'released' AND OLD.next_look_at_ms IS NOT NULL)) BEGIN INSERT INTO webhook_event
     (webhook_id, event_type, operation, reservation_id, key_id, client_reference, created_at_ms, next_attempt_at_ms)

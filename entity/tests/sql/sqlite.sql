@@ -9,13 +9,14 @@ SELECT id FROM reservation
   WHERE id < $1 ORDER BY id DESC LIMIT 1 OFFSET 1999;
 
 -- entity::lifecycle::accepted::ACCEPT
-WITH given(leased_digest, leased_token) AS (VALUES {rows}), batch AS (SELECT * FROM given
+WITH given(leased_digest, leased_token, retry_for_ms, ends_at_ms) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE leased_digest IS NOT NULL) UPDATE idempotency_key
-  SET accepted_at_ms = coalesce(accepted_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) FROM batch
+  SET accepted_at_ms = coalesce(accepted_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER)), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (ends_at_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + retry_for_ms END FROM batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND state <> 'released'
-  RETURNING digest, lease_token;
+  RETURNING digest, lease_token, accepted_at_ms, retry_until_ms;
 
 -- entity::lifecycle::accepted::FORGET_FAILURE
 UPDATE idempotency_key
@@ -25,29 +26,33 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::accepted::NOTE_FAILURE
 UPDATE idempotency_key
-  SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
+  SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER)), unsent_cause = coalesce($3, unsent_cause)
   WHERE digest = $1
   AND lease_token = $2;
 
--- entity::lifecycle::accepted::OLDEST_AT_RISK
-SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(unsent_failed_at_ms) FROM (SELECT unsent_failed_at_ms FROM idempotency_key
+-- entity::lifecycle::accepted::WAITING
+WITH waiting AS (SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms AS tried_at_ms FROM idempotency_key
   WHERE state = 'in_progress'
-  AND (operation = 'createReservation' OR state = 'in_progress'
-  AND unsent_attempt = attempt)
+  AND accepted_at_ms IS NOT NULL
+  AND (operation = 'createReservation' OR (state = 'in_progress'
+  AND unsent_attempt = attempt) IS TRUE)
   AND (operation = 'createReservation'
   AND looks <= 1
   AND obstacle IS NULL
   AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
   AND maybe_sent_until_ms + $1 * 3 / 2 > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE UNION ALL
-  SELECT unsent_failed_at_ms FROM idempotency_key
+  SELECT unsent_failed_at_ms, unsent_cause, next_look_at_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND operation = 'createReservation'
   AND next_look_at_ms IS NOT NULL
+  AND unsent_failed_at_ms IS NOT NULL
   AND (operation = 'createReservation'
   AND looks <= 1
   AND obstacle IS NULL
   AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
-  AND maybe_sent_until_ms + $1 * 3 / 2 > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE) AS unsettled;
+  AND maybe_sent_until_ms + $1 * 3 / 2 > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE)
+  SELECT count(*) AS count, min(unsent_failed_at_ms) AS failing_since_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT unsent_cause FROM waiting
+  WHERE unsent_cause <> '' ORDER BY tried_at_ms DESC NULLS LAST LIMIT 1) AS cause FROM waiting;
 
 -- entity::lifecycle::adopt::CORRECT
 UPDATE reservation
@@ -66,7 +71,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   WHERE CASE WHEN $14 IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
   WHERE digest = $14) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::INSERT_CHANGE
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
@@ -79,7 +84,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   WHERE CASE WHEN $14 IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
   WHERE digest = $14) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_LAPSED
 UPDATE idempotency_key
@@ -100,7 +105,7 @@ UPDATE idempotency_key
   WHERE reservation.account = idempotency_key.account
   AND reservation.client_reference = $6
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_RELEASED
 UPDATE idempotency_key
@@ -129,7 +134,7 @@ UPDATE idempotency_key
   WHERE reservation.account = idempotency_key.account
   AND reservation.client_reference = $6
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::closed_order::CLOSE
 INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_check_at_ms)
@@ -171,17 +176,34 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::UNSETTLED
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
-  WHERE state = 'in_progress'
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  WHERE (unsent_attempt = attempt) IS NOT TRUE
+  AND (state = 'in_progress') IS TRUE
   AND account = $1
   AND operation = 'createReservation'
   AND instr(request, $2) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND (operation = 'createReservation') IS TRUE
+  AND unsent_order = $3
+  AND account = $1
+  AND operation = 'createReservation'
+  AND instr(request, $2) = 1 UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND (operation = 'createReservation') IS TRUE
+  AND unsent_order IS NULL
+  AND account = $1
+  AND operation = 'createReservation'
+  AND instr(request, $2) = 1 UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND account = $1
   AND operation = 'createReservation'
   AND instr(request, $2) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL
   AND account = $1
@@ -346,7 +368,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE digest IN (SELECT digest FROM due)
   AND (state IN ('released')) IS TRUE
   AND (next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::finalize::CANCEL
 UPDATE reservation
@@ -415,13 +437,6 @@ UPDATE idempotency_key
   AND lease_token = $2
   AND (state IN ('in_progress')) IS TRUE;
 
--- entity::lifecycle::lease::OLDEST_UNSENT
-SELECT reference FROM idempotency_key
-  WHERE lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt
-  AND (unsent_item IN (SELECT value FROM json_each($2))) IS NOT TRUE ORDER BY created_at_ms LIMIT $1;
-
 -- entity::lifecycle::lease::RECHECK
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE (state IN ('outcome_unknown')) IS TRUE
@@ -444,7 +459,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::lease::RECHECK_WAITING
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -468,15 +483,14 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE (state IN ('in_progress')) IS TRUE
-  AND state = 'in_progress'
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND (state = 'in_progress'
-  AND unsent_attempt = attempt) IS NOT TRUE ORDER BY lease_until_ms LIMIT $3 ) UPDATE idempotency_key
+  AND (unsent_attempt = attempt) IS NOT TRUE
+  AND (state = 'in_progress') IS TRUE
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY lease_until_ms LIMIT $3 ) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
@@ -484,57 +498,29 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
   WHERE digest IN (SELECT digest FROM due)
   AND (state IN ('in_progress')) IS TRUE
-  AND (state = 'in_progress'
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND (state = 'in_progress'
-  AND unsent_attempt = attempt) IS NOT TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
-
--- entity::lifecycle::lease::TAKE_OVER_LISTED
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND reference IN (SELECT value FROM json_each($4))
-  AND (lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt) IS TRUE ORDER BY created_at_ms LIMIT $3 ) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT digest FROM due)
-  AND (state IN ('in_progress')) IS TRUE
-  AND (reference IN (SELECT value FROM json_each($4))
-  AND (lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt) IS TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
-
--- entity::lifecycle::lease::TAKE_OVER_UNSENT
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt
-  AND (unsent_item IN (SELECT value FROM json_each($4))) IS NOT TRUE ORDER BY created_at_ms LIMIT $3 ) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT digest FROM due)
-  AND (state IN ('in_progress')) IS TRUE
-  AND (lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt
-  AND (unsent_item IN (SELECT value FROM json_each($4))) IS NOT TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  AND ((unsent_attempt = attempt) IS NOT TRUE
+  AND (state = 'in_progress') IS TRUE
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::order::GIVE_WAY
 DELETE FROM idempotency_key
   WHERE reference = $1
   AND attempt = $2
   AND (state IN ('completed', 'released')) IS TRUE;
+
+-- entity::lifecycle::outcomes::DELETE_TOLD
+DELETE FROM idempotency_key
+  WHERE digest = $1;
+
+-- entity::lifecycle::outcomes::DROP_NEW_EVENTS
+DELETE FROM webhook_event
+  WHERE id > $2
+  AND key_id = (SELECT reference FROM idempotency_key
+  WHERE digest = $1);
+
+-- entity::lifecycle::outcomes::LAST_EVENT
+SELECT coalesce(max(id), 0) FROM webhook_event;
 
 -- entity::lifecycle::outcomes::MARK_UNKNOWN
 UPDATE idempotency_key
@@ -545,12 +531,13 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::outcomes::RELEASE
 UPDATE idempotency_key
-  SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = 0, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 END, next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4, expires_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $5
+  SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = 0, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 END, next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4, expires_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $5, unsent_cause = coalesce(unsent_cause, CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN '' END)
   WHERE digest = $1
   AND lease_token = $2
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   AND ($6 OR accepted_at_ms IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::outcomes::TELL_NOT_BOOKED
 UPDATE idempotency_key
@@ -558,7 +545,8 @@ UPDATE idempotency_key
   WHERE digest = $1
   AND lease_token = $2
   AND (state IN ('in_progress')) IS TRUE
-  AND operation = 'createReservation';
+  AND operation = 'createReservation'
+  AND accepted_at_ms IS NULL;
 
 -- entity::lifecycle::outcomes::UNCLAIM
 DELETE FROM idempotency_key
@@ -566,22 +554,14 @@ DELETE FROM idempotency_key
   AND lease_token = $2
   AND (state IN ('in_progress')) IS TRUE;
 
--- entity::lifecycle::outcomes::UNCLAIM_AND_TELL
-DELETE FROM idempotency_key
-  WHERE digest = $1
-  AND lease_token = $2
-  AND ((state IN ('in_progress')) IS TRUE OR $4)
-  AND ($3 OR accepted_at_ms IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
-
 -- entity::lifecycle::outcomes::UNCLAIM_WITHOUT_EVENT
 DELETE FROM idempotency_key
   WHERE digest = $1
   AND lease_token = $2
   AND (state IN ('in_progress')) IS TRUE
-  AND NOT (operation = 'createReservation'
+  AND ($3 OR NOT (operation = 'createReservation'
   AND EXISTS (SELECT 1 FROM webhook
-  WHERE webhook.account = idempotency_key.account))
+  WHERE webhook.account = idempotency_key.account)))
   AND accepted_at_ms IS NULL;
 
 -- entity::lifecycle::park::FIND_UNPARKED
@@ -627,13 +607,15 @@ UPDATE idempotency_key
   AND (operation <> 'createReservation' OR state = 'released' OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::read::BACKLOG
 SELECT (SELECT count(*) FROM idempotency_key
   WHERE state = 'in_progress') AS in_progress, (SELECT count(*) FROM idempotency_key
   WHERE state = 'in_progress'
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) AS lapsed, (SELECT count(*) FROM idempotency_key
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (unsent_attempt = attempt
+  AND unsent_failed_at_ms IS NOT NULL) IS NOT TRUE) AS lapsed, (SELECT count(*) FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
@@ -641,7 +623,9 @@ SELECT (SELECT count(*) FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL) AS released, (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(lease_until_ms) FROM idempotency_key
   WHERE state = 'in_progress'
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) AS oldest_lapsed_ms, (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(created_at_ms) FROM idempotency_key
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (unsent_attempt = attempt
+  AND unsent_failed_at_ms IS NOT NULL) IS NOT TRUE) AS oldest_lapsed_ms, (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(created_at_ms) FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
@@ -649,17 +633,17 @@ SELECT (SELECT count(*) FROM idempotency_key
   WHERE expires_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) AS oldest_expired_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::read::FIND
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE digest = $1;
 
 -- entity::lifecycle::read::FIND_MANY
 WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE wanted IS NOT NULL)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT wanted FROM batch);
 
 -- entity::lifecycle::read::FOR_A_PERSON
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
@@ -670,12 +654,12 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND obstacle IS NULL
   AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
   AND maybe_sent_until_ms + $3 * 3 / 2 > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE THEN created_at_ms + $2 END) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'in_progress'
   AND obstacle IS NOT NULL UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'released'
@@ -683,7 +667,7 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND obstacle IS NOT NULL ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::read::OF_RESERVATION
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE reference IN (SELECT reference FROM idempotency_key
   WHERE reference >= $1
   AND reference < $2 EXCEPT
@@ -708,12 +692,12 @@ SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(created_at_ms) F
 -- entity::lifecycle::read::UNCOMPLETED
 WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE wanted IS NOT NULL)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reference IN (SELECT wanted FROM batch)
   AND state <> 'completed' UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reservation_id IN (SELECT wanted FROM batch)
@@ -802,13 +786,13 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::resolve::RELEASE
 UPDATE idempotency_key
-  SET state = 'released', lease_until_ms = NULL, looks = 0, parked_at_ms = NULL, unchecked_refusal = NULL, doubted_reference = NULLIF(doubted_reference, 'created'), maybe_sent_until_ms = NULL, next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $3, expires_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4
+  SET state = 'released', lease_until_ms = NULL, looks = 0, parked_at_ms = NULL, unchecked_refusal = NULL, unsent_cause = NULL, doubted_reference = NULLIF(doubted_reference, 'created'), maybe_sent_until_ms = NULL, next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $3, expires_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4
   WHERE reference = $1
   AND attempt = $2
   AND (state = 'outcome_unknown') IS TRUE
   AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::completion::COMPLETE_BATCH
 WITH given(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -834,7 +818,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   AND CASE WHEN other_digest IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
   WHERE digest = other_digest) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::insert::INSERT_NUMBERED
 WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -847,7 +831,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   AND CASE WHEN other_digest IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
   WHERE digest = other_digest) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
 WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -872,7 +856,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   AND CASE WHEN other_digest IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
   WHERE digest = other_digest) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::renewal::RENEW
 WITH given(leased_digest, leased_token, lease_ms) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -885,23 +869,163 @@ WITH given(leased_digest, leased_token, lease_ms) AS (VALUES {rows}), batch AS (
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   RETURNING digest, lease_token;
 
--- entity::lifecycle::unsent::NOTE_ITEM
-UPDATE idempotency_key
-  SET unsent_item = $3
-  WHERE digest = $1
-  AND lease_token = $2;
-
 -- entity::lifecycle::unsent::WRITE
-WITH given(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms) AS (VALUES {rows}), batch AS (SELECT * FROM given
+WITH given(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms, new_item, new_order, new_cause, retry_for_ms, ends_at_ms) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE leased_digest IS NOT NULL) UPDATE idempotency_key
-  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN CAST(round(unixepoch('subsec') * 1000) AS INTEGER) END), accepted_at_ms = coalesce(accepted_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER)), lease_until_ms = coalesce(CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) END FROM batch
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN CAST(round(unixepoch('subsec') * 1000) AS INTEGER) END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER)), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (ends_at_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + retry_for_ms END, lease_until_ms = coalesce(CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) END FROM batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND (state IN ('in_progress')) IS TRUE
   AND coalesce(unsent_version, 0) <= new_version
   AND CASE WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE (SELECT 1 FROM closed_order
   WHERE closed_order.digest = leased_digest) IS NULL END
-  RETURNING digest, lease_token, unsent_version;
+  RETURNING digest, lease_token, accepted_at_ms, retry_until_ms, unsent_version;
+
+-- entity::lifecycle::unsent_queue::LIST_OLDEST
+SELECT reference FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (unsent_item IN (SELECT value FROM json_each($2))) IS NOT TRUE ORDER BY created_at_ms LIMIT $1;
+
+-- entity::lifecycle::unsent_queue::TAKE_FROM_POSITION
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND created_at_ms >= (SELECT created_at_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE ORDER BY created_at_ms ASC LIMIT 1) + ((SELECT created_at_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE ORDER BY created_at_ms DESC LIMIT 1) - (SELECT created_at_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE ORDER BY created_at_ms ASC LIMIT 1)) * $4 / 65535
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY created_at_ms LIMIT $3 ) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND created_at_ms >= (SELECT created_at_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE ORDER BY created_at_ms ASC LIMIT 1) + ((SELECT created_at_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE ORDER BY created_at_ms DESC LIMIT 1) - (SELECT created_at_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE ORDER BY created_at_ms ASC LIMIT 1)) * $4 / 65535
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+
+-- entity::lifecycle::unsent_queue::TAKE_LISTED
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND reference IN (SELECT value FROM json_each($4))
+  AND (lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND state = 'in_progress'
+  AND unsent_attempt = attempt) IS TRUE ORDER BY created_at_ms LIMIT $3 ) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (reference IN (SELECT value FROM json_each($4))
+  AND (lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND state = 'in_progress'
+  AND unsent_attempt = attempt) IS TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+
+-- entity::lifecycle::unsent_queue::TAKE_LONGEST_DUE
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND state = 'in_progress'
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt) IS TRUE
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (unsent_item IN (SELECT value FROM json_each($4))) IS NOT TRUE ORDER BY lease_until_ms LIMIT $3 ) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (state = 'in_progress'
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt) IS TRUE
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (unsent_item IN (SELECT value FROM json_each($4))) IS NOT TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+
+-- entity::lifecycle::unsent_queue::TAKE_OLDEST
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (unsent_item IN (SELECT value FROM json_each($4))) IS NOT TRUE ORDER BY created_at_ms LIMIT $3 ) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (unsent_item IN (SELECT value FROM json_each($4))) IS NOT TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+
+-- entity::lifecycle::unsent_queue::TAKE_PAST_OWN_LIMIT
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND retry_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND retry_until_ms > accepted_at_ms
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY retry_until_ms LIMIT $3 ) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND retry_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND retry_until_ms > accepted_at_ms
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+
+-- entity::lifecycle::unsent_queue::TAKE_PAST_SETTING
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND created_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $4
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND coalesce(accepted_at_ms, created_at_ms) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $4 ORDER BY created_at_ms LIMIT $3 ) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND created_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $4
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND coalesce(accepted_at_ms, created_at_ms) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $4) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::waiting::ANY_ENDED
 SELECT 1 FROM waiting_key
@@ -965,7 +1089,7 @@ UPDATE idempotency_key
   AND state IN ('in_progress', 'outcome_unknown')
   AND parked_at_ms IS NULL
   AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::write_check::COMPLETE
 UPDATE idempotency_key
@@ -1080,7 +1204,8 @@ INSERT INTO booking_system (id, origin, mapping) VALUES (1, $1, $2)
 SELECT 1 FROM broken_promise
   WHERE NOT ((SELECT 1 FROM idempotency_key
   WHERE digest = broken_promise.digest
-  AND state = 'completed' LIMIT 1) IS NULL
+  AND state = 'completed'
+  AND (operation = 'createReservation' OR reference <> broken_promise.reference) LIMIT 1) IS NULL
   AND (SELECT 1 FROM closed_order
   WHERE digest = broken_promise.order_digest
   AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL
@@ -1103,7 +1228,8 @@ SELECT 1 FROM broken_promise
 DELETE FROM broken_promise
   WHERE NOT ((SELECT 1 FROM idempotency_key
   WHERE digest = broken_promise.digest
-  AND state = 'completed' LIMIT 1) IS NULL
+  AND state = 'completed'
+  AND (operation = 'createReservation' OR reference <> broken_promise.reference) LIMIT 1) IS NULL
   AND (SELECT 1 FROM closed_order
   WHERE digest = broken_promise.order_digest
   AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL
@@ -1127,7 +1253,8 @@ DELETE FROM broken_promise
   WHERE (reference = $1 OR reservation_id = $1)
   AND (SELECT 1 FROM idempotency_key
   WHERE digest = broken_promise.digest
-  AND state = 'completed' LIMIT 1) IS NULL
+  AND state = 'completed'
+  AND (operation = 'createReservation' OR reference <> broken_promise.reference) LIMIT 1) IS NULL
   AND (SELECT 1 FROM closed_order
   WHERE digest = broken_promise.order_digest
   AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL
@@ -1150,7 +1277,8 @@ DELETE FROM broken_promise
 -- entity::tables::broken_promise::IS_OPEN
 (SELECT 1 FROM idempotency_key
   WHERE digest = broken_promise.digest
-  AND state = 'completed' LIMIT 1) IS NULL
+  AND state = 'completed'
+  AND (operation = 'createReservation' OR reference <> broken_promise.reference) LIMIT 1) IS NULL
   AND (SELECT 1 FROM closed_order
   WHERE digest = broken_promise.order_digest
   AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL

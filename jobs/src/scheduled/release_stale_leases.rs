@@ -262,14 +262,14 @@ impl ReleaseStaleLeases {
         if let Some(left) = room(running).filter(|_| found.may_have(KeyKind::Stale)) {
             let token = new_lease_token();
             let take = keys.take_over_stale(&token, lease_ms, left);
-            let taken = self.start_attempts(take, FinishedTask::Settled, limits, running).await?;
+            let taken = self.start_attempts(take, limits, running).await?;
             found.note(KeyKind::Stale, taken, left);
             report.taken_over += taken;
         }
         if let Some(left) = room(running).filter(|_| found.may_have(KeyKind::Unknown)) {
             let token = new_lease_token();
             let take = keys.take_for_recheck(&token, lease_ms, left);
-            let taken = self.start_attempts(take, FinishedTask::Settled, limits, running).await?;
+            let taken = self.start_attempts(take, limits, running).await?;
             found.note(KeyKind::Unknown, taken, left);
             report.rechecked += taken;
         }
@@ -381,10 +381,9 @@ impl ReleaseStaleLeases {
     }
 
     /// Starts an attempt for each key that the statement takes, and returns their number.
-    pub(super) async fn start_attempts(
+    async fn start_attempts(
         &self,
         take: impl Future<Output = Result<Vec<LeasedKey>, StoreError>>,
-        finished: fn(AttemptResult) -> FinishedTask,
         limits: &WorkLimits,
         running: &mut JoinSet<FinishedTask>,
     ) -> Result<u64, StoreError> {
@@ -393,7 +392,7 @@ impl ReleaseStaleLeases {
         let count = taken.len() as u64;
         for leased in taken {
             let attempt = self.attempt(leased, claim_sent_at, limits);
-            running.spawn(async move { finished(attempt.await) });
+            running.spawn(async move { FinishedTask::Settled(attempt.await) });
         }
         Ok(count)
     }

@@ -1,9 +1,11 @@
 //! The release job's work on the accepted requests that wait in the database. It sends them oldest
 //! first, and gives each up at its deadline.
 
+use std::sync::Arc;
+
 use entity::database::StoreError;
+use entity::key::{Record, Rejected};
 use entity::lifecycle::UnsentChoice;
-use rand::seq::SliceRandom as _;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
@@ -11,11 +13,14 @@ use super::release_stale_leases::{
     FinishedTask, POLL_INTERVAL, ReleaseReport, ReleaseStaleLeases, WorkLimits, new_lease_token,
 };
 use super::search_results::SearchResults;
+use crate::engine::representation::stored_details;
 use crate::engine::settle::rejections::Paused;
-use crate::process::boot_clock::millis;
+use crate::process::boot_clock::{BootInstant, millis};
 
 /// How many keys that were not sent one search lists for the next batches.
 const UNSENT_PER_SEARCH: u32 = 500;
+/// How many items are probed at a time.
+const ITEMS_PER_PROBE: u64 = 3;
 
 impl ReleaseStaleLeases {
     /// Returns how many keys to work on concurrently, after `drained` waiting requests have got their
@@ -34,15 +39,32 @@ impl ReleaseStaleLeases {
         found: &mut SearchResults,
         running: &mut JoinSet<FinishedTask>,
     ) -> Result<u64, StoreError> {
-        let mut taken = self.start_probes(wanted, limits, running).await?;
-        let Paused::Items(mut skipped_items) = self.settler.rejections().paused() else {
-            return Ok(taken);
-        };
-        skipped_items.extend(limits.keys.items_to_skip());
+        let rejections = self.settler.rejections();
+        let paused = rejections.paused();
+        let mut taken = 0;
+        if rejections.begin_probes() {
+            let has_pause = paused != Paused::Items(Vec::new());
+            for rejected in
+                [Rejected::Never].into_iter().filter(|_| has_pause).chain([Rejected::Once])
+            {
+                taken += self.start_probes(rejected, wanted - taken, limits, running).await?;
+            }
+        }
+        let mut skipped_items = limits.keys.items_to_skip();
+        for rejected in
+            [Rejected::Once, Rejected::Again].into_iter().filter(|_| rejections.repeats())
+        {
+            let oldest = UnsentChoice::Oldest { rejected, skipped_items: &skipped_items };
+            taken += self.start_chosen(oldest, wanted - taken, limits, running).await?.len() as u64;
+        }
+        let Paused::Items(paused_items) = paused else { return Ok(taken) };
+        skipped_items.extend(paused_items);
         // A list helps only in a backlog.
-        if !found.has_filled_batch {
-            let oldest = UnsentChoice::Oldest { skipped_items: &skipped_items };
-            return Ok(taken + self.start_chosen(oldest, wanted - taken, limits, running).await?);
+        if !found.has_filled_batch || taken == wanted {
+            let oldest =
+                UnsentChoice::Oldest { rejected: Rejected::Never, skipped_items: &skipped_items };
+            return Ok(taken
+                + self.start_chosen(oldest, wanted - taken, limits, running).await?.len() as u64);
         }
         let listed = found.unsent_without(&skipped_items);
         if listed.is_empty() {
@@ -53,49 +75,63 @@ impl ReleaseStaleLeases {
             let missing = usize::try_from(wanted - taken).unwrap_or(usize::MAX);
             let next: Vec<_> = listed.drain(..missing.min(listed.len())).collect();
             let count = next.len() as u64;
-            taken += self.start_chosen(UnsentChoice::Listed(&next), count, limits, running).await?;
+            taken +=
+                self.start_chosen(UnsentChoice::Listed(&next), count, limits, running).await?.len()
+                    as u64;
         }
         Ok(taken)
     }
 
-    /// Starts the probes that are due while the booking system rejects requests. One goes through
-    /// all items and keys in turn. The other is random, so it gets past a long run of rejected keys.
+    /// Starts at most `wanted` probes among the keys that were `rejected`, or were not. Some go
+    /// through all items and keys in turn. One is random, so it gets past a long run of rejected keys.
     async fn start_probes(
         &self,
+        rejected: Rejected,
         wanted: u64,
         limits: &WorkLimits,
         running: &mut JoinSet<FinishedTask>,
     ) -> Result<u64, StoreError> {
-        let Some(skipped_items) = self.settler.rejections().begin_probe() else { return Ok(0) };
-        let mut choices = [
-            UnsentChoice::LongestDue { skipped_items: &skipped_items },
-            UnsentChoice::FromPosition(rand::random()),
-        ];
-        choices.shuffle(&mut rand::rng());
+        let (rejections, is_rejected) = (self.settler.rejections(), rejected != Rejected::Never);
         let mut taken = 0;
-        for choice in choices {
-            if taken == wanted {
-                break;
+        while taken < wanted.min(ITEMS_PER_PROBE) {
+            let after = rejections.replace_probed_item(is_rejected, String::new());
+            let next = UnsentChoice::OfNextItem { is_rejected, after: &after };
+            match self.start_chosen(next, 1, limits, running).await?.pop() {
+                Some(key) => {
+                    let item = stored_details(&key).map(|details| details.item_code);
+                    rejections.replace_probed_item(is_rejected, item.unwrap_or_default());
+                    taken += 1;
+                }
+                None if taken > 0 || after.is_empty() => break,
+                // Begin again with the first item.
+                None => {}
             }
-            let started = self.start_chosen(choice, 1, limits, running).await?;
-            if let (0, UnsentChoice::LongestDue { skipped_items: [_, ..] }) = (started, choice) {
-                self.settler.rejections().record_no_other_item();
-            }
-            taken += started;
         }
-        Ok(taken)
+        let random = UnsentChoice::FromPosition { rejected, position: rand::random() };
+        let started = self.start_chosen(random, (wanted - taken).min(1), limits, running).await?;
+        Ok(taken + started.len() as u64)
     }
 
+    /// Starts an attempt for at most `limit` keys, and returns those keys.
     async fn start_chosen(
         &self,
         choice: UnsentChoice<'_>,
         limit: u64,
         limits: &WorkLimits,
         running: &mut JoinSet<FinishedTask>,
-    ) -> Result<u64, StoreError> {
+    ) -> Result<Vec<Arc<Record>>, StoreError> {
+        if limit == 0 {
+            return Ok(Vec::new());
+        }
         let (token, lease_ms) = (new_lease_token(), millis(self.settler.settings().lease));
-        let take = self.settler.keys().take_over_unsent(&token, lease_ms, limit, choice);
-        self.start_attempts(take, FinishedTask::Sent, limits, running).await
+        let claim_sent_at = BootInstant::now();
+        let taken = self.settler.keys().take_over_unsent(&token, lease_ms, limit, choice).await?;
+        let records = taken.iter().map(|leased| Arc::clone(&leased.record)).collect();
+        for leased in taken {
+            let attempt = self.attempt(leased, claim_sent_at, limits);
+            running.spawn(async move { FinishedTask::Sent(attempt.await) });
+        }
+        Ok(records)
     }
 
     /// Gives up the waiting requests whose deadline has passed, until none is left and the rest of
@@ -110,10 +146,10 @@ impl ReleaseStaleLeases {
         let mut report = ReleaseReport::default();
         while may_take() {
             let mut running = JoinSet::new();
-            let mut started = Ok(0);
+            let mut started = Ok(Vec::new());
             for choice in [UnsentChoice::PastOwnLimit, UnsentChoice::AcceptedFor(retry_for_ms)] {
                 let room = self.backlog_calls.max(self.calls) - running.len();
-                if started.is_ok() && room > 0 {
+                if started.is_ok() {
                     started = self.start_chosen(choice, room as u64, limits, &mut running).await;
                 }
             }

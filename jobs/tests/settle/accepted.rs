@@ -113,20 +113,6 @@ async fn a_202_outlives_a_wrong_token_and_a_wrong_url() {
 }
 
 #[tokio::test]
-async fn the_job_leaves_a_202_with_a_wrong_token_for_a_growing_pause() {
-    let mut world = World::new().await;
-    let leased = handed_over(&world).await;
-    world.execute("UPDATE idempotency_key SET unsent_failed_at_ms = created_at_ms - 60000").await;
-    let job = start_job(&world.settler(NEITHER), 8);
-    world.booking.respond(&[(401, "{}")]).await;
-    job.await.unwrap();
-    let record = world.record(&leased).await.unwrap();
-    let State::InProgress { lease_until_ms, .. } = record.state else { panic!("{record:?}") };
-    assert!(lease_until_ms >= record.created_at_ms + 15_000, "{record:?}");
-    assert!(world.keys.marks(&record).await.unwrap().is_unsent);
-}
-
-#[tokio::test]
 async fn the_job_waits_for_a_rate_limit() {
     let mut world = World::new().await;
     let leased = handed_over(&world).await;

@@ -21,7 +21,15 @@ pub(crate) const SENT: LateIndex = LateIndex {
 pub(crate) const UNSENT_BY_AGE: LateIndex = LateIndex {
     name: "idempotency_key_unsent_age_idx",
     table: "idempotency_key",
-    entries: "(created_at_ms) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE",
+    entries: "(coalesce(unsent_rejections, 0), created_at_ms) \
+         WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE",
+};
+
+pub(crate) const UNSENT_BY_ITEM: LateIndex = LateIndex {
+    name: "idempotency_key_unsent_item_idx",
+    table: "idempotency_key",
+    entries: "((unsent_rejections IS NULL), unsent_item {bytewise}, lease_until_ms) \
+         WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE AND unsent_item IS NOT NULL",
 };
 
 pub(crate) const UNSENT_BY_LIMIT: LateIndex = LateIndex {
@@ -45,9 +53,11 @@ impl MigrationTrait for Migration {
             "ALTER TABLE idempotency_key ADD COLUMN retry_until_ms {int}",
             "ALTER TABLE idempotency_key ADD COLUMN unsent_cause text",
             "ALTER TABLE idempotency_key ADD COLUMN unsent_order {bytes}",
+            "ALTER TABLE idempotency_key ADD COLUMN unsent_rejections {int}",
+            "ALTER TABLE server_settings ADD COLUMN deadline_after_202_ms {int}",
         ];
         crate::add_columns(manager, &columns).await?;
-        for index in [SENT, UNSENT_BY_AGE, UNSENT_BY_LIMIT, UNSENT_BY_ORDER] {
+        for index in [SENT, UNSENT_BY_AGE, UNSENT_BY_ITEM, UNSENT_BY_LIMIT, UNSENT_BY_ORDER] {
             index.migrate(manager).await?;
         }
         Ok(())

@@ -17,6 +17,7 @@ tests!(both [
     a_key_that_is_given_up_keeps_its_reference,
     an_unsent_change_keeps_its_reservation_busy_until_it_is_refused,
     a_parked_key_waits_for_a_person,
+    the_limit_of_a_duplicate_stops_the_worker_of_the_first_request,
     a_caller_who_hears_that_nothing_was_booked_gets_no_event,
     a_caller_who_asks_again_after_the_deadline_is_served,
 ]);
@@ -83,6 +84,8 @@ async fn a_longer_setting_rescues_a_waiting_request(case: &Case) {
     let (key, _) = waiting(case, &upstream, &api("1h").start().await, json!({})).await;
     age(case, 2 * HOUR_MS).await;
     let service = api("3h").start().await;
+    // As a start of 0.18.0 leaves it.
+    case.database.execute("UPDATE server_settings SET retry_accepted_for_ms = 300000").await;
     case.expire_leases().await;
     let job = case.jobs(&upstream).set("RETRY_ACCEPTED_FOR", "1m");
     job.arguments(["--once", "--job", "release"]).run().await.expect_success();
@@ -296,6 +299,21 @@ async fn an_unsent_change_keeps_its_reservation_busy_until_it_is_refused(case: &
     let listed = service.get("/operator/attention").unchecked().await.json();
     assert_eq!(listed["items"][0]["kind"], "broken_promise");
     assert_eq!(other.until_final().await.status, 200);
+}
+
+async fn the_limit_of_a_duplicate_stops_the_worker_of_the_first_request(case: &Case) {
+    let upstream = case.upstream_with(true, true).await;
+    let setup = case.api(&upstream).set("SCHEDULER", "off").set("BOOKING_TIMEOUT", "60s");
+    let service = setup.set("ANSWER_WITHIN", "60s").start().await;
+    let (key, body) = (case.key(), case.body());
+    upstream.on_post(&body, [vec![Barrier("answer"), Status(503)], vec![Answer]]);
+    let first = service.post(&key, &body).in_flight();
+    upstream.wait_for_post(&body).await;
+    assert_eq!(service.post(&key, &body).prefer("respond-async, retry-for=1").await.status, 202);
+    sleep_ms(1100).await;
+    upstream.open_barrier("answer");
+    first.await.unwrap().expect_problem(503, "outcome-pending");
+    assert_eq!(upstream.posts(&body).len(), 1);
 }
 
 async fn a_parked_key_waits_for_a_person(case: &Case) {

@@ -4,11 +4,13 @@ use crate::support::prelude::*;
 
 tests!(both [
     a_wrong_token_costs_a_run_few_calls_however_many_wait,
-    rejected_orders_and_items_hold_up_no_other: "slow",
+    rejected_orders_hold_up_no_other: "slow",
+    a_rejected_item_holds_up_no_other: "slow",
     an_outage_keeps_no_request_in_memory_and_ends_oldest_first,
     operators_see_how_many_wait_and_why_after_two_minutes,
 ] sqlite [
     a_backlog_does_not_starve_a_caller_who_waits,
+    a_lasting_rate_limit_keeps_no_request_in_memory: "slow",
 ]);
 
 const RELEASE: [&str; 3] = ["--once", "--job", "release"];
@@ -47,20 +49,39 @@ async fn a_wrong_token_costs_a_run_few_calls_however_many_wait(case: &Case) {
     assert_eq!(upstream.bookings().len(), 150);
 }
 
-async fn rejected_orders_and_items_hold_up_no_other(case: &Case) {
+async fn rejected_orders_hold_up_no_other(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let (service, body) = (case.api(&upstream).set("SCHEDULER", "off").start().await, case.body());
+    hand_over(case, &upstream, &service, &[&body; 60]).await;
+    let mut scripts = vec![vec![Status(403)]; 50];
+    scripts.extend(vec![vec![Answer]; 10].into_iter().chain([vec![Status(403)]]));
+    upstream.on_post(&body, scripts);
+    case.jobs(&upstream).arguments(RELEASE).run().await;
+    assert_eq!(upstream.bookings().len(), 10);
+}
+
+/// A wrong token has rejected them all once. Cron then begins each run without any memory.
+async fn a_rejected_item_holds_up_no_other(case: &Case) {
     let upstream = case.upstream_with(false, false).await;
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     let (rejected, good) = (case.body(), case.body());
-    let bodies = [&[&rejected; 100][..], &[&good], &[&rejected; 100]].concat();
+    let bodies = [&[&rejected; 50][..], &[&good], &[&rejected; 50]].concat();
     let keys = hand_over(case, &upstream, &service, &bodies).await;
+    case.database.execute("UPDATE idempotency_key SET unsent_rejections = 1").await;
     upstream.on_post(&rejected, [vec![Status(403)]]);
-    let _jobs = case.jobs(&upstream).spawn();
-    service.wait_for_state(&keys[100], "completed").await;
-    assert!(upstream.posts(&rejected).len() < 100, "the job went through the rejected item");
+    case.jobs(&upstream).arguments(RELEASE).run().await;
+    assert_eq!(service.key_state(&keys[50]).await.unwrap(), "completed");
+    assert!(upstream.posts(&rejected).len() < 50, "the job went through the rejected item");
+}
 
-    // Now only single orders of that item are rejected, and the others get through.
-    upstream.on_post(&rejected, [vec![Status(403)], vec![Status(403)], vec![Answer]]);
-    eventually("all are booked", async || (upstream.bookings().len() == 201).then_some(())).await;
+async fn a_lasting_rate_limit_keeps_no_request_in_memory(case: &Case) {
+    let ((upstream, service), body) = (case.start_without_scheduler().await, case.body());
+    upstream.on_post(&body, [vec![Busy(429, "3600")]]);
+    for _ in 0..5 {
+        assert_eq!(service.post(&case.key(), &body).prefer("respond-async").await.status, 202);
+    }
+    case.wait_for_workers().await;
+    assert!(service.metrics().await.contains("reservation_api_booking_gate_waiting 0\n"));
 }
 
 async fn an_outage_keeps_no_request_in_memory_and_ends_oldest_first(case: &Case) {

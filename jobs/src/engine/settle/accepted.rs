@@ -61,6 +61,10 @@ impl AcceptanceDecision {
         *self.0.is_accepted.get_or_init(|| true)
     }
 
+    pub(super) fn retry_for(&self) -> Option<Duration> {
+        self.0.retry_for
+    }
+
     /// Returns the limit for every statement that may store this 202.
     pub fn own_limit(&self, record: &Record) -> OwnLimit {
         deadline::own_limit(record, self.0.retry_for)
@@ -161,6 +165,8 @@ pub(super) struct AcceptedRequest {
     /// The first failure of the request, in this attempt or an earlier one, by the database's clock.
     pub(super) failing_since_ms: Option<i64>,
     pub(super) last_fault: Option<Fault>,
+    /// This attempt has begun a write.
+    pub(super) has_sent: bool,
     /// A lookup has found no booking, in this attempt or since the key was marked as not sent.
     pub(super) is_looked_up: bool,
     /// The worker is verifying a refusal, and must keep its recovery permit. If it stopped now, the
@@ -189,6 +195,7 @@ impl AcceptedRequest {
             may_be_marked,
             failing_since_ms: None,
             last_fault: None,
+            has_sent: false,
             is_looked_up: false,
             keeps_permit: false,
             left_before_probe: false,

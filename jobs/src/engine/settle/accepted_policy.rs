@@ -2,12 +2,9 @@
 //! (`docs/reference/http-api.md#accepted-requests`), or after the order was cancelled. These
 //! functions are pure, and the model checker calls them.
 
-use std::time::Duration;
-
 use entity::lifecycle::LeaseOrigin;
 
 use super::policy::{KeySituation, Step, Timing, Trigger};
-use crate::booking::adapter::{Fault, FaultClass};
 
 /// What the calls under a key may have done.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -116,14 +113,6 @@ impl SendConditions {
             _ => SendVerdict::Go,
         }
     }
-}
-
-/// Returns how long an accepted request waits after an error such as 401 or 404. No circuit breaker
-/// opens for these errors, because other requests should fail immediately.
-pub(super) fn misconfiguration_backoff(fault: &Fault, failing_for: Duration) -> Option<Duration> {
-    (fault.class() == FaultClass::Misconfigured
-        || matches!(fault, Fault::Status { status: 401 | 403..=405 | 407, .. }))
-    .then(|| (failing_for / 2).clamp(Duration::from_secs(1), Duration::from_secs(15)))
 }
 
 /// The facts that decide whether a worker retries an accepted request.
@@ -336,16 +325,6 @@ mod tests {
             let verdicts = asked.map(|(step, situation)| demand.verdict(step, &situation, &timing));
             assert_eq!(verdicts, expected, "{demand:?}");
         }
-    }
-
-    #[test]
-    fn the_pauses_after_a_wrong_token_grow() {
-        let after = |fault, s| {
-            misconfiguration_backoff(&fault, Duration::from_secs(s)).map(|it| it.as_secs())
-        };
-        let pauses = [0, 8, 300].map(|s| after(Fault::NotAccepted { status: 401 }, s));
-        assert_eq!(pauses, [Some(1), Some(4), Some(15)]);
-        assert_eq!(after(Fault::Busy { retry_after_s: 1 }, 8), None);
     }
 
     #[test]

@@ -222,6 +222,7 @@ impl<'a> Attempt<'a> {
             && !self.must_give_up();
         if may_send {
             self.accepted.effects = self.accepted.effects.with_send();
+            self.accepted.has_sent = true;
         }
         may_send
     }

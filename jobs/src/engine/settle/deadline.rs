@@ -42,7 +42,8 @@ impl Attempt<'_> {
         let asked_at_ms = self.record.now_ms.max(first_202.at_ms);
         let has_asked = self.trigger == Trigger::Request && deadline_ms <= asked_at_ms;
         if has_asked && self.accepted.last_fault.is_none() {
-            deadline_ms = asked_at_ms + millis(settings.answer_within);
+            let own_limit = self.accepted.acceptance.retry_for().unwrap_or(Duration::MAX);
+            deadline_ms = asked_at_ms + millis(own_limit.min(settings.answer_within));
         }
         // The attempt's clock lacks the time that storing the 202 has taken.
         Some(deadline_ms - self.now_ms().max(self.accepted.acceptance.now_ms()?))

@@ -1,24 +1,27 @@
-//! Slows the retries of accepted requests while the booking system rejects them, as with a wrong
-//! token. No circuit breaker opens for that, so the release job would call once for each waiting
-//! request, again and again.
+//! Limits the calls for waiting requests while the booking system rejects them, as with a wrong token.
+//! No circuit breaker opens for that, because a rejection may concern just one order or item.
 //!
-//! After many rejections in a row, the job takes only *probes*. A rejection may also concern just one
-//! order or item, and the two cases look alike. So the probes move around the queue, and the first
-//! answer ends the pause.
+//! Each request gets its first try, so no rejected one holds it up. Only a long run of rejections
+//! pauses those tries. The rejected requests get only *probes*. Once a probe gets through, the cause
+//! is probably gone, and they are all repeated until they are rejected again.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use entity::key::Rejected;
+
+use crate::limiter::CallKind;
 use crate::process::boot_clock::BootInstant;
 
-/// This many rejections in a row pause an item, or all items.
-const THRESHOLD: u32 = 16;
+/// This many rejected writes in a row pause the first tries of an item, or of all items.
+const FIRST_TRIES: u32 = 256;
+/// A rejected lookup counts as this many, because it rarely concerns one order alone.
+const WEIGHT_OF_LOOKUP: u32 = 16;
+/// This many rejections in a row end the repetition of rejected requests.
+const REPETITIONS: u32 = 16;
 /// It is a little shorter than the default schedule of the release job.
 const PROBE_EVERY_MS: i64 = 4000;
-/// The search for an item that was not probed yet may read the whole queue, so after one that finds
-/// none, the next waits this long.
-const NEW_ITEM_EVERY_MS: i64 = 60_000;
-/// Callers choose the item codes, so each collection is emptied at this size.
+/// Callers choose the item codes, so their counts are forgotten at this number.
 const MAX_ITEMS: usize = 256;
 
 #[derive(Debug, Default)]
@@ -26,89 +29,86 @@ pub(crate) struct Rejections(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    in_a_row: u32,
-    in_a_row_by_item: HashMap<String, u32>,
-    /// The items that were rejected since a probe last found no other one.
-    probed_items: HashSet<String>,
+    first_tries: u32,
+    first_tries_by_item: HashMap<String, u32>,
+    repetitions_left: u32,
     probed_at: Option<BootInstant>,
-    found_no_item_at: Option<BootInstant>,
+    /// The item of the last probe, among the requests that were never rejected and among the others.
+    probed_items: [String; 2],
 }
 
-/// The waiting requests that get only probes.
+/// Whose first tries are paused.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Paused {
     All,
     Items(Vec<String>),
 }
 
-impl State {
-    fn paused(&self) -> Paused {
-        if self.in_a_row >= THRESHOLD {
-            return Paused::All;
-        }
-        let paused = self.in_a_row_by_item.iter().filter(|(_, count)| **count >= THRESHOLD);
-        Paused::Items(paused.map(|(item, _)| item.clone()).collect())
-    }
-}
-
 impl Rejections {
-    pub(super) fn record_rejection(&self, item: &str) {
+    /// Records a rejection of a request that was `rejected` before, and returns its new mark.
+    pub(super) fn record_rejection(
+        &self,
+        item: &str,
+        rejected: Rejected,
+        call: CallKind,
+    ) -> Rejected {
         let mut state = self.lock();
-        if state.in_a_row_by_item.len() >= MAX_ITEMS {
-            state.in_a_row_by_item.clear();
+        let was_repeating = state.repetitions_left > 0;
+        state.repetitions_left = state.repetitions_left.saturating_sub(1);
+        if rejected != Rejected::Never {
+            // A probe leaves the request its place in the queue.
+            return if was_repeating { Rejected::Again } else { rejected };
         }
-        if state.probed_items.len() >= MAX_ITEMS {
-            state.probed_items.clear();
+        if state.first_tries_by_item.len() >= MAX_ITEMS {
+            state.first_tries_by_item.clear();
         }
-        state.in_a_row = state.in_a_row.saturating_add(1);
-        let of_item = state.in_a_row_by_item.entry(item.to_owned()).or_default();
-        *of_item = of_item.saturating_add(1);
-        state.probed_items.insert(item.to_owned());
+        let weight = if call == CallKind::Lookup { WEIGHT_OF_LOOKUP } else { 1 };
+        state.first_tries = state.first_tries.saturating_add(weight);
+        let of_item = state.first_tries_by_item.entry(item.to_owned()).or_default();
+        *of_item = of_item.saturating_add(weight);
+        Rejected::Once
     }
 
     /// Records that the booking system has carried out or refused a write. Nearly every booking comes
     /// here, so its `item` is read only after a rejection.
-    pub(super) fn record_answer(&self, item: impl FnOnce() -> String) {
+    pub(super) fn record_answer(&self, item: impl FnOnce() -> String, rejected: Rejected) {
         let mut state = self.lock();
-        if state.in_a_row_by_item.is_empty() {
-            return;
+        state.first_tries = 0;
+        if !state.first_tries_by_item.is_empty() {
+            state.first_tries_by_item.remove(&item());
         }
-        let of_item = state.in_a_row_by_item.remove(&item()).unwrap_or(0);
-        if std::mem::take(&mut state.in_a_row).max(of_item) >= THRESHOLD {
-            // The oldest requests may be rejected again. The next probe then need not wait.
-            state.probed_at = None;
+        if rejected != Rejected::Never {
+            state.repetitions_left = REPETITIONS;
         }
     }
 
     pub(crate) fn paused(&self) -> Paused {
-        self.lock().paused()
-    }
-
-    pub(super) fn is_paused(&self, item: &str) -> bool {
-        match self.paused() {
-            Paused::All => true,
-            Paused::Items(items) => items.iter().any(|paused| paused == item),
+        let state = self.lock();
+        if state.first_tries >= FIRST_TRIES {
+            return Paused::All;
         }
+        let paused = state.first_tries_by_item.iter().filter(|(_, count)| **count >= FIRST_TRIES);
+        Paused::Items(paused.map(|(item, _)| item.clone()).collect())
     }
 
-    /// Returns the items that the next probe should skip, if one is due.
-    pub(crate) fn begin_probe(&self) -> Option<Vec<String>> {
+    /// Whether the rejected requests are repeated now.
+    pub(crate) fn repeats(&self) -> bool {
+        self.lock().repetitions_left > 0
+    }
+
+    /// Returns whether probes are due, and starts the time until the next ones.
+    pub(crate) fn begin_probes(&self) -> bool {
         let mut state = self.lock();
-        let is_within = |at: Option<BootInstant>, ms| at.is_some_and(|at| at.elapsed_ms() < ms);
-        if state.paused() == Paused::Items(Vec::new()) || is_within(state.probed_at, PROBE_EVERY_MS)
-        {
-            return None;
+        let is_due = state.probed_at.is_none_or(|at| at.elapsed_ms() >= PROBE_EVERY_MS);
+        if is_due {
+            state.probed_at = Some(BootInstant::now());
         }
-        state.probed_at = Some(BootInstant::now());
-        let skips = !is_within(state.found_no_item_at, NEW_ITEM_EVERY_MS);
-        Some(state.probed_items.iter().filter(|_| skips).cloned().collect())
+        is_due
     }
 
-    /// Records that only the skipped items have requests that are due.
-    pub(crate) fn record_no_other_item(&self) {
-        let mut state = self.lock();
-        state.probed_items.clear();
-        state.found_no_item_at = Some(BootInstant::now());
+    /// Stores the item of the last probe, and returns the one before.
+    pub(crate) fn replace_probed_item(&self, is_rejected: bool, item: String) -> String {
+        std::mem::replace(&mut self.lock().probed_items[usize::from(is_rejected)], item)
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -123,28 +123,37 @@ mod tests {
     #[test]
     fn an_answer_ends_the_pause_of_all_items_and_of_its_own() {
         let rejections = Rejections::default();
-        (1..THRESHOLD).for_each(|_| rejections.record_rejection("A"));
-        assert_eq!((rejections.paused(), rejections.begin_probe()), (Paused::Items(vec![]), None));
-
-        rejections.record_rejection("A");
+        for _ in 0..FIRST_TRIES {
+            assert_eq!(rejections.paused(), Paused::Items(vec![]));
+            rejections.record_rejection("A", Rejected::Never, CallKind::Send);
+        }
         assert_eq!(rejections.paused(), Paused::All);
-        assert_eq!(rejections.begin_probe(), Some(vec!["A".into()]));
-
-        rejections.record_answer(|| "B".into());
+        rejections.record_answer(|| "B".into(), Rejected::Never);
         assert_eq!(rejections.paused(), Paused::Items(vec!["A".into()]));
-        rejections.record_no_other_item();
-        assert_eq!(rejections.begin_probe(), Some(vec![]));
-
-        rejections.record_answer(|| "A".into());
+        rejections.record_answer(|| "A".into(), Rejected::Never);
         assert_eq!(rejections.paused(), Paused::Items(vec![]));
+    }
+
+    #[test]
+    fn only_a_rejected_request_that_gets_through_starts_the_repetition() {
+        let rejections = Rejections::default();
+        let reject = || rejections.record_rejection("A", Rejected::Once, CallKind::Send);
+        rejections.record_answer(|| "A".into(), Rejected::Never);
+        assert_eq!((rejections.repeats(), reject()), (false, Rejected::Once));
+        rejections.record_answer(|| "A".into(), Rejected::Once);
+        for _ in 0..REPETITIONS {
+            assert_eq!((rejections.repeats(), reject()), (true, Rejected::Again));
+        }
+        assert!(!rejections.repeats());
     }
 
     #[test]
     fn many_items_pause_all_and_fill_no_memory() {
         let rejections = Rejections::default();
-        (0..10_000).for_each(|item| rejections.record_rejection(&item.to_string()));
+        for item in 0..10_000 {
+            rejections.record_rejection(&item.to_string(), Rejected::Never, CallKind::Lookup);
+        }
         assert_eq!(rejections.paused(), Paused::All);
-        let state = rejections.lock();
-        assert!(state.in_a_row_by_item.len().max(state.probed_items.len()) <= MAX_ITEMS);
+        assert!(rejections.lock().first_tries_by_item.len() <= MAX_ITEMS);
     }
 }

@@ -11,21 +11,22 @@ use tokio::time::sleep;
 use super::accepted::{
     AcceptanceDecision, AcceptedRequest, MAX_BACKOFF_DOUBLINGS, RETAKE_DELAY, item_and_order,
 };
-use super::accepted_policy::{
-    AfterNoEffect, PossibleEffects, RetryContext, StopAction, misconfiguration_backoff,
-};
+use super::accepted_policy::{AfterNoEffect, PossibleEffects, RetryContext, StopAction};
 use super::attempt::Attempt;
 use super::outcome::Outcome;
 use super::policy::{self, Trigger};
-use super::recovery_permits::{AccountItem, MAX_PROBE_WAIT, RecoveryPermits};
+use super::recovery_permits::{MAX_PROBE_WAIT, RecoveryPermits};
 use super::{counts, store};
 use crate::booking::adapter::Fault;
 use crate::engine::representation;
 use crate::limiter::{CallKind, Priority, QueuePlace, Slot};
-use crate::process::boot_clock::millis;
+use crate::process::boot_clock::{BootInstant, millis};
 
 /// How often a worker in the limiter's queue checks whether it should leave.
 const QUEUE_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// A rate limit opens a circuit breaker briefly and often, and the queue in memory outlasts that.
+const MAX_WAIT_FOR_RATE_LIMIT: Duration = Duration::from_secs(5);
+const MAX_WAIT_FOR_LAST_LOOKUP: Duration = Duration::from_secs(2);
 
 /// The delay for a key behind an open circuit breaker. It can be short, because the job skips that
 /// item while the breaker blocks it.
@@ -93,23 +94,31 @@ impl Attempt<'_> {
     }
 
     /// Completes when an accepted request that has had no effect should stop waiting for its slot.
-    /// In an outage it waits in the database instead. After its deadline it waits only for its last
-    /// lookup, and only while no circuit breaker is open.
     async fn must_leave_queue(&self, kind: CallKind) {
-        let limiter = self.settler.limiter();
-        let is_late = || {
-            self.must_give_up()
-                && (kind == CallKind::Send || limiter.breaker_open_for(self.lane(kind)).is_some())
-        };
-        while !is_late() {
-            sleep(QUEUE_POLL_INTERVAL).await;
-            // The workers of the release job stay, because their calls are the breaker's probes.
-            if self.trigger == Trigger::Request
-                && self.retry_context().stop_action() == StopAction::HandOver
-                && limiter.is_in_outage(self.lane(kind))
-            {
+        let began = BootInstant::now();
+        loop {
+            let open_for = self.settler.limiter().breaker_open_for(self.lane(kind));
+            let leaves = match self.retry_context().stop_action() {
+                StopAction::AsUsual => false,
+                // It waits in the database instead. The workers of the release job stay, because
+                // their calls are the breaker's probes.
+                StopAction::HandOver => {
+                    let is_down = self.settler.limiter().is_in_outage(self.lane(kind));
+                    let patience =
+                        if is_down { QUEUE_POLL_INTERVAL / 2 } else { MAX_WAIT_FOR_RATE_LIMIT };
+                    self.trigger == Trigger::Request && open_for > Some(patience)
+                }
+                // It waits only for its last lookup, and not so long that its event comes late.
+                StopAction::GiveUp => {
+                    kind == CallKind::Send
+                        || open_for.is_some()
+                        || began.elapsed_ms() >= millis(MAX_WAIT_FOR_LAST_LOOKUP)
+                }
+            };
+            if leaves {
                 return;
             }
+            sleep(QUEUE_POLL_INTERVAL).await;
         }
     }
 
@@ -124,6 +133,10 @@ impl Attempt<'_> {
     pub(super) fn enqueue(&self, kind: CallKind) -> QueuePlace {
         let limiter = self.settler.limiter();
         let lane = self.lane(kind);
+        // The last lookups of many overdue requests must not delay those that can still be booked.
+        if kind == CallKind::Lookup && self.must_give_up() {
+            return limiter.enqueue(lane, Priority::Background);
+        }
         if kind == CallKind::Lookup || !self.accepted.may_be_marked {
             return limiter.enqueue(lane, Priority::Settling);
         }
@@ -266,34 +279,18 @@ impl Attempt<'_> {
         if self.accepted.is_looked_up || self.origin == LeaseOrigin::First {
             shared.looked_up.remember(&self.record.reference);
         }
+        let mut facts = self.unsent_facts();
         if self.accepted.last_fault.is_some() && !self.is_behind_breaker() {
-            shared.rejections.record_rejection(&item.1);
+            let call = if self.accepted.has_sent { CallKind::Send } else { CallKind::Lookup };
+            facts.rejected = shared.rejections.record_rejection(&item.1, self.marks.rejected, call);
         }
         self.live_lease.stop_renewing();
-        let leave_for_ms = millis(self.pause_before_next_attempt(&item));
-        // The release job takes no key during its pause, so the pause must not outlast the deadline.
-        let left_ms = self.time_to_deadline_ms().unwrap_or(leave_for_ms);
-        let leave_for_ms = Some(leave_for_ms.min(left_ms.max(millis(BLOCKED_RETAKE_DELAY))));
-        let mark = UnsentMark::NotSent(UnsentFacts { leave_for_ms, ..self.unsent_facts() });
-        store::outcome_if_stored(self.write_unsent_mark(mark).await, Outcome::Pending)
-    }
-
-    /// Only the release job pauses long after a failure such as a 401. A request's worker may hand
-    /// over at shutdown, and the next process may have working credentials.
-    fn pause_before_next_attempt(&self, item: &AccountItem) -> Duration {
-        let Some(permits) = &self.accepted.permits else { return RETAKE_DELAY };
-        if permits.skip_item_if_blocked(item) {
-            return BLOCKED_RETAKE_DELAY;
-        }
-        // Probes are rare already, and a longer pause would cost the key its place in the queue.
-        if self.settler.accepted_state().rejections.is_paused(&item.1) {
-            return RETAKE_DELAY;
-        }
-        let failure = self.accepted.last_fault.as_ref().zip(self.accepted.failing_since_ms);
-        let backoff = failure.and_then(|(fault, since_ms)| {
-            misconfiguration_backoff(fault, Duration::from_millis(self.now_ms().abs_diff(since_ms)))
-        });
-        backoff.map_or(RETAKE_DELAY, |pause| pause.mul_f64(rand::random_range(1.0..1.25)))
+        let permits = self.accepted.permits.as_ref();
+        let is_blocked = permits.is_some_and(|permits| permits.skip_item_if_blocked(&item));
+        facts.leave_for_ms =
+            Some(millis(if is_blocked { BLOCKED_RETAKE_DELAY } else { RETAKE_DELAY }));
+        let marked = self.write_unsent_mark(UnsentMark::NotSent(facts)).await;
+        store::outcome_if_stored(marked, Outcome::Pending)
     }
 
     /// Logs and counts an accepted request that this worker has just given up.

@@ -21,7 +21,7 @@ pub(super) async fn check_still_wanted(
     if !matches!(step, Step::Send | Step::NewReference | Step::Confirm) {
         return SendVerdict::Go;
     }
-    match load_send_conditions(attempt, details).await {
+    match load_send_conditions(attempt, step, details).await {
         // Read the clock last, because the database may have been slow.
         Ok(conditions) => {
             SendConditions { is_overdue: attempt.is_overdue(), is_absent_for_good, ..conditions }
@@ -33,6 +33,7 @@ pub(super) async fn check_still_wanted(
 
 async fn load_send_conditions(
     attempt: &Attempt<'_>,
+    step: Step,
     details: &Details,
 ) -> Result<SendConditions, DatabaseFailed> {
     let mut conditions = SendConditions {
@@ -45,6 +46,13 @@ async fn load_send_conditions(
         order_has_reservation: false,
         can_cancel: !attempt.settler.raw_adapter().properties().never_cancels,
     };
+    // A duplicate may have got the first 202 since this request's worker began, and set a deadline.
+    let acceptance = &attempt.accepted.acceptance;
+    if attempt.accepted.has_sent && step != Step::Confirm && acceptance.stored().is_none() {
+        let read = || attempt.settler.keys().marks(&attempt.record);
+        acceptance
+            .record_stored(attempt.retry_statement(read).await.ok_or(DatabaseFailed)?.acceptance);
+    }
     // Skip the reads for a request that has not failed yet, because its claim has checked the
     // order. After a failure, read again: a cancellation during that call could not withdraw the
     // key.
