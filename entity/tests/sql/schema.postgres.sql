@@ -140,14 +140,16 @@ CREATE TABLE idempotency_key (
     refusal_words text,
     retry_until_ms bigint,
     unsent_cause text,
-    unsent_order bytea
+    unsent_order bytea,
+    unsent_rejections bigint
 );
 CREATE INDEX idempotency_key_expiry_idx ON idempotency_key USING btree (expires_at_ms) WHERE (expires_at_ms IS NOT NULL);
 CREATE INDEX idempotency_key_lease_idx ON idempotency_key USING btree (lease_until_ms) WHERE (state = 'in_progress'::text);
 CREATE INDEX idempotency_key_look_idx ON idempotency_key USING btree (next_look_at_ms) WHERE (next_look_at_ms IS NOT NULL);
 CREATE INDEX idempotency_key_sent_idx ON idempotency_key USING btree (lease_until_ms) WHERE (((unsent_attempt = attempt) IS NOT TRUE) AND ((state = 'in_progress'::text) IS TRUE));
 CREATE INDEX idempotency_key_unknown_idx ON idempotency_key USING btree (state) WHERE (state = 'outcome_unknown'::text);
-CREATE INDEX idempotency_key_unsent_age_idx ON idempotency_key USING btree (created_at_ms) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE));
+CREATE INDEX idempotency_key_unsent_age_idx ON idempotency_key USING btree (COALESCE(unsent_rejections, (0)::bigint), created_at_ms) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE));
+CREATE INDEX idempotency_key_unsent_item_idx ON idempotency_key USING btree (((unsent_rejections IS NULL)), unsent_item COLLATE "C", lease_until_ms) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE) AND (unsent_item IS NOT NULL));
 CREATE INDEX idempotency_key_unsent_limit_idx ON idempotency_key USING btree (retry_until_ms) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE) AND (retry_until_ms IS NOT NULL));
 CREATE INDEX idempotency_key_unsent_order_idx ON idempotency_key USING btree (unsent_order) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE) AND ((operation = 'createReservation'::text) IS TRUE));
 CREATE UNIQUE INDEX idempotency_key_one_change_c_idx ON idempotency_key USING btree (reservation_id COLLATE "C") WHERE ((operation <> 'createReservation'::text) AND (state = ANY (ARRAY['in_progress'::text, 'outcome_unknown'::text])));
@@ -235,7 +237,8 @@ CREATE TABLE server_settings (
     booking_key_retention_ms bigint NOT NULL,
     retry_accepted_for_ms bigint,
     booking_partial_patch bigint,
-    booking_statuses text
+    booking_statuses text,
+    deadline_after_202_ms bigint
 );
 CREATE UNIQUE INDEX server_settings_pkey ON server_settings USING btree (id);
 

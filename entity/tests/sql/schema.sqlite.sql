@@ -109,7 +109,7 @@ CREATE TABLE idempotency_key (
     answer_body         blob,
     created_at_ms       integer NOT NULL,
     completed_at_ms     integer,
-    expires_at_ms       integer, trace text, unsent_attempt integer, unsent_version integer, unsent_failed_at_ms integer, doubted_reference text, accepted_at_ms integer, unsent_item text, parked_at_ms integer, obstacle text, was_pending integer, unchecked_refusal text, found_booking text, refusal_words text, retry_until_ms integer, unsent_cause text, unsent_order blob,
+    expires_at_ms       integer, trace text, unsent_attempt integer, unsent_version integer, unsent_failed_at_ms integer, doubted_reference text, accepted_at_ms integer, unsent_item text, parked_at_ms integer, obstacle text, was_pending integer, unchecked_refusal text, found_booking text, refusal_words text, retry_until_ms integer, unsent_cause text, unsent_order blob, unsent_rejections integer,
     CONSTRAINT idempotency_key_digest CHECK (length(digest) = 32 AND length(fingerprint) = 32),
     CONSTRAINT idempotency_key_operation CHECK (operation IN ('createReservation', 'changeReservation', 'cancelReservation')),
     CONSTRAINT idempotency_key_change CHECK ((operation = 'changeReservation') = (change_to IS NOT NULL)),
@@ -139,7 +139,8 @@ CREATE UNIQUE INDEX idempotency_key_one_change_idx ON idempotency_key (reservati
 CREATE UNIQUE INDEX idempotency_key_reference_idx ON idempotency_key (reference);
 CREATE INDEX idempotency_key_sent_idx ON idempotency_key (lease_until_ms) WHERE (unsent_attempt = attempt) IS NOT TRUE AND (state = 'in_progress') IS TRUE;
 CREATE INDEX idempotency_key_unknown_idx ON idempotency_key (state) WHERE state = 'outcome_unknown';
-CREATE INDEX idempotency_key_unsent_age_idx ON idempotency_key (created_at_ms) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE;
+CREATE INDEX idempotency_key_unsent_age_idx ON idempotency_key (coalesce(unsent_rejections, 0), created_at_ms) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE;
+CREATE INDEX idempotency_key_unsent_item_idx ON idempotency_key ((unsent_rejections IS NULL), unsent_item , lease_until_ms) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE AND unsent_item IS NOT NULL;
 CREATE INDEX idempotency_key_unsent_limit_idx ON idempotency_key (retry_until_ms) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE AND retry_until_ms IS NOT NULL;
 CREATE INDEX idempotency_key_unsent_order_idx ON idempotency_key (unsent_order) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE AND (operation = 'createReservation') IS TRUE;
 CREATE TRIGGER webhook_event AFTER UPDATE ON idempotency_key WHEN NEW.state <> 'in_progress' AND (NEW.state <> 'released' OR NEW.next_look_at_ms IS NULL)
@@ -229,7 +230,7 @@ CREATE TABLE server_settings (
     absent_after_ms          integer NOT NULL,
     key_retention_ms         integer NOT NULL,
     booking_key_retention_ms integer NOT NULL
-, retry_accepted_for_ms integer, booking_partial_patch integer, booking_statuses text) STRICT;
+, retry_accepted_for_ms integer, booking_partial_patch integer, booking_statuses text, deadline_after_202_ms integer) STRICT;
 
 CREATE TABLE standing_booking (
         reservation_id text  PRIMARY KEY NOT NULL,
