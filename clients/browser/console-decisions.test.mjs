@@ -342,6 +342,20 @@ test("Dismiss takes only the entry that was clicked", async (t) => {
     assert.deepEqual(await kinds(), ["not_cancelled"]);
 });
 
+test("the accepted requests that wait have one entry, which nobody can dismiss", async (t) => {
+    const { open } = await setUp(t, true);
+    const cause = { code: "requests_waiting", value: "status <b>401</b>" };
+    const entry = { kind: "requests_waiting", since: "2027-01-05T10:00:00Z", account: "", reservation_id: "", count: 38, text: "", cause };
+    for (const [device, words] of [[DESK, /wait for the booking system: 38\..*status <b>401<\/b>.*2027/], [PHONE, /38 件.*status <b>401<\/b>/]]) {
+        const page = await open(device);
+        await page.route("**/operator/attention", (route) => route.fulfill({ json: { items: [entry], more: false } }));
+        await page.reload();
+        assert.match(await page.textContent("#attention li"), words);
+        assert.equal(await page.locator("#attention li").locator("a, button").count(), 0);
+        await expectNoViolations(page);
+    }
+});
+
 /** Opens the page for reservations with two of them in its list, and the first one open. */
 async function twoReservations(t, more) {
     const desk = await setUp(t, true);
