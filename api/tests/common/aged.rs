@@ -100,7 +100,8 @@ impl Database {
             KeyKind::Running => ("lease_until_ms", format!("'in_progress', {FUTURE_MS}")),
             KeyKind::Stale => ("lease_until_ms", "'in_progress', n".into()),
             KeyKind::Unsent => {
-                ("lease_until_ms, accepted_at_ms, unsent_attempt", "'in_progress', n, n, 1".into())
+                let before_its_deadline = format!("'in_progress', n, {FUTURE_MS}, 1");
+                ("lease_until_ms, accepted_at_ms, unsent_attempt", before_its_deadline)
             }
             KeyKind::Unknown => {
                 ("next_look_at_ms, maybe_sent_until_ms", "'outcome_unknown', n, n".into())

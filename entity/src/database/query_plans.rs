@@ -14,8 +14,12 @@ use super::{Database, DatabaseSettings};
 const LARGE_TABLES: [&str; 3] = ["idempotency_key", "reservation", "attempt_journal"];
 
 /// These partial indexes hold only unsettled keys, so a scan of one is short.
-const SMALL_INDEXES: [&str; 3] =
-    ["idempotency_key_sent_idx", "idempotency_key_lease_idx", "idempotency_key_one_change_idx"];
+const SMALL_INDEXES: [&str; 4] = [
+    "idempotency_key_sent_idx",
+    "idempotency_key_unsent_age_idx",
+    "idempotency_key_lease_idx",
+    "idempotency_key_one_change_idx",
+];
 
 const EXPECTED_SCANS: [&str; 2] = [
     // It reads backwards, and stops at the first key from before the erasure.

@@ -6,11 +6,11 @@
 
 use sea_orm::{FromQueryResult, QueryResult};
 
-use super::fragments::{UNSENT, does_not_only_wait_sql};
+use super::fragments::{INDEXED_SENT, INDEXED_UNSENT, does_not_only_wait_sql};
 use super::{Keys, Lease};
 use crate::database::batch::{BatchSql, ColumnType, WriteBatches as _};
 use crate::database::group_commit::BatchRow;
-use crate::database::sql::{Sql, guard, statement};
+use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::key::{Acceptance, KeyDigest, Operation};
 
@@ -76,8 +76,9 @@ statement!(
 statement!(
     WAITING = "read waiting requests",
     "WITH waiting AS (SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms AS tried_at_ms \
-     FROM idempotency_key WHERE state = 'in_progress' AND accepted_at_ms IS NOT NULL \
-     AND (operation = '{create}' OR {is_unsent}) AND {is_due} \
+     FROM idempotency_key WHERE {INDEXED_UNSENT} \
+     UNION ALL SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms FROM idempotency_key \
+     WHERE {INDEXED_SENT} AND accepted_at_ms IS NOT NULL AND operation = '{create}' AND {is_due} \
      UNION ALL SELECT unsent_failed_at_ms, unsent_cause, next_look_at_ms FROM idempotency_key \
      WHERE state = 'outcome_unknown' AND operation = '{create}' AND next_look_at_ms IS NOT NULL \
      AND unsent_failed_at_ms IS NOT NULL AND {is_due}) \
@@ -85,7 +86,6 @@ statement!(
      (SELECT unsent_cause FROM waiting WHERE unsent_cause <> '' \
      ORDER BY tried_at_ms DESC NULLS LAST LIMIT 1) AS cause FROM waiting",
     create = Operation::Create.as_str(),
-    is_unsent = guard(UNSENT),
     is_due = does_not_only_wait_sql("$1")
 );
 

@@ -12,11 +12,14 @@ pub(super) const UNSENT: &str = "state = 'in_progress' AND unsent_attempt = atte
 
 /// Like [`UNSENT`], for the indexes that hold only those keys. A statement with this condition cannot
 /// use the index of all leases.
-pub(super) const INDEXED_UNSENT: &str =
+pub(crate) const INDEXED_UNSENT: &str =
     "unsent_attempt = attempt AND (state = 'in_progress') IS TRUE";
 
 /// Matches the other keys in progress by their own index, so that it passes over no waiting request.
-pub(super) const INDEXED_SENT: &str =
+///
+/// A frequent read of all keys in progress uses these two indexes too. The release job's ordered scans
+/// mark their dead entries, which the index of all leases keeps until a vacuum.
+pub(crate) const INDEXED_SENT: &str =
     "(unsent_attempt = attempt) IS NOT TRUE AND (state = 'in_progress') IS TRUE";
 
 /// Returns the assignments that begin the next attempt.

@@ -44,6 +44,7 @@ pub use closed_order::{OrderCheck, OrderId};
 pub use erase::{ERASED_NAME, ErasureCounts, Person};
 pub use erase_ended::ErasureByAgeCounts;
 pub use finalize::ReservationEffect;
+pub(crate) use fragments::{INDEXED_SENT, INDEXED_UNSENT};
 pub use meaning::KeyDisposition;
 pub use new_key::{CommitDecision, NewKey, Precondition};
 pub use order::is_replaceable;

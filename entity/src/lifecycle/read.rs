@@ -9,7 +9,7 @@ use sea_orm::{
 };
 
 use super::Keys;
-use super::fragments::{does_not_only_wait_sql, waiting_key_column};
+use super::fragments::{INDEXED_SENT, INDEXED_UNSENT, does_not_only_wait_sql, waiting_key_column};
 use crate::database::batch::{BatchSql, ColumnType};
 use crate::database::group_commit::BatchRow;
 use crate::database::scan::{TableScan, keys_without_reservation_sql};
@@ -75,8 +75,11 @@ statement!(
 );
 
 statement!(BACKLOG as Sql, {
-    let stale = "state = 'in_progress' AND lease_until_ms <= {now} \
-         AND (unsent_attempt = attempt AND unsent_failed_at_ms IS NOT NULL) IS NOT TRUE";
+    let stale = format!(
+        "(SELECT lease_until_ms FROM idempotency_key WHERE {INDEXED_SENT} \
+         AND lease_until_ms <= {{now}} UNION ALL SELECT lease_until_ms FROM idempotency_key \
+         WHERE {INDEXED_UNSENT} AND lease_until_ms <= {{now}} AND unsent_failed_at_ms IS NULL) AS stale"
+    );
     let unknown = &is_unknown_sql();
     let count =
         |condition: &str| format!("(SELECT count(*) FROM idempotency_key WHERE {condition})");
@@ -89,11 +92,11 @@ statement!(BACKLOG as Sql, {
             "SELECT {} AS in_progress, {} AS lapsed, {} AS outcome_unknown, {} AS released, \
              {} AS oldest_lapsed_ms, {} AS oldest_unknown_ms, {} AS oldest_expired_ms, \
              {{now}} AS now_ms",
-            count("state = 'in_progress'"),
-            count(stale),
+            [INDEXED_SENT, INDEXED_UNSENT].map(count).join(" + "),
+            format_args!("(SELECT count(*) FROM {stale})"),
             count(unknown),
             count("state = 'released' AND next_look_at_ms IS NOT NULL"),
-            oldest("lease_until_ms", stale),
+            format_args!("(SELECT {{now}} - min(lease_until_ms) FROM {stale})"),
             oldest("created_at_ms", unknown),
             oldest("expires_at_ms", "expires_at_ms <= {now}"),
         ),
@@ -104,14 +107,15 @@ statement!(BACKLOG as Sql, {
 statement!(FOR_A_PERSON as Sql, {
     let columns = format!("{}, {} AS waiting_since_ms", *COLUMNS, waiting_key_column("since_ms"));
     let select = |condition| format!("SELECT {columns} FROM idempotency_key WHERE {condition}");
-    let parts = [
+    let parts: [&str; 4] = [
         &format!(
             "state = 'outcome_unknown' AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL \
              OR coalesce({}, CASE WHEN {} THEN created_at_ms + $2 END) <= {{now}})",
             waiting_key_column("list_at_ms"),
             does_not_only_wait_sql("$3")
         ),
-        "state = 'in_progress' AND obstacle IS NOT NULL",
+        &format!("{INDEXED_SENT} AND obstacle IS NOT NULL"),
+        &format!("{INDEXED_UNSENT} AND obstacle IS NOT NULL"),
         "state = 'released' AND next_look_at_ms IS NOT NULL AND obstacle IS NOT NULL",
     ];
     let all = parts.map(select).join(" UNION ALL ");

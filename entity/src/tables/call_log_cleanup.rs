@@ -7,6 +7,7 @@ use super::attempt_journal::SHOWN_PENDING;
 use crate::database::cleanup::delete_by_ids_sql;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
+use crate::lifecycle::{INDEXED_SENT, INDEXED_UNSENT};
 
 /// A key keeps so many of its first entries, which tell how its trouble began.
 const FIRST_KEPT: u64 = 50;
@@ -30,7 +31,8 @@ fn key_is_gone_sql(entries: &str) -> String {
 statement!(
     LONG_LOGS = "find long call logs",
     "WITH candidate AS MATERIALIZED (SELECT DISTINCT reference FROM (\
-     SELECT reference FROM idempotency_key WHERE state = 'in_progress' \
+     SELECT reference FROM idempotency_key WHERE {INDEXED_SENT} \
+     UNION ALL SELECT reference FROM idempotency_key WHERE {INDEXED_UNSENT} \
      UNION ALL SELECT reference FROM idempotency_key WHERE state = 'outcome_unknown' \
      UNION ALL SELECT reference FROM idempotency_key WHERE next_look_at_ms IS NOT NULL \
      UNION ALL SELECT reference || '' FROM attempt_journal WHERE at_ms <= {{now}} - $1) AS found) \

@@ -32,10 +32,13 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::accepted::WAITING
 WITH waiting AS (SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms AS tried_at_ms FROM idempotency_key
-  WHERE state = 'in_progress'
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE UNION ALL
+  SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms FROM idempotency_key
+  WHERE (unsent_attempt = attempt) IS NOT TRUE
+  AND (state = 'in_progress') IS TRUE
   AND accepted_at_ms IS NOT NULL
-  AND (operation = 'createReservation' OR (state = 'in_progress'
-  AND unsent_attempt = attempt) IS TRUE)
+  AND operation = 'createReservation'
   AND (operation = 'createReservation'
   AND looks <= 1
   AND obstacle IS NULL
@@ -611,21 +614,32 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::read::BACKLOG
 SELECT (SELECT count(*) FROM idempotency_key
-  WHERE state = 'in_progress') AS in_progress, (SELECT count(*) FROM idempotency_key
-  WHERE state = 'in_progress'
+  WHERE (unsent_attempt = attempt) IS NOT TRUE
+  AND (state = 'in_progress') IS TRUE) + (SELECT count(*) FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE) AS in_progress, (SELECT count(*) FROM (SELECT lease_until_ms FROM idempotency_key
+  WHERE (unsent_attempt = attempt) IS NOT TRUE
+  AND (state = 'in_progress') IS TRUE
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) UNION ALL
+  SELECT lease_until_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND (unsent_attempt = attempt
-  AND unsent_failed_at_ms IS NOT NULL) IS NOT TRUE) AS lapsed, (SELECT count(*) FROM idempotency_key
+  AND unsent_failed_at_ms IS NULL) AS stale) AS lapsed, (SELECT count(*) FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) IS NULL)) AS outcome_unknown, (SELECT count(*) FROM idempotency_key
   WHERE state = 'released'
-  AND next_look_at_ms IS NOT NULL) AS released, (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(lease_until_ms) FROM idempotency_key
-  WHERE state = 'in_progress'
+  AND next_look_at_ms IS NOT NULL) AS released, (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(lease_until_ms) FROM (SELECT lease_until_ms FROM idempotency_key
+  WHERE (unsent_attempt = attempt) IS NOT TRUE
+  AND (state = 'in_progress') IS TRUE
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) UNION ALL
+  SELECT lease_until_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND (unsent_attempt = attempt
-  AND unsent_failed_at_ms IS NOT NULL) IS NOT TRUE) AS oldest_lapsed_ms, (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(created_at_ms) FROM idempotency_key
+  AND unsent_failed_at_ms IS NULL) AS stale) AS oldest_lapsed_ms, (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(created_at_ms) FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
@@ -657,7 +671,14 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
-  WHERE state = 'in_progress'
+  WHERE (unsent_attempt = attempt) IS NOT TRUE
+  AND (state = 'in_progress') IS TRUE
+  AND obstacle IS NOT NULL UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
   AND obstacle IS NOT NULL UNION ALL
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
@@ -1330,7 +1351,11 @@ DELETE FROM attempt_journal
 
 -- entity::tables::call_log_cleanup::LONG_LOGS
 WITH candidate AS MATERIALIZED (SELECT DISTINCT reference FROM (SELECT reference FROM idempotency_key
-  WHERE state = 'in_progress' UNION ALL
+  WHERE (unsent_attempt = attempt) IS NOT TRUE
+  AND (state = 'in_progress') IS TRUE UNION ALL
+  SELECT reference FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE UNION ALL
   SELECT reference FROM idempotency_key
   WHERE state = 'outcome_unknown' UNION ALL
   SELECT reference FROM idempotency_key

@@ -10,6 +10,7 @@ tests!(both [
     operators_see_how_many_wait_and_why_after_two_minutes,
 ] sqlite [
     a_backlog_does_not_starve_a_caller_who_waits,
+    a_wrong_token_after_an_outage_pauses_the_tries: "slow",
     a_lasting_rate_limit_keeps_no_request_in_memory: "slow",
 ]);
 
@@ -47,6 +48,25 @@ async fn a_wrong_token_costs_a_run_few_calls_however_many_wait(case: &Case) {
     case.expire_leases().await;
     case.jobs(&upstream).arguments(RELEASE).run().await.expect_success();
     assert_eq!(upstream.bookings().len(), 150);
+}
+
+/// The outage leaves its circuit breaker open, which lets every 401 through.
+async fn a_wrong_token_after_an_outage_pauses_the_tries(case: &Case) {
+    let ((upstream, service), body) = (case.start_service().await, case.body());
+    upstream.close().await;
+    upstream.on_lookup([vec![Status(401)]]);
+    upstream.on_post(&body, [vec![Status(401)]]);
+    for _ in 0..20 {
+        assert_eq!(service.post(&case.key(), &body).prefer("respond-async").await.status, 202);
+    }
+    let count = async |column: &str| {
+        case.database.number(&format!("SELECT count({column}) AS n FROM idempotency_key")).await
+    };
+    eventually("all fail", async || (count("unsent_failed_at_ms").await >= 8).then_some(())).await;
+    assert_eq!(count("unsent_rejections").await, 0, "an outage is no rejection");
+    upstream.open().await;
+    eventually("they count", async || (count("unsent_rejections").await >= 16).then_some(())).await;
+    assert!(upstream.request_count() < 150, "{}", upstream.request_count());
 }
 
 async fn rejected_orders_hold_up_no_other(case: &Case) {

@@ -205,7 +205,7 @@ async fn a_202_is_at_risk_and_then_given_up(case: &Case) {
     scrapes.expect_alert(case, "ReservationPromiseAtRisk");
     scrapes.expect_at_the_end(case, "ReservationPromiseBroken", 0);
 
-    age_by(300).await;
+    case.database.execute("UPDATE idempotency_key SET retry_until_ms = accepted_at_ms + 1").await;
     eventually("it is given up", async || {
         service.get("/metrics").await.text().contains("broken_promises_total 1\n").then_some(())
     })

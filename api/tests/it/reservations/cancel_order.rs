@@ -125,6 +125,8 @@ async fn a_booking_that_shows_later_is_cancelled_without_the_caller(case: &Case)
 }
 
 async fn a_released_key_is_not_claimed_again(case: &Case) {
+    const END_WINDOW: &str = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, \
+         next_look_at_ms = 1 WHERE state = 'outcome_unknown'";
     let upstream = case.upstream().await;
     let setup = || {
         let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "60s").set("ANSWER_WITHIN", "60s");
@@ -139,6 +141,7 @@ async fn a_released_key_is_not_claimed_again(case: &Case) {
     case.expire_leases().await;
     let service = setup().start().await;
     eventually("the key is released", async || {
+        case.database.execute(END_WINDOW).await;
         (service.reservation(&id).await.json()["status"] == "released").then_some(())
     })
     .await;

@@ -575,7 +575,13 @@ async fn a_late_retry_does_not_book_a_cancelled_release(case: &Case) {
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Close]]);
     let id = service.post(&key, &body).prefer("respond-async").await.id();
-    service.wait_for_state(&key, "released").await;
+    eventually("the key is released", async || {
+        let end_window = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, next_look_at_ms = 1 \
+             WHERE state = 'outcome_unknown'";
+        case.database.execute(end_window).await;
+        (service.key_state(&key).await? == "released").then_some(())
+    })
+    .await;
     upstream.on_post(&body, [vec![Answer]]);
     service.delete(&id).await.expect_problem(409, "reservation-busy");
     case.database.execute("UPDATE idempotency_key SET next_look_at_ms = 1").await;

@@ -412,7 +412,8 @@ async fn a_role_that_owns_nothing_makes_webhooks(case: &Case) {
 /// The first try meets a busy booking system, and its event a failing receiver.
 async fn the_events_of_an_order_arrive_in_order(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let setup = case.api(&upstream).set("RETRY_ACCEPTED_FOR", "0s");
+    let service = setup.set("SCHEDULER", "off").start().await;
     let receiver =
         Receiver::start(|n| ReceiverAction::Say(if n == 0 { "500 Oops" } else { "204 Fine" }))
             .await;
@@ -423,7 +424,8 @@ async fn the_events_of_an_order_arrive_in_order(case: &Case) {
         case.jobs(&upstream).arguments(["--once", "--job", "webhooks"]).run().await;
     };
     upstream.on_post(&order, [vec![Busy(429, "1")], vec![Answer]]);
-    ensure().await.expect_problem(503, "booking-system-busy");
+    assert_eq!(ensure().prefer("respond-async").await.status, 202);
+    case.wait_for_workers().await;
     deliver().await;
     let much_later = "UPDATE webhook_event SET next_attempt_at_ms = next_attempt_at_ms + 3600000";
     case.database.execute(much_later).await;

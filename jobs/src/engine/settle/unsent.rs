@@ -280,7 +280,11 @@ impl Attempt<'_> {
             shared.looked_up.remember(&self.record.reference);
         }
         let mut facts = self.unsent_facts();
-        if self.accepted.last_fault.is_some() && !self.is_behind_breaker() {
+        // An open circuit breaker limits only the calls that fail like an outage. A 401 neither closes
+        // the breaker of an earlier outage, nor waits for it.
+        let is_limited =
+            |why: &Fault| (why.is_outage() || why.is_429()) && self.is_behind_breaker();
+        if self.accepted.last_fault.as_ref().is_some_and(|why| !is_limited(why)) {
             let call = if self.accepted.has_sent { CallKind::Send } else { CallKind::Lookup };
             facts.rejected = shared.rejections.record_rejection(&item.1, self.marks.rejected, call);
         }
