@@ -21,10 +21,14 @@ fn list_sql(parameter: &str) -> [String; 2] {
 /// The key's [`Rejected`]. The index by age begins with it.
 const REJECTED: &str = "coalesce(unsent_rejections, 0)";
 
-/// Matches a stale key with this [`Rejected`], unless the query `skipped_items` gives its item.
+const PAST_OWN_LIMIT: &str = "retry_until_ms <= {now} AND retry_until_ms > accepted_at_ms";
+
+/// Matches a stale key with this [`Rejected`], unless the query `skipped_items` gives its item. It
+/// leaves out keys past their own limit, whose last lookups would delay those that can still book.
 fn is_due_sql(rejected: &str, skipped_items: &str) -> String {
     format!(
-        "{REJECTED} = {rejected} AND {STALE} AND (unsent_item IN ({skipped_items})) IS NOT TRUE"
+        "{REJECTED} = {rejected} AND {STALE} AND (unsent_item IN ({skipped_items})) IS NOT TRUE \
+         AND ({PAST_OWN_LIMIT}) IS NOT TRUE"
     )
 }
 
@@ -90,11 +94,13 @@ statement!(TAKE_PAST_SETTING as Sql, {
     Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, &order))
 });
 
+statement!(TAKE_LONGEST_REJECTED as Sql, {
+    let due = format!("{INDEXED_UNSENT} AND unsent_rejections IS NOT NULL AND {STALE}");
+    Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, "lease_until_ms"))
+});
+
 statement!(TAKE_PAST_OWN_LIMIT as Sql, {
-    let due = format!(
-        "{INDEXED_UNSENT} AND retry_until_ms <= {{now}} AND retry_until_ms > accepted_at_ms \
-         AND {STALE}"
-    );
+    let due = format!("{INDEXED_UNSENT} AND {PAST_OWN_LIMIT} AND {STALE}");
     Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, "retry_until_ms"))
 });
 
@@ -117,6 +123,8 @@ pub enum UnsentChoice<'a> {
         rejected: Rejected,
         position: u16,
     },
+    /// The rejected ones that were tried longest ago.
+    LongestRejected,
     /// Those whose 202 is at least this many milliseconds ago.
     AcceptedFor(i64),
     /// Those whose own limit has passed.
@@ -152,6 +160,7 @@ impl Keys {
                 let values = vec![i64::from(position).into(), (rejected as i64).into()];
                 (&ordered, &TAKE_FROM_POSITION, values)
             }
+            UnsentChoice::LongestRejected => (&ordered, &TAKE_LONGEST_REJECTED, Vec::new()),
             UnsentChoice::AcceptedFor(ms) => (&ordered, &TAKE_PAST_SETTING, vec![ms.into()]),
             UnsentChoice::PastOwnLimit => (&ordered, &TAKE_PAST_OWN_LIMIT, Vec::new()),
         };

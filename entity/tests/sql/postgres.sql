@@ -999,7 +999,9 @@ SELECT reference FROM idempotency_key
   AND (state = 'in_progress') IS TRUE
   AND coalesce(unsent_rejections, 0) = 0
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND (unsent_item IN (SELECT json_array_elements_text($2::text::json))) IS NOT TRUE ORDER BY created_at_ms LIMIT $1;
+  AND (unsent_item IN (SELECT json_array_elements_text($2::text::json))) IS NOT TRUE
+  AND (retry_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND retry_until_ms > accepted_at_ms) IS NOT TRUE ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::unsent_queue::TAKE_FROM_POSITION
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -1061,6 +1063,26 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt) IS TRUE) IS TRUE
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
+-- entity::lifecycle::unsent_queue::TAKE_LONGEST_REJECTED
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND unsent_rejections IS NOT NULL
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND unsent_rejections IS NOT NULL
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+
 -- entity::lifecycle::unsent_queue::TAKE_OF_NEXT_ITEM
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE (state IN ('in_progress')) IS TRUE
@@ -1092,7 +1114,9 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND (state = 'in_progress') IS TRUE
   AND coalesce(unsent_rejections, 0) = $5
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE
+  AND (retry_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND retry_until_ms > accepted_at_ms) IS NOT TRUE ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
@@ -1104,7 +1128,9 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND (state = 'in_progress') IS TRUE
   AND coalesce(unsent_rejections, 0) = $5
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE) IS TRUE
+  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE
+  AND (retry_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND retry_until_ms > accepted_at_ms) IS NOT TRUE) IS TRUE
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::unsent_queue::TAKE_PAST_OWN_LIMIT

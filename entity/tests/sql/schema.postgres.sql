@@ -146,6 +146,7 @@ CREATE TABLE idempotency_key (
 CREATE INDEX idempotency_key_expiry_idx ON idempotency_key USING btree (expires_at_ms) WHERE (expires_at_ms IS NOT NULL);
 CREATE INDEX idempotency_key_lease_idx ON idempotency_key USING btree (lease_until_ms) WHERE (state = 'in_progress'::text);
 CREATE INDEX idempotency_key_look_idx ON idempotency_key USING btree (next_look_at_ms) WHERE (next_look_at_ms IS NOT NULL);
+CREATE INDEX idempotency_key_rejected_idx ON idempotency_key USING btree (lease_until_ms) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE) AND (unsent_rejections IS NOT NULL));
 CREATE INDEX idempotency_key_sent_idx ON idempotency_key USING btree (lease_until_ms) WHERE (((unsent_attempt = attempt) IS NOT TRUE) AND ((state = 'in_progress'::text) IS TRUE));
 CREATE INDEX idempotency_key_unknown_idx ON idempotency_key USING btree (state) WHERE (state = 'outcome_unknown'::text);
 CREATE INDEX idempotency_key_unsent_age_idx ON idempotency_key USING btree (COALESCE(unsent_rejections, (0)::bigint), created_at_ms) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE));

@@ -137,6 +137,7 @@ CREATE INDEX idempotency_key_lease_idx ON idempotency_key (lease_until_ms) WHERE
 CREATE INDEX idempotency_key_look_idx ON idempotency_key (next_look_at_ms) WHERE next_look_at_ms IS NOT NULL;
 CREATE UNIQUE INDEX idempotency_key_one_change_idx ON idempotency_key (reservation_id) WHERE operation <> 'createReservation' AND state IN ('in_progress', 'outcome_unknown');
 CREATE UNIQUE INDEX idempotency_key_reference_idx ON idempotency_key (reference);
+CREATE INDEX idempotency_key_rejected_idx ON idempotency_key (lease_until_ms) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE AND unsent_rejections IS NOT NULL;
 CREATE INDEX idempotency_key_sent_idx ON idempotency_key (lease_until_ms) WHERE (unsent_attempt = attempt) IS NOT TRUE AND (state = 'in_progress') IS TRUE;
 CREATE INDEX idempotency_key_unknown_idx ON idempotency_key (state) WHERE state = 'outcome_unknown';
 CREATE INDEX idempotency_key_unsent_age_idx ON idempotency_key (coalesce(unsent_rejections, 0), created_at_ms) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE;

@@ -83,7 +83,8 @@ impl ReleaseStaleLeases {
     }
 
     /// Starts at most `wanted` probes among the keys that were `rejected`, or were not. Some go
-    /// through all items and keys in turn. One is random, so it gets past a long run of rejected keys.
+    /// through the items in turn, and one through the keys, which also works if cron starts each run
+    /// anew. One is random, so it gets past a long run of rejected keys.
     async fn start_probes(
         &self,
         rejected: Rejected,
@@ -107,9 +108,16 @@ impl ReleaseStaleLeases {
                 None => {}
             }
         }
-        let random = UnsentChoice::FromPosition { rejected, position: rand::random() };
-        let started = self.start_chosen(random, (wanted - taken).min(1), limits, running).await?;
-        Ok(taken + started.len() as u64)
+        // The newest key is the likeliest to have met only a brief failure.
+        let position = if rand::random() { u16::MAX } else { rand::random() };
+        let mut choices = vec![UnsentChoice::FromPosition { rejected, position }];
+        choices.extend(is_rejected.then_some(UnsentChoice::LongestRejected));
+        for choice in choices {
+            taken +=
+                self.start_chosen(choice, (wanted - taken).min(1), limits, running).await?.len()
+                    as u64;
+        }
+        Ok(taken)
     }
 
     /// Starts an attempt for at most `limit` keys, and returns those keys.
@@ -148,7 +156,7 @@ impl ReleaseStaleLeases {
             let mut running = JoinSet::new();
             let mut started = Ok(Vec::new());
             for choice in [UnsentChoice::PastOwnLimit, UnsentChoice::AcceptedFor(retry_for_ms)] {
-                let room = self.backlog_calls.max(self.calls) - running.len();
+                let room = self.calls.saturating_sub(running.len());
                 if started.is_ok() {
                     started = self.start_chosen(choice, room as u64, limits, &mut running).await;
                 }

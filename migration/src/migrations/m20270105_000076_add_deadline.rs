@@ -32,6 +32,13 @@ pub(crate) const UNSENT_BY_ITEM: LateIndex = LateIndex {
          WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE AND unsent_item IS NOT NULL",
 };
 
+pub(crate) const REJECTED: LateIndex = LateIndex {
+    name: "idempotency_key_rejected_idx",
+    table: "idempotency_key",
+    entries: "(lease_until_ms) WHERE unsent_attempt = attempt \
+         AND (state = 'in_progress') IS TRUE AND unsent_rejections IS NOT NULL",
+};
+
 pub(crate) const UNSENT_BY_LIMIT: LateIndex = LateIndex {
     name: "idempotency_key_unsent_limit_idx",
     table: "idempotency_key",
@@ -57,7 +64,9 @@ impl MigrationTrait for Migration {
             "ALTER TABLE server_settings ADD COLUMN deadline_after_202_ms {int}",
         ];
         crate::add_columns(manager, &columns).await?;
-        for index in [SENT, UNSENT_BY_AGE, UNSENT_BY_ITEM, UNSENT_BY_LIMIT, UNSENT_BY_ORDER] {
+        for index in
+            [SENT, REJECTED, UNSENT_BY_AGE, UNSENT_BY_ITEM, UNSENT_BY_LIMIT, UNSENT_BY_ORDER]
+        {
             index.migrate(manager).await?;
         }
         Ok(())

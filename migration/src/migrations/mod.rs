@@ -62,6 +62,7 @@ pub(crate) const LATE_INDEXES: &[LateIndex] = &[
     m20270104_000064_index_events_by_state::WAITING,
     m20270104_000064_index_events_by_state::GIVEN_UP,
     m20270105_000076_add_deadline::SENT,
+    m20270105_000076_add_deadline::REJECTED,
     m20270105_000076_add_deadline::UNSENT_BY_AGE,
     m20270105_000076_add_deadline::UNSENT_BY_ITEM,
     m20270105_000076_add_deadline::UNSENT_BY_LIMIT,

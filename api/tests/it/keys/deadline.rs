@@ -17,6 +17,7 @@ tests!(both [
     a_key_that_is_given_up_keeps_its_reference,
     an_unsent_change_keeps_its_reservation_busy_until_it_is_refused,
     a_parked_key_waits_for_a_person,
+    the_limit_of_a_duplicate_stops_a_retry_before_its_first_call,
     the_limit_of_a_duplicate_stops_the_worker_of_the_first_request,
     a_caller_who_hears_that_nothing_was_booked_gets_no_event,
     a_caller_who_asks_again_after_the_deadline_is_served,
@@ -313,6 +314,23 @@ async fn the_limit_of_a_duplicate_stops_the_worker_of_the_first_request(case: &C
     sleep_ms(1100).await;
     upstream.open_barrier("answer");
     first.await.unwrap().expect_problem(503, "outcome-pending");
+    assert_eq!(upstream.posts(&body).len(), 1);
+}
+
+async fn the_limit_of_a_duplicate_stops_a_retry_before_its_first_call(case: &Case) {
+    let upstream = case.upstream().await;
+    let setup = case.api(&upstream).set("SCHEDULER", "off").set("BOOKING_TIMEOUT", "60s");
+    let service = setup.set("ANSWER_WITHIN", "60s").start().await;
+    let (key, body) = waiting(case, &upstream, &service, json!({})).await;
+    age(case, 48 * HOUR_MS).await;
+    release_once(case, &upstream).await;
+    upstream.on_lookup([vec![Barrier("answer"), Answer]]);
+    let retry = service.post(&key, &body).in_flight();
+    service.wait_for_state(&key, "in_progress").await;
+    assert_eq!(service.post(&key, &body).prefer("respond-async, retry-for=1").await.status, 202);
+    sleep_ms(1100).await;
+    upstream.open_barrier("answer");
+    retry.await.unwrap().expect_problem(503, "outcome-pending");
     assert_eq!(upstream.posts(&body).len(), 1);
 }
 

@@ -6,10 +6,12 @@ tests!(both [
     a_wrong_token_costs_a_run_few_calls_however_many_wait,
     rejected_orders_hold_up_no_other: "slow",
     a_rejected_item_holds_up_no_other: "slow",
+    cron_probes_every_rejected_request_in_turn,
     an_outage_keeps_no_request_in_memory_and_ends_oldest_first,
     operators_see_how_many_wait_and_why_after_two_minutes,
 ] sqlite [
     a_backlog_does_not_starve_a_caller_who_waits,
+    each_overdue_request_is_looked_up_although_lookups_are_slow: "slow",
     a_wrong_token_after_an_outage_pauses_the_tries: "slow",
     a_lasting_rate_limit_keeps_no_request_in_memory: "slow",
 ]);
@@ -92,6 +94,28 @@ async fn a_rejected_item_holds_up_no_other(case: &Case) {
     case.jobs(&upstream).arguments(RELEASE).run().await;
     assert_eq!(service.key_state(&keys[50]).await.unwrap(), "completed");
     assert!(upstream.posts(&rejected).len() < 50, "the job went through the rejected item");
+}
+
+/// The probes by item begin with the first items in each run, and the random one misses the oldest.
+async fn cron_probes_every_rejected_request_in_turn(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let bodies = ["Z", "A", "B", "C"].map(|item| changed(&case.body(), json!({"item_code": item})));
+    let keys = hand_over(case, &upstream, &service, &Vec::from_iter(&bodies)).await;
+    case.database.execute("UPDATE idempotency_key SET unsent_rejections = 1").await;
+    bodies[1..].iter().for_each(|body| upstream.on_post(body, [vec![Status(403)]]));
+    case.jobs(&upstream).arguments(RELEASE).run().await;
+    assert_eq!(service.key_state(&keys[0]).await.unwrap(), "completed");
+}
+
+async fn each_overdue_request_is_looked_up_although_lookups_are_slow(case: &Case) {
+    let ((upstream, service), body) = (case.start_without_scheduler().await, case.body());
+    hand_over(case, &upstream, &service, &[&body; 5]).await;
+    case.database.execute("UPDATE idempotency_key SET retry_until_ms = accepted_at_ms + 1").await;
+    upstream.on_lookup([vec![Delay(1000), Answer]]);
+    let job = case.jobs(&upstream).set("BOOKING_CONCURRENCY", 1).set("ANSWER_WITHIN", "60s");
+    job.arguments(RELEASE).run().await.expect_success();
+    assert_eq!((upstream.requests("GET").len(), upstream.requests("POST").len()), (5, 0));
 }
 
 async fn a_lasting_rate_limit_keeps_no_request_in_memory(case: &Case) {

@@ -97,22 +97,18 @@ impl Attempt<'_> {
     async fn must_leave_queue(&self, kind: CallKind) {
         let began = BootInstant::now();
         loop {
-            let open_for = self.settler.limiter().breaker_open_for(self.lane(kind));
             let leaves = match self.retry_context().stop_action() {
                 StopAction::AsUsual => false,
                 // It waits in the database instead. The workers of the release job stay, because
                 // their calls are the breaker's probes.
-                StopAction::HandOver => {
-                    let is_down = self.settler.limiter().is_in_outage(self.lane(kind));
-                    let patience =
-                        if is_down { QUEUE_POLL_INTERVAL / 2 } else { MAX_WAIT_FOR_RATE_LIMIT };
-                    self.trigger == Trigger::Request && open_for > Some(patience)
-                }
-                // It waits only for its last lookup, and not so long that its event comes late.
+                StopAction::HandOver => self.trigger == Trigger::Request && self.is_blocked(kind),
+                // It waits only for its last lookup. If its mark cannot come from a backup, that
+                // lookup is not worth a late event.
                 StopAction::GiveUp => {
+                    let is_true = self.origin == LeaseOrigin::First || self.accepted.is_looked_up;
                     kind == CallKind::Send
-                        || open_for.is_some()
-                        || began.elapsed_ms() >= millis(MAX_WAIT_FOR_LAST_LOOKUP)
+                        || self.is_blocked(kind)
+                        || (is_true && began.elapsed_ms() >= millis(MAX_WAIT_FOR_LAST_LOOKUP))
                 }
             };
             if leaves {
@@ -120,6 +116,17 @@ impl Attempt<'_> {
             }
             sleep(QUEUE_POLL_INTERVAL).await;
         }
+    }
+
+    /// Whether a circuit breaker has blocked these calls for more than a moment.
+    fn is_blocked(&self, kind: CallKind) -> bool {
+        let (limiter, lane) = (self.settler.limiter(), self.lane(kind));
+        let patience = if limiter.is_in_outage(lane) {
+            QUEUE_POLL_INTERVAL / 2
+        } else {
+            MAX_WAIT_FOR_RATE_LIMIT
+        };
+        limiter.breaker_open_for(lane) > Some(patience)
     }
 
     /// Whether the deadline has passed for an accepted request that has had no effect.
@@ -133,10 +140,6 @@ impl Attempt<'_> {
     pub(super) fn enqueue(&self, kind: CallKind) -> QueuePlace {
         let limiter = self.settler.limiter();
         let lane = self.lane(kind);
-        // The last lookups of many overdue requests must not delay those that can still be booked.
-        if kind == CallKind::Lookup && self.must_give_up() {
-            return limiter.enqueue(lane, Priority::Background);
-        }
         if kind == CallKind::Lookup || !self.accepted.may_be_marked {
             return limiter.enqueue(lane, Priority::Settling);
         }

@@ -48,7 +48,11 @@ async fn load_send_conditions(
     };
     // A duplicate may have got the first 202 since this request's worker began, and set a deadline.
     let acceptance = &attempt.accepted.acceptance;
-    if attempt.accepted.has_sent && step != Step::Confirm && acceptance.stored().is_none() {
+    let is_retry = attempt.trigger == Trigger::Request && attempt.origin != LeaseOrigin::First;
+    if (attempt.accepted.has_sent || is_retry)
+        && step != Step::Confirm
+        && acceptance.stored().is_none()
+    {
         let read = || attempt.settler.keys().marks(&attempt.record);
         acceptance
             .record_stored(attempt.retry_statement(read).await.ok_or(DatabaseFailed)?.acceptance);
