@@ -147,9 +147,10 @@ async fn opens_with_closed_orders_and_a_202(case: &Case) {
     assert_eq!(upstream.request_count(), 0);
     its_webhook_gets_old_and_new_events(case, &upstream, &service).await;
 
-    // The release job sends an accepted request, and sends nothing else.
+    // The release job sends an accepted request, and sends nothing else. That request is a day old.
     case.expire_leases().await;
-    case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await.expect_success();
+    let job = case.jobs(&upstream).set("RETRY_ACCEPTED_FOR", "2d");
+    job.arguments(["--once", "--job", "release"]).run().await.expect_success();
     let waiting = json!({
         "item_code": "ROOM-106", "quantity": 1, "reserved_by": "花子", "note": "late, \"quiet\""
     });

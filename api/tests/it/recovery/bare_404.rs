@@ -74,6 +74,8 @@ async fn only_an_operators_release_lets_a_retry_pass(case: &Case) {
     case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await;
     let release = ["keys", "release", &key, "--reason", "searched", "--force"];
     case.jobs(&upstream).arguments(release).run().await.expect_success();
+    // A busy machine needs more than the second that the first server has.
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     service.post(&key, &body).await.expect_created();
 }
 

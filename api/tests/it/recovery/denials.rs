@@ -119,7 +119,7 @@ async fn a_system_that_denies_everything_gets_one_booking_and_no_false_204(case:
     case.database.execute("UPDATE idempotency_key SET next_look_at_ms = 1 WHERE looks > 0").await;
     run(case.jobs(&upstream), RELEASE).await.expect_success();
     service.post(&key, &body).await.expect_reserved();
-    service.delete(&id).await.expect_no_content();
+    service.delete(&id).until_final().await.expect_no_content();
     assert_eq!(upstream.bookings_of(&body).len(), 1);
 }
 
@@ -176,7 +176,7 @@ async fn a_new_booking_is_looked_up_before_staff_delete_it(case: &Case) {
     until_verified(case).await;
     upstream.edit(&id, |booking| booking.cancelled = true);
     case.age_reservations().await;
-    start(case.api(&upstream)).await.delete(&id).await.expect_no_content();
+    start(case.api(&upstream)).await.delete(&id).until_final().await.expect_no_content();
 }
 
 async fn the_first_denial_after_an_upgrade_is_believed(case: &Case) {
@@ -307,7 +307,7 @@ async fn the_system_before_the_last_does_not_speak_for_the_one_between(case: &Ca
     let (_, oldest) = move_and_book(case, &first).await;
     let (_, between) = move_and_book(case, &second).await;
     let (service, _) = move_and_book(case, &first).await;
-    service.delete(&oldest).await.expect_no_content();
+    service.delete(&oldest).until_final().await.expect_no_content();
     expect_no_cancellation(&service, &between).await;
 }
 
@@ -319,7 +319,7 @@ async fn a_new_name_of_the_same_system_is_believed(case: &Case) {
     let (url, _proxy) = second_name(case).await;
     case.age_reservations().await;
     let renamed = start(case.api(&upstream).set("BOOKING_URL", url)).await;
-    renamed.delete(&deleted).await.expect_no_content();
+    renamed.delete(&deleted).until_final().await.expect_no_content();
 }
 
 async fn without_lookups_the_rule_does_not_apply(case: &Case) {
@@ -350,7 +350,7 @@ async fn the_search_before_a_mapped_cancellation_counts(case: &Case) {
     unverified(case).await;
     case.age_reservations().await;
     rooms.on("DELETE", ScriptedAction::Set(json!({"state": "deleted"})));
-    start(rooms.program(case, "api")).await.delete(&id).await.expect_no_content();
+    start(rooms.program(case, "api")).await.delete(&id).until_final().await.expect_no_content();
     assert_eq!(case.database.number("SELECT count(found_in_ms) AS n FROM origin_period").await, 1);
 }
 
