@@ -79,7 +79,8 @@ async fn a_request_repeats_an_inconclusive_lookup_after_a_refusal() {
 async fn a_refusal_counts_as_an_unknown_call_if_its_lookup_is_inconclusive() {
     let mut world = World::new().await;
     let leased = world.claim().await;
-    let worker = start_worker(world.settler(LOOKUP), leased.clone(), JOB);
+    let worker =
+        start_worker(world.settler(LOOKUP), leased.clone(), Trigger::Recovery { rebook: true });
     world.booking.respond(&[(409, "{}"), (500, "{}")]).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), ["POST", "GET"]);

@@ -495,7 +495,8 @@ async fn no_confirmation_is_sent_after_a_question_that_outlasts_the_lease() {
     let world = World::with_short_lock_timeout().await;
     let leased = world.claim().await;
     // The worker of a request might still make a lookup, depending on its backoff.
-    expect_stop_at_end_of_lease(&world, leased, JOB, vec![held(), ScriptedCall::ConfirmLate]).await;
+    let job = Trigger::Recovery { rebook: true };
+    expect_stop_at_end_of_lease(&world, leased, job, vec![held(), ScriptedCall::ConfirmLate]).await;
 }
 
 #[tokio::test]
@@ -542,7 +543,8 @@ async fn what_may_have_reached_the_supplier_is_remembered() {
         let world = World::new().await;
         let leased = world.claim().await;
         let calls = format!("{script:?}");
-        assert_eq!(run(&world, leased.clone(), JOB, script).await.0, Outcome::Pending, "{calls}");
+        let job = Trigger::Recovery { rebook: true };
+        assert_eq!(run(&world, leased.clone(), job, script).await.0, Outcome::Pending, "{calls}");
         assert!(world.record(&leased).await.unwrap().maybe_sent_until_ms.is_some(), "{calls}");
     }
 }
