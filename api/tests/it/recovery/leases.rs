@@ -176,9 +176,9 @@ async fn a_late_claim_with_the_202_of_a_duplicate_is_not_undone(case: &Case) {
     let (upstream, body) = (case.upstream_with(true, true).await, case.body());
     let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "2s").start().await;
     let late = "CREATE FUNCTION late() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN \
-         PERFORM pg_sleep(3); NEW.accepted_at_ms := 1; RETURN NEW; END'; CREATE TRIGGER late \
-         BEFORE INSERT ON idempotency_key FOR EACH ROW WHEN (NEW.account <> 'write-check') \
-         EXECUTE FUNCTION late()";
+         PERFORM pg_sleep(3); NEW.accepted_at_ms := NEW.created_at_ms; RETURN NEW; END'; \
+         CREATE TRIGGER late BEFORE INSERT ON idempotency_key FOR EACH ROW \
+         WHEN (NEW.account <> 'write-check') EXECUTE FUNCTION late()";
     case.database.execute(late).await;
     service.post(&case.key(), &body).unchecked().await.expect_problem(503, "storage-unavailable");
     upstream.wait_for_booking(&body).await;
