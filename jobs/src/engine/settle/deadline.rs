@@ -12,7 +12,7 @@ use crate::engine::representation;
 use crate::process::boot_clock::millis;
 
 /// Returns what the request of this key says about its deadline.
-pub fn own_limit(record: &Record, retry_for: Option<Duration>) -> OwnLimit {
+pub(super) fn own_limit(record: &Record, retry_for: Option<Duration>) -> OwnLimit {
     let booking = match record.operation {
         Operation::Create => representation::stored_details(record).ok(),
         Operation::Change | Operation::Cancel => None,

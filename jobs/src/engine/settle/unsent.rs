@@ -105,10 +105,10 @@ impl Attempt<'_> {
                 // It waits only for its last lookup. If its mark cannot come from a backup, that
                 // lookup is not worth a late event.
                 StopAction::GiveUp => {
-                    let is_true = self.origin == LeaseOrigin::First || self.accepted.is_looked_up;
                     kind == CallKind::Send
                         || self.is_blocked(kind)
-                        || (is_true && began.elapsed_ms() >= millis(MAX_WAIT_FOR_LAST_LOOKUP))
+                        || (self.is_known_unsent()
+                            && began.elapsed_ms() >= millis(MAX_WAIT_FOR_LAST_LOOKUP))
                 }
             };
             if leaves {
@@ -116,6 +116,12 @@ impl Attempt<'_> {
             }
             sleep(QUEUE_POLL_INTERVAL).await;
         }
+    }
+
+    /// Whether no restored backup can hide a booking of this key: this worker has claimed it, or a
+    /// lookup has found none.
+    fn is_known_unsent(&self) -> bool {
+        self.origin == LeaseOrigin::First || self.accepted.is_looked_up
     }
 
     /// Whether a circuit breaker has blocked these calls for more than a moment.
@@ -278,8 +284,7 @@ impl Attempt<'_> {
 
     async fn hand_over_to_job(&mut self) -> Outcome {
         let (shared, item) = (self.settler.accepted_state(), self.item());
-        // A key that this worker has claimed cannot come from a backup, so it needs no lookup.
-        if self.accepted.is_looked_up || self.origin == LeaseOrigin::First {
+        if self.is_known_unsent() {
             shared.looked_up.remember(&self.record.reference);
         }
         let mut facts = self.unsent_facts();
@@ -300,10 +305,9 @@ impl Attempt<'_> {
         store::outcome_if_stored(marked, Outcome::Pending)
     }
 
-    /// Logs and counts an accepted request that this worker has just given up.
-    /// The table `broken_promise` says whether that happened. The result of the
-    /// statement does not: a retry after a lost acknowledgement changes no row, and so looks like a
-    /// lost lease.
+    /// Logs and counts an accepted request that this worker has just given up. The table
+    /// `broken_promise` says whether that happened. The result of the statement does not: a retry
+    /// after a lost acknowledgement changes no row, and so looks like a lost lease.
     pub(super) async fn report_if_given_up(&self) {
         let is_open = || broken_promise::is_unresolved_for(self.settler.keys().db(), &self.record);
         if self.accepted.freeze_acceptance() && self.retry_statement(is_open).await == Some(true) {
