@@ -70,7 +70,8 @@ async fn runs_of_a_job_never_overlap_and_missed_ones_are_skipped(case: &Case) {
         let waiting = "SELECT count(*) AS n FROM pg_stat_activity \
              WHERE datname = current_database() AND wait_event_type = 'Lock'";
         let waiting = case.database.number(waiting).await;
-        assert!((1..=3).contains(&waiting), "{waiting} sessions of three jobs wait");
+        // The release job has a second session for the requests that are past their deadline.
+        assert!((1..=4).contains(&waiting), "{waiting} sessions of three jobs wait");
     }
     blocked.release().await;
     let before = count_runs(&jobs, RELEASE);
