@@ -37,6 +37,7 @@ mod postgres_url;
 mod rest_api_roles;
 pub mod retired;
 mod row_security;
+mod script;
 mod server;
 pub mod session;
 mod sqlite_files;
@@ -248,13 +249,16 @@ async fn apply(
     }
     refuse_other_application(&tx).await?;
     let before = applied_migrations(&tx).await?;
-    Migrator::up(&tx, steps).await?;
-    let applied = applied_migrations(&tx).await?.difference(&before).cloned().collect();
+    let migrate = async {
+        Migrator::up(&tx, steps).await?;
+        check_writable(&tx, "UPDATE seaql_migrations SET version = version WHERE false").await?;
+        Ok(applied_migrations(&tx).await?.difference(&before).cloned().collect())
+    };
+    let applied = script::collect_and_send(&tx, migrate).await?;
     if steps.is_none() {
         event_trigger::repair(&tx).await?;
         rest_api_roles::revoke_rights(&tx).await?;
     }
-    check_writable(&tx, "UPDATE seaql_migrations SET version = version WHERE false").await?;
     tx.commit().await.map(|()| applied)
 }
 
@@ -421,7 +425,7 @@ async fn run(manager: &SchemaManager<'_>, ddl: &[&str]) -> Result<(), DbErr> {
     for statement in ddl {
         let sql =
             names.iter().fold((*statement).to_owned(), |sql, (name, here)| sql.replace(name, here));
-        manager.get_connection().execute_unprepared(&sql).await?;
+        script::execute(manager.get_connection(), sql).await?;
     }
     Ok(())
 }

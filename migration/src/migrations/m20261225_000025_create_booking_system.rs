@@ -15,6 +15,6 @@ impl MigrationTrait for Migration {
         if manager.get_database_backend() == DatabaseBackend::Sqlite {
             table.extra("STRICT");
         }
-        manager.create_table(table).await
+        crate::run(manager, &[&manager.get_database_backend().build(&table).sql]).await
     }
 }

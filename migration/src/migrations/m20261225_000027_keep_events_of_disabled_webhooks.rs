@@ -15,15 +15,16 @@ impl MigrationTrait for Migration {
     /// the earlier migrations left it.
     async fn up(&self, manager: &SchemaManager) -> Result<(), DbErr> {
         let (db, backend) = (manager.get_connection(), manager.get_database_backend());
-        let (read, drop) = match backend {
-            DatabaseBackend::Postgres => {
-                ("SELECT pg_get_functiondef('webhook_event()'::regprocedure)", "")
-            }
-            _ => (
-                "SELECT sql FROM sqlite_master WHERE type = 'trigger' AND name = 'webhook_event'",
-                "DROP TRIGGER webhook_event;",
-            ),
-        };
+        if backend == DatabaseBackend::Postgres {
+            let rewrite = format!(
+                "DO $$ BEGIN EXECUTE replace(pg_get_functiondef('webhook_event()'::regprocedure), \
+                 '{ONLY_IF_SWITCHED_ON}', ''); END $$"
+            );
+            return crate::run(manager, &[&rewrite]).await;
+        }
+        let read =
+            "SELECT sql FROM sqlite_master WHERE type = 'trigger' AND name = 'webhook_event'";
+        let drop = "DROP TRIGGER webhook_event;";
         let row = db.query_one_raw(Statement::from_string(backend, read)).await?;
         let definition: String = row
             .ok_or_else(|| DbErr::Migration("the trigger webhook_event is missing".into()))?
