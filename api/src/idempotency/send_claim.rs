@@ -125,6 +125,12 @@ impl FailedClaim {
         for digest in key.digests().both() {
             let lease = Lease { digest, token: key.lease_token.clone() };
             let leave = || async {
+                // Most failed claims were never stored. Their writes would queue before those of
+                // new requests, which then fail too.
+                let holder = keys.find(&digest).await?.and_then(|record| record.lease_token);
+                if holder.as_ref() != Some(&lease.token) {
+                    return Ok(());
+                }
                 if is_refused
                     && keys.unclaim(&lease, Caller::GetsOutcome).await? == Transition::Applied
                 {
