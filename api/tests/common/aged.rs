@@ -62,27 +62,36 @@ impl Database {
             "A".repeat(32)
         ))
         .await;
-        self.add_keys(0..bookings, KeyKind::Completed).await;
-        self.add_calls(0..bookings, 1, FUTURE_MS).await;
+        self.add_bookings(0..bookings).await;
         self.add_events(0..bookings, "delivered_at_ms", FUTURE_MS).await;
+        let order =
+            "closed_order (digest, account, client_reference, closed_at_ms, reviewed_closings)";
+        let values = format!("{}, 'local', 'closed-' || n, n, 1", self.digest_sql());
+        self.insert_numbered(0..bookings / 10, order, &values).await;
+        if self.engine == Engine::Postgres {
+            self.stop_autovacuum().await;
+            self.execute("VACUUM ANALYZE").await;
+        }
+    }
+
+    pub async fn stop_autovacuum(&self) {
+        let tables =
+            ["idempotency_key", "reservation", "attempt_journal", "webhook_event", "closed_order"];
+        let keep = tables.map(|name| format!("ALTER TABLE {name} SET (autovacuum_enabled = off)"));
+        self.execute(&keep.join(";")).await;
+    }
+
+    /// Adds reservations with their keys and call logs.
+    pub async fn add_bookings(&self, numbers: Range<usize>) {
+        self.add_keys(numbers.clone(), KeyKind::Completed).await;
+        self.add_calls(numbers.clone(), 1, FUTURE_MS).await;
         let reservation = "reservation (id, account, status, item_code, quantity, reserved_by, \
              booking_id, created_at_ms, updated_at_ms, client_reference, starts_at_us, note)";
         let values = format!(
             "{ID}, 'local', 'confirmed', 'ROOM-101', 1, 'taro', 'OLD-' || n, 1, 1, 'order-' || n, \
              n, {REQUEST}"
         );
-        self.insert_numbered(0..bookings, reservation, &values).await;
-        let order =
-            "closed_order (digest, account, client_reference, closed_at_ms, reviewed_closings)";
-        let values = format!("{}, 'local', 'closed-' || n, n, 1", self.digest_sql());
-        self.insert_numbered(0..bookings / 10, order, &values).await;
-        if self.engine == Engine::Postgres {
-            let tables = ["idempotency_key", "attempt_journal", "webhook_event", "closed_order"];
-            let keep =
-                tables.map(|name| format!("ALTER TABLE {name} SET (autovacuum_enabled = off)"));
-            self.execute(&keep.join(";")).await;
-            self.execute("VACUUM ANALYZE").await;
-        }
+        self.insert_numbered(numbers, reservation, &values).await;
     }
 
     pub async fn add_keys(&self, numbers: Range<usize>, kind: KeyKind) {

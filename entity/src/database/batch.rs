@@ -8,8 +8,8 @@ use sea_orm::sqlx::error::BoxDynError;
 use sea_orm::sqlx::postgres::PgArguments;
 use sea_orm::{DatabaseBackend, QueryResult, Statement, Value};
 
-use super::StoreError;
 use super::sql::Sql;
+use super::{Planning, StoreError};
 
 /// A statement over a table named `batch`, which holds one row per entry. On SQLite it may be
 /// several, with a semicolon between them.
@@ -32,6 +32,7 @@ pub(crate) struct BatchSql<const COLUMNS: usize> {
 /// A [`BatchSql`] with its rows.
 pub(crate) struct Batch {
     pub(super) name: &'static str,
+    pub(super) planning: Planning,
     pub(super) statement: Statement,
 }
 
@@ -117,6 +118,19 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
         }
     }
 
+    /// See [`Sql::in_index_order_unprepared`].
+    pub(crate) fn in_index_order_unprepared(self) -> Self {
+        Self { statement: self.statement.in_index_order_unprepared(), ..self }
+    }
+
+    #[cfg(test)]
+    pub(crate) fn postgres_forms(&self) -> Vec<(&str, Planning)> {
+        let text = |form| Sql::text(form, DatabaseBackend::Postgres);
+        [&self.statement, &self.for_one_row]
+            .map(|form| (text(form), self.statement.planning))
+            .into()
+    }
+
     pub(super) const fn name(&self) -> &'static str {
         self.statement.name
     }
@@ -134,7 +148,8 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
     }
 
     pub(crate) fn batch(&self, backend: DatabaseBackend, rows: Vec<[Value; COLUMNS]>) -> Batch {
-        Batch { name: self.name(), statement: self.with_rows(backend, rows) }
+        let Sql { name, planning, .. } = self.statement;
+        Batch { name, planning, statement: self.with_rows(backend, rows) }
     }
 
     pub(super) fn with_rows(

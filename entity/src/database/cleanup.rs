@@ -39,7 +39,7 @@ impl Database {
             return Ok(false);
         }
         let statement = search.with_values(self.backend(), values);
-        Ok(self.query(search.name, Access::Read, &statement).await?.is_empty())
+        Ok(self.query(search.name, search.planning, Access::Read, &statement).await?.is_empty())
     }
 
     /// Returns the number of deleted rows. Without ids it takes no lock.

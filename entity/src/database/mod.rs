@@ -30,6 +30,8 @@ mod session;
 #[cfg(test)]
 pub(crate) mod snapshot;
 pub(crate) mod sql;
+#[cfg(test)]
+mod stale_plans;
 pub mod statistics;
 mod transaction;
 mod writer;
@@ -66,15 +68,25 @@ pub struct DatabaseSettings {
 /// On SQLite a single connection writes, so our own writers queue up instead of failing with
 /// "database is locked". `busy_timeout` waits for other processes.
 #[derive(Debug, Clone)]
-pub struct Database(Arc<DatabaseInner>, Planning);
+pub struct Database(Arc<DatabaseInner>);
 
 /// How PostgreSQL chooses an index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Planning {
+pub(crate) enum Planning {
     Statistics,
-    /// See [`Database::in_index_order`].
+    /// It reads each `ORDER BY` from the index that has this order. Use it to take the first rows
+    /// of a backlog. After a quiet time PostgreSQL expects almost none, so it may read all of them
+    /// by any index, and sort them.
+    ///
+    /// It costs two more round trips, because the settings last for one transaction. For a whole
+    /// session they would make other statements read a table to avoid a small sort.
     IndexOrder,
-    /// See [`Database::in_index_order_unprepared`].
+    /// Like [`Planning::IndexOrder`], but a statement whose values are all integers takes one round
+    /// trip. It is sent as text, in one message with the settings, and PostgreSQL runs such a
+    /// message as one transaction. The server plans it anew each time.
+    ///
+    /// The rows come back as text too. They must have no `bytea`, because sqlx reads only one of
+    /// the formats that the server's `bytea_output` can select.
     IndexOrderUnprepared,
 }
 
@@ -137,7 +149,7 @@ impl Database {
             scans: scan::ScanPermits::of(settings.pool),
             has_write_failed: AtomicBool::new(false),
         };
-        Ok(Self(Arc::new(inner), Planning::Statistics))
+        Ok(Self(Arc::new(inner)))
     }
 
     /// Brings the schema up to date. Several processes may do this at the same time.
@@ -267,26 +279,6 @@ impl Database {
         self.0.has_write_failed.store(true, Ordering::Relaxed);
     }
 
-    /// Returns a handle whose single statements read each `ORDER BY` from the index that has this
-    /// order. Use it to take the first rows of a backlog. After a quiet time PostgreSQL expects
-    /// almost none, so it may read all of them by any index, and sort them.
-    ///
-    /// It costs two more round trips, because the settings last for one transaction. For a whole
-    /// session they would make other statements read a table to avoid a small sort.
-    pub(crate) fn in_index_order(&self) -> Self {
-        Self(Arc::clone(&self.0), Planning::IndexOrder)
-    }
-
-    /// Like [`Database::in_index_order`], but a statement whose values are all integers takes one
-    /// round trip. It is sent as text, in one message with the settings, and PostgreSQL runs such a
-    /// message as one transaction. The server plans it anew each time.
-    ///
-    /// The rows come back as text too. They must have no `bytea`, because sqlx reads only one of
-    /// the formats that the server's `bytea_output` can select.
-    pub(crate) fn in_index_order_unprepared(&self) -> Self {
-        Self(Arc::clone(&self.0), Planning::IndexOrderUnprepared)
-    }
-
     /// How long a caller waits for the database.
     pub(super) fn acquire_timeout(&self) -> Duration {
         self.0.acquire_timeout
@@ -324,6 +316,7 @@ impl Database {
     ) -> Result<Vec<QueryResult>, StoreError> {
         self.query(
             sql.name,
+            sql.planning,
             Access::Read,
             &self.count_statement(sql.with_values(self.backend(), values)),
         )
@@ -337,6 +330,7 @@ impl Database {
     ) -> Result<Vec<QueryResult>, StoreError> {
         self.query(
             sql.name(),
+            Planning::Statistics,
             Access::Read,
             &self.count_statement(sql.with_rows(self.backend(), rows)),
         )
@@ -349,7 +343,17 @@ impl Database {
         name: &str,
         query: &SelectStatement,
     ) -> Result<Vec<QueryResult>, StoreError> {
-        self.query(name, Access::Read, &self.count_statement(self.backend().build(query))).await
+        self.select_with(Planning::Statistics, name, query).await
+    }
+
+    pub(crate) async fn select_with(
+        &self,
+        planning: Planning,
+        name: &str,
+        query: &SelectStatement,
+    ) -> Result<Vec<QueryResult>, StoreError> {
+        let statement = self.count_statement(self.backend().build(query));
+        self.query(name, planning, Access::Read, &statement).await
     }
 
     /// Like [`Database::select`], with each row read into a `T`.
@@ -375,6 +379,7 @@ impl Database {
     ) -> Result<Vec<QueryResult>, StoreError> {
         self.query(
             sql.name,
+            sql.planning,
             Access::Write,
             &self.count_statement(sql.with_values(self.backend(), values)),
         )
@@ -385,6 +390,7 @@ impl Database {
     pub(crate) async fn execute(&self, sql: &Sql, values: Vec<Value>) -> Result<u64, StoreError> {
         self.execute_statement(
             sql.name,
+            sql.planning,
             &self.count_statement(sql.with_values(self.backend(), values)),
         )
         .await
@@ -396,7 +402,7 @@ impl Database {
         name: &str,
         statement: &impl StatementBuilder,
     ) -> Result<u64, StoreError> {
-        self.execute_statement(name, &self.backend().build(statement)).await
+        self.execute_statement(name, Planning::Statistics, &self.backend().build(statement)).await
     }
 
     /// Like [`Database::execute_uncounted`], with each row of its `RETURNING` read into a `T`.
@@ -405,7 +411,9 @@ impl Database {
         name: &str,
         statement: &impl StatementBuilder,
     ) -> Result<Vec<T>, StoreError> {
-        let rows = self.query(name, Access::Write, &self.backend().build(statement)).await?;
+        let rows = self
+            .query(name, Planning::Statistics, Access::Write, &self.backend().build(statement))
+            .await?;
         Ok(rows.iter().map(|row| T::from_query_result(row, "")).collect::<Result<_, _>>()?)
     }
 
@@ -444,13 +452,14 @@ impl Database {
     async fn query(
         &self,
         name: &str,
+        planning: Planning,
         access: Access,
         statement: &Statement,
     ) -> Result<Vec<QueryResult>, StoreError> {
         self.send_with_retry(name, access, || async {
             match (&self.0.backend, access) {
                 (Backend::Postgres(server), _) => {
-                    Ok(self.run_on_postgres(server, statement).await?.rows)
+                    Ok(self.run_on_postgres(server, planning, statement).await?.rows)
                 }
                 (Backend::Sqlite(_), Access::Read) => {
                     self.0.pool.query_all_raw(statement.clone()).await
@@ -466,12 +475,13 @@ impl Database {
     async fn execute_statement(
         &self,
         name: &str,
+        planning: Planning,
         statement: &Statement,
     ) -> Result<u64, StoreError> {
         self.send_with_retry(name, Access::Write, || async {
             match &self.0.backend {
                 Backend::Postgres(server) => {
-                    Ok(self.run_on_postgres(server, statement).await?.changed)
+                    Ok(self.run_on_postgres(server, planning, statement).await?.changed)
                 }
                 Backend::Sqlite(writer) => Ok(writer.lock().await?.run(statement).await?.changed),
             }
@@ -483,7 +493,9 @@ impl Database {
         let Backend::Sqlite(writer) = &self.0.backend else {
             let mut rows = Vec::new();
             for batch in batches {
-                rows.push(self.query(batch.name, Access::Write, &batch.statement).await?);
+                rows.push(
+                    self.query(batch.name, batch.planning, Access::Write, &batch.statement).await?,
+                );
             }
             return Ok(rows);
         };
@@ -496,14 +508,15 @@ impl Database {
     async fn run_on_postgres(
         &self,
         server: &Arc<PostgresServer>,
+        planning: Planning,
         statement: &Statement,
     ) -> Result<StatementOutput, DbErr> {
         let mut session = server.session().await?;
         let mut setup = open::transaction_setup_sql(self.0.sessions);
-        if self.1 != Planning::Statistics {
+        if planning != Planning::Statistics {
             setup.push_str(open::INDEX_ORDER_SQL);
         }
-        if self.1 == Planning::IndexOrderUnprepared
+        if planning == Planning::IndexOrderUnprepared
             && let Some(text) = inline::with_integers(statement)
         {
             return session.run_unprepared(&(setup + &text)).await;
@@ -579,7 +592,7 @@ async fn write_sqlite_batches(
     batches: Vec<Batch>,
 ) -> Result<Vec<Vec<QueryResult>>, DbErr> {
     let (names, statements): (Vec<_>, Vec<_>) =
-        batches.into_iter().map(|Batch { name, statement }| (name, statement)).unzip();
+        batches.into_iter().map(|Batch { name, statement, .. }| (name, statement)).unzip();
     let answers = with_crash_points(&names, guard.run_together(statements)).await?;
     Ok(answers.into_iter().map(|answer| answer.rows).collect())
 }

@@ -18,15 +18,17 @@ use super::{ConnectError, DatabaseSettings};
 ///
 /// The others tell the planner that every statement finds its rows by an index. On a new, small
 /// table it would prefer to read all of it, and a prepared statement keeps that plan while the
-/// table grows. It would also plan each batch anew, which takes as long as running it.
+/// table grows. A bitmap scan has no order, so a list would read and sort a whole account for one
+/// page. It would also plan each batch anew, which takes as long as running it.
 /// Where no index fits, as for a list of all tokens, these settings make a plan look so expensive
 /// that PostgreSQL would compile it to machine code first, which takes up to a second. So the
 /// compiler (`jit`) is off. So are parallel workers: such a plan does not know that a batch is
 /// small, and starting them takes ten times as long as reading it.
-const SESSION_SETTINGS: [(&str, &str); 8] = [
+const SESSION_SETTINGS: [(&str, &str); 9] = [
     ("idle_in_transaction_session_timeout", "'10s'"),
     ("lock_timeout", "'5s'"),
     ("enable_seqscan", "off"),
+    ("enable_bitmapscan", "off"),
     ("enable_hashjoin", "off"),
     ("enable_mergejoin", "off"),
     ("plan_cache_mode", "force_generic_plan"),

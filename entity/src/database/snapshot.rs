@@ -6,6 +6,7 @@ use sea_orm::DatabaseBackend;
 pub(crate) struct RegisteredStatement {
     pub(crate) name: &'static str,
     pub(crate) text: fn(DatabaseBackend) -> String,
+    pub(crate) postgres_forms: fn() -> Vec<(&'static str, super::Planning)>,
 }
 
 inventory::collect!(RegisteredStatement);

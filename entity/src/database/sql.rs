@@ -3,6 +3,8 @@
 use sea_orm::{DatabaseBackend, Iden, Iterable, Statement, Value};
 use uuid::Uuid;
 
+use super::Planning;
+
 /// One statement. Its name appears in logs and names its crash points.
 ///
 /// A template may contain these placeholders, which stand for what the two databases do
@@ -16,9 +18,12 @@ use uuid::Uuid;
 /// - `{by_bytes}` after a text: compares and sorts it by its bytes. SQLite always does. An order
 ///   that followed the rules of the operating system would change with its C library, and could not
 ///   use our indexes.
+/// - `{in_due}` after a column: the query `due`, which has one column, gives its value. With `IN`,
+///   PostgreSQL may begin with all rows of the table.
 /// - `{with_id}` after the columns of an `INSERT`: the statement gives the row its id ([`ROW_ID`]).
 pub(crate) struct Sql {
     pub(super) name: &'static str,
+    pub(super) planning: Planning,
     postgres: String,
     sqlite: String,
 }
@@ -69,27 +74,36 @@ impl Sql {
 
     /// A statement whose templates differ.
     pub(crate) fn per_backend(name: &'static str, postgres: &str, sqlite: &str) -> Self {
-        let fill =
-            |template: &str, [now, skip_locked, for_update, by_bytes, with_id]: [&str; 5]| {
-                let text = template.replace("{now}", now).replace("{skip_locked}", skip_locked);
-                text.replace("{for_update}", for_update)
-                    .replace("{by_bytes}", by_bytes)
-                    .replace("{with_id}", with_id)
-            };
-        Self {
-            name,
-            postgres: fill(
-                postgres,
-                [
-                    POSTGRES_NOW,
-                    "FOR UPDATE SKIP LOCKED",
-                    "FOR UPDATE",
-                    " COLLATE \"C\"",
-                    "OVERRIDING SYSTEM VALUE",
-                ],
-            ),
-            sqlite: fill(sqlite, [SQLITE_NOW, "", "", "", ""]),
+        let placeholders = [
+            ("{now}", POSTGRES_NOW, SQLITE_NOW),
+            ("{skip_locked}", "FOR UPDATE SKIP LOCKED", ""),
+            ("{for_update}", "FOR UPDATE", ""),
+            ("{by_bytes}", " COLLATE \"C\"", ""),
+            ("{in_due}", "= ANY (ARRAY(SELECT * FROM due))", "IN (SELECT * FROM due)"),
+            ("{with_id}", "OVERRIDING SYSTEM VALUE", ""),
+        ];
+        let (mut postgres, mut sqlite) = (postgres.to_owned(), sqlite.to_owned());
+        for (placeholder, on_postgres, on_sqlite) in placeholders {
+            postgres = postgres.replace(placeholder, on_postgres);
+            sqlite = sqlite.replace(placeholder, on_sqlite);
         }
+        Self { name, planning: Planning::Statistics, postgres, sqlite }
+    }
+
+    /// The statement runs with [`Planning::IndexOrder`].
+    pub(crate) fn in_index_order(self) -> Self {
+        Self { planning: Planning::IndexOrder, ..self }
+    }
+
+    /// The statement runs with [`Planning::IndexOrderUnprepared`].
+    pub(crate) fn in_index_order_unprepared(self) -> Self {
+        Self { planning: Planning::IndexOrderUnprepared, ..self }
+    }
+
+    /// Returns the text of each form, and how PostgreSQL plans it.
+    #[cfg(test)]
+    pub(crate) fn postgres_forms(&self) -> Vec<(&str, Planning)> {
+        vec![(&self.postgres, self.planning)]
     }
 
     pub(crate) fn text(&self, backend: DatabaseBackend) -> &str {
@@ -113,6 +127,7 @@ macro_rules! statement {
         inventory::submit!($crate::database::snapshot::RegisteredStatement {
             name: concat!(module_path!(), "::", stringify!($name)),
             text: |backend| $name.text(backend).into(),
+            postgres_forms: || $name.postgres_forms(),
         });
     };
 }

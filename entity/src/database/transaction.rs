@@ -4,10 +4,11 @@ use sea_orm::{DatabaseBackend, QueryResult, Statement, StatementBuilder, Value};
 use tokio::sync::Mutex;
 
 use super::batch::{Batch, WriteBatches};
+use super::open::INDEX_ORDER_SQL;
 use super::session::{Session, StatementOutput};
 use super::sql::Sql;
 use super::writer::WriterGuard;
-use super::{Database, StoreError, with_crash_points, write_sqlite_batches};
+use super::{Database, Planning, StoreError, with_crash_points, write_sqlite_batches};
 
 /// A short transaction. If it is dropped without [`Transaction::commit`], the database rolls it
 /// back.
@@ -29,7 +30,7 @@ impl Transaction<'_> {
 
     /// Returns the number of rows that changed.
     pub(crate) async fn execute(&self, sql: &Sql, values: Vec<Value>) -> Result<u64, StoreError> {
-        Ok(self.run(sql.name, &sql.with_values(self.database.backend(), values)).await?.changed)
+        Ok(self.run_sql(sql, values).await?.changed)
     }
 
     /// Returns the rows that the statement reads or writes.
@@ -38,7 +39,17 @@ impl Transaction<'_> {
         sql: &Sql,
         values: Vec<Value>,
     ) -> Result<Vec<QueryResult>, StoreError> {
-        Ok(self.run(sql.name, &sql.with_values(self.database.backend(), values)).await?.rows)
+        Ok(self.run_sql(sql, values).await?.rows)
+    }
+
+    /// The settings for an index order last until the transaction ends.
+    async fn run_sql(&self, sql: &Sql, values: Vec<Value>) -> Result<StatementOutput, StoreError> {
+        if let TransactionConnection::Postgres(session) = &self.inner
+            && sql.planning != Planning::Statistics
+        {
+            session.lock().await.run_unprepared(INDEX_ORDER_SQL).await?;
+        }
+        self.run(sql.name, &sql.with_values(self.database.backend(), values)).await
     }
 
     /// Runs a statement that sea-orm built, and returns the number of rows that changed.

@@ -131,18 +131,20 @@ fn pause_sql(max_ms: i64) -> String {
 //
 // MATERIALIZED keeps PostgreSQL within the LIMIT. The UPDATE does not compare the time again: the
 // rows are locked, and that condition could make PostgreSQL scan all due rows.
-statement!(
-    TAKE = "take closed orders",
-    "WITH due AS MATERIALIZED (SELECT digest FROM closed_order WHERE next_check_at_ms <= {{now}} \
-     AND (SELECT 1 FROM idempotency_key WHERE idempotency_key.digest = closed_order.digest \
-     AND expires_at_ms IS NULL AND ({UNSENT}) IS NOT TRUE) IS NULL ORDER BY next_check_at_ms \
-     LIMIT $2 {{skip_locked}}) UPDATE closed_order SET next_check_at_ms = {{now}} + $1 \
-     + CASE WHEN {} THEN {} ELSE {} END WHERE digest IN (SELECT digest FROM due) \
-     RETURNING account, client_reference, closings",
-    has_failing_cancellation_sql(),
-    pause_sql(MAX_FAILING_PAUSE_MS),
-    pause_sql(MAX_PAUSE_MS)
-);
+statement!(TAKE as Sql, {
+    let template = format!(
+        "WITH due AS MATERIALIZED (SELECT digest FROM closed_order WHERE next_check_at_ms <= {{now}} \
+         AND (SELECT 1 FROM idempotency_key WHERE idempotency_key.digest = closed_order.digest \
+         AND expires_at_ms IS NULL AND ({UNSENT}) IS NOT TRUE) IS NULL ORDER BY next_check_at_ms \
+         LIMIT $2 {{skip_locked}}) UPDATE closed_order SET next_check_at_ms = {{now}} + $1 \
+         + CASE WHEN {} THEN {} ELSE {} END WHERE digest {{in_due}} \
+         RETURNING account, client_reference, closings",
+        has_failing_cancellation_sql(),
+        pause_sql(MAX_FAILING_PAUSE_MS),
+        pause_sql(MAX_PAUSE_MS)
+    );
+    Sql::new("take closed orders", &template).in_index_order()
+});
 
 statement!(
     SHORTEN_PAUSE = "shorten order pause",
@@ -215,8 +217,7 @@ impl Keys {
         limit: u64,
     ) -> Result<Vec<OrderCheck>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-        let rows =
-            self.db.in_index_order().write(&TAKE, vec![hold_ms.into(), limit.into()]).await?;
+        let rows = self.db.write(&TAKE, vec![hold_ms.into(), limit.into()]).await?;
         rows.iter().map(OrderCheck::read).collect()
     }
 

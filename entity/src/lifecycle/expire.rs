@@ -43,6 +43,7 @@ statement!(EXPIRE as Sql, {
             oldest("rowid")
         ),
     )
+    .in_index_order_unprepared()
 });
 
 statement!(
@@ -78,8 +79,7 @@ impl Keys {
             return Ok(0);
         }
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-        let deleted =
-            self.db.in_index_order_unprepared().execute(&EXPIRE, vec![limit.into()]).await?;
+        let deleted = self.db.execute(&EXPIRE, vec![limit.into()]).await?;
         self.db.statistics().deleted_keys.inc_by(deleted);
         Ok(deleted)
     }

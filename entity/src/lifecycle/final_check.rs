@@ -13,16 +13,18 @@ const IS_DUE: &str = "next_look_at_ms <= {now}";
 
 // MATERIALIZED stops PostgreSQL from running the subquery once per row, which could exceed the
 // LIMIT.
-statement!(
-    TAKE = "take final checks",
-    "WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key WHERE {state} \
-     AND {IS_DUE} ORDER BY next_look_at_ms LIMIT $2 {{skip_locked}}) \
-     UPDATE idempotency_key SET next_look_at_ms = {{now}} + $1 WHERE digest IN (SELECT digest \
-     FROM due) AND {state} AND {still_due} RETURNING {columns}",
-    still_due = guard(IS_DUE),
-    state = Event::FindLate.state_filter(),
-    columns = *COLUMNS
-);
+statement!(TAKE as Sql, {
+    let template = format!(
+        "WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key WHERE {state} \
+         AND {IS_DUE} ORDER BY next_look_at_ms LIMIT $2 {{skip_locked}}) \
+         UPDATE idempotency_key SET next_look_at_ms = {{now}} + $1 WHERE digest {{in_due}} \
+         AND {state} AND {still_due} RETURNING {columns}",
+        still_due = guard(IS_DUE),
+        state = Event::FindLate.state_filter(),
+        columns = *COLUMNS
+    );
+    Sql::new("take final checks", &template).in_index_order()
+});
 
 statement!(
     CONFIRM_ABSENCE = Event::ConfirmAbsence.as_str(),
@@ -51,7 +53,7 @@ impl Keys {
     ) -> Result<Vec<Record>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let values = vec![hold_ms.into(), limit.into()];
-        Ok(Record::read_all(&self.db.in_index_order().write(&TAKE, values).await?))
+        Ok(Record::read_all(&self.db.write(&TAKE, values).await?))
     }
 
     /// Makes the release final and starts the retention, after the final check found no booking.

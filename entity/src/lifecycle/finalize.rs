@@ -11,7 +11,7 @@ use super::outcomes::run_and_list_if_accepted;
 use super::read::FIND;
 use super::shared_write::{BatchedWrite, CompletionRow};
 use super::{Keys, Lease, Transition};
-use crate::database::sql::{Sql, guard, statement};
+use crate::database::sql::{Sql, guard, id_in_sql, statement};
 use crate::database::{StoreError, Transaction};
 use crate::key::{Event, Record, State, StoredResponse};
 use crate::tables::change_history::NOTE_CHANGE;
@@ -336,12 +336,25 @@ const WRITE_RESERVATION: &str = "write reservation";
 
 // The trigger cannot know whether the caller still waits, so the transaction that completes a silent
 // change deletes its events again. Nobody sees them.
-statement!(
-    DROP_EVENTS = "drop events of change",
-    "DELETE FROM webhook_event WHERE webhook_id IN (SELECT id FROM webhook WHERE account = $1) \
-     AND reservation_id{{by_bytes}} = $2 AND next_attempt_at_ms IS NOT NULL AND key_id = \
-     (SELECT reference FROM idempotency_key WHERE digest = $3 AND accepted_at_ms IS NULL)"
-);
+// The `ORDER BY` names the index of reservations.
+statement!(DROP_EVENTS as Sql, {
+    let webhooks = "SELECT id FROM webhook WHERE account = $1";
+    let delete = |is_of_account: String, form: usize| {
+        let pending = format!(
+            "SELECT id FROM webhook_event WHERE webhook_id {is_of_account} \
+             AND reservation_id{{by_bytes}} = $2 AND next_attempt_at_ms IS NOT NULL \
+             ORDER BY webhook_id, id"
+        );
+        format!(
+            "DELETE FROM webhook_event WHERE {} AND key_id = \
+             (SELECT reference FROM idempotency_key WHERE digest = $3 AND accepted_at_ms IS NULL)",
+            id_in_sql(&pending)[form]
+        )
+    };
+    let postgres = delete(format!("= ANY (ARRAY({webhooks}))"), 0);
+    let sqlite = delete(format!("IN ({webhooks})"), 1);
+    Sql::per_backend("drop events of change", &postgres, &sqlite).in_index_order()
+});
 
 /// Writes the effect to the reservation. Returns false if the reservation has changed since the
 /// claim.

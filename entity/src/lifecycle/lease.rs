@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::fragments::{INDEXED_SENT, later_time_sql, next_attempt_sql, waiting_key_column};
 use super::shared_write::{BatchedWrite, RenewalRow};
 use super::{Keys, Lease, LeaseOrigin, LeasedKey, Transition};
+use crate::database::StoreError;
 use crate::database::sql::{Sql, guard, statement};
-use crate::database::{Database, StoreError};
 use crate::key::{COLUMNS, Event, Record};
 
 statement!(
@@ -18,19 +18,18 @@ statement!(
 );
 
 statement!(
-    TAKE_OVER = Event::TakeOver.as_str(),
-    "{}",
-    lease_due_keys_sql(Event::TakeOver, &format!("{INDEXED_SENT} AND {STALE}"), "lease_until_ms")
+    TAKE_OVER as Sql,
+    lease_first_keys(Event::TakeOver, &format!("{INDEXED_SENT} AND {STALE}"), "lease_until_ms")
 );
 
 pub(super) const STALE: &str = "lease_until_ms <= {now}";
 
-statement!(RECHECK = Event::Recheck.as_str(), "{}", recheck_sql("IS NOT TRUE"));
-statement!(RECHECK_WAITING = Event::Recheck.as_str(), "{}", recheck_sql("IS TRUE"));
+statement!(RECHECK as Sql, recheck_sql("IS NOT TRUE"));
+statement!(RECHECK_WAITING as Sql, recheck_sql("IS TRUE"));
 
 /// Builds the statement that leases unknown keys for a recheck. `is_slow` is `IS TRUE` to select
 /// the keys that have long waited for approval, and `IS NOT TRUE` to select all others.
-fn recheck_sql(is_slow: &str) -> String {
+fn recheck_sql(is_slow: &str) -> Sql {
     // Exclude parked keys explicitly, because `keys look-again` of an earlier release may have
     // scheduled a recheck for one.
     let due = format!(
@@ -38,7 +37,12 @@ fn recheck_sql(is_slow: &str) -> String {
          AND parked_at_ms IS NULL AND ({} <= {{now}}) {is_slow}",
         waiting_key_column("slow_from_ms")
     );
-    lease_due_keys_sql(Event::Recheck, &due, "next_look_at_ms")
+    lease_first_keys(Event::Recheck, &due, "next_look_at_ms")
+}
+
+/// Builds [`lease_due_keys_sql`] for an index that has the `order`.
+pub(super) fn lease_first_keys(event: Event, due: &str, order: &str) -> Sql {
+    Sql::new(event.as_str(), &lease_due_keys_sql(event, due, order)).in_index_order()
 }
 
 /// Leases the keys that are due, longest due first.
@@ -52,7 +56,7 @@ pub(super) fn lease_due_keys_sql(event: Event, due: &str, order: &str) -> String
         "WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key WHERE {state} AND {due} \
          ORDER BY {order} LIMIT $3 {{skip_locked}}) UPDATE idempotency_key \
          SET {new_attempt}, lease_token = $1, lease_until_ms = {{now}} + $2 \
-         WHERE digest IN (SELECT digest FROM due) AND {state} AND {still_due} RETURNING {}",
+         WHERE digest {{in_due}} AND {state} AND {still_due} RETURNING {}",
         *COLUMNS
     )
 }
@@ -108,16 +112,7 @@ impl Keys {
         lease_ms: i64,
         limit: u64,
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        Self::lease_keys(
-            &self.db.in_index_order(),
-            &TAKE_OVER,
-            LeaseOrigin::TakeOver,
-            token,
-            lease_ms,
-            limit,
-            Vec::new(),
-        )
-        .await
+        self.lease_keys(&TAKE_OVER, LeaseOrigin::TakeOver, token, lease_ms, limit, Vec::new()).await
     }
 
     /// Leases at most `limit` unknown keys whose next recheck is due. Their state and their
@@ -132,16 +127,7 @@ impl Keys {
         lease_ms: i64,
         limit: u64,
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        Self::lease_keys(
-            &self.db.in_index_order(),
-            &RECHECK,
-            LeaseOrigin::Recheck,
-            token,
-            lease_ms,
-            limit,
-            Vec::new(),
-        )
-        .await
+        self.lease_keys(&RECHECK, LeaseOrigin::Recheck, token, lease_ms, limit, Vec::new()).await
     }
 
     /// Leases one due key that has long waited for approval. [`Keys::take_for_recheck`] skips such
@@ -151,21 +137,14 @@ impl Keys {
         token: &str,
         lease_ms: i64,
     ) -> Result<Option<LeasedKey>, StoreError> {
-        Ok(Self::lease_keys(
-            &self.db.in_index_order(),
-            &RECHECK_WAITING,
-            LeaseOrigin::Recheck,
-            token,
-            lease_ms,
-            1,
-            Vec::new(),
-        )
-        .await?
-        .pop())
+        Ok(self
+            .lease_keys(&RECHECK_WAITING, LeaseOrigin::Recheck, token, lease_ms, 1, Vec::new())
+            .await?
+            .pop())
     }
 
     pub(super) async fn lease_keys(
-        db: &Database,
+        &self,
         sql: &Sql,
         origin: LeaseOrigin,
         token: &str,
@@ -176,7 +155,7 @@ impl Keys {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let mut values = vec![token.into(), lease_ms.into(), limit.into()];
         values.extend(further_values);
-        let rows = db.write(sql, values).await?;
+        let rows = self.db.write(sql, values).await?;
         let leased = |record: Record| LeasedKey {
             lease: Lease { digest: record.digest, token: token.to_owned() },
             origin,

@@ -4,7 +4,7 @@
 use sea_orm::Value;
 
 use super::fragments::{INDEXED_UNSENT, UNSENT};
-use super::lease::{STALE, lease_due_keys_sql};
+use super::lease::{STALE, lease_due_keys_sql, lease_first_keys};
 use super::{Keys, LeaseOrigin, LeasedKey};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, guard, statement};
@@ -37,7 +37,7 @@ statement!(TAKE_OLDEST as Sql, {
         let due = format!("{INDEXED_UNSENT} AND {}", is_due_sql("$5", &skipped));
         lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms")
     });
-    Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite)
+    Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite).in_index_order()
 });
 
 statement!(LIST_OLDEST as Sql, {
@@ -48,7 +48,7 @@ statement!(LIST_OLDEST as Sql, {
             is_due_sql("0", &skipped)
         )
     });
-    Sql::per_backend("list unsent keys", &postgres, &sqlite)
+    Sql::per_backend("list unsent keys", &postgres, &sqlite).in_index_order()
 });
 
 statement!(TAKE_LISTED as Sql, {
@@ -68,7 +68,7 @@ statement!(TAKE_OF_NEXT_ITEM as Sql, {
          AND unsent_item{{by_bytes}} > $4 AND {STALE}"
     );
     let order = "unsent_item{by_bytes}, lease_until_ms";
-    Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, order))
+    lease_first_keys(Event::TakeOver, &due, order)
 });
 
 statement!(TAKE_FROM_POSITION as Sql, {
@@ -81,7 +81,7 @@ statement!(TAKE_FROM_POSITION as Sql, {
     let from = format!("{oldest} + ({newest} - {oldest}) * $4 / {}", u16::MAX);
     let due =
         format!("{INDEXED_UNSENT} AND {REJECTED} = $5 AND created_at_ms >= {from} AND {STALE}");
-    Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms"))
+    lease_first_keys(Event::TakeOver, &due, "created_at_ms")
 });
 
 // No key is accepted before its claim, so the time of the claim limits the search.
@@ -91,17 +91,17 @@ statement!(TAKE_PAST_SETTING as Sql, {
          AND coalesce(accepted_at_ms, created_at_ms) <= {{now}} - $4"
     );
     let order = format!("{REJECTED}, created_at_ms");
-    Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, &order))
+    lease_first_keys(Event::TakeOver, &due, &order)
 });
 
 statement!(TAKE_LONGEST_REJECTED as Sql, {
     let due = format!("{INDEXED_UNSENT} AND unsent_rejections IS NOT NULL AND {STALE}");
-    Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, "lease_until_ms"))
+    lease_first_keys(Event::TakeOver, &due, "lease_until_ms")
 });
 
 statement!(TAKE_PAST_OWN_LIMIT as Sql, {
     let due = format!("{INDEXED_UNSENT} AND {PAST_OWN_LIMIT} AND {STALE}");
-    Sql::new(Event::TakeOver.as_str(), &lease_due_keys_sql(Event::TakeOver, &due, "retry_until_ms"))
+    lease_first_keys(Event::TakeOver, &due, "retry_until_ms")
 });
 
 /// Which of the stale keys that were not sent a worker takes.
@@ -145,28 +145,24 @@ impl Keys {
         limit: u64,
         choice: UnsentChoice<'_>,
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        let ordered = self.db.in_index_order();
-        let (db, sql, values): (_, &Sql, _) = match choice {
+        let (sql, values): (&Sql, _) = match choice {
             UnsentChoice::Oldest { rejected, skipped_items } => {
-                (&ordered, &TAKE_OLDEST, vec![json_list(skipped_items), (rejected as i64).into()])
+                (&TAKE_OLDEST, vec![json_list(skipped_items), (rejected as i64).into()])
             }
-            UnsentChoice::Listed(references) => {
-                (&self.db, &TAKE_LISTED, vec![json_list(references)])
-            }
+            UnsentChoice::Listed(references) => (&TAKE_LISTED, vec![json_list(references)]),
             UnsentChoice::OfNextItem { is_rejected, after } => {
-                (&ordered, &TAKE_OF_NEXT_ITEM, vec![after.into(), (!is_rejected).into()])
+                (&TAKE_OF_NEXT_ITEM, vec![after.into(), (!is_rejected).into()])
             }
             UnsentChoice::FromPosition { rejected, position } => {
                 let values = vec![i64::from(position).into(), (rejected as i64).into()];
-                (&ordered, &TAKE_FROM_POSITION, values)
+                (&TAKE_FROM_POSITION, values)
             }
-            UnsentChoice::LongestRejected => (&ordered, &TAKE_LONGEST_REJECTED, Vec::new()),
-            UnsentChoice::AcceptedFor(ms) => (&ordered, &TAKE_PAST_SETTING, vec![ms.into()]),
-            UnsentChoice::PastOwnLimit => (&ordered, &TAKE_PAST_OWN_LIMIT, Vec::new()),
+            UnsentChoice::LongestRejected => (&TAKE_LONGEST_REJECTED, Vec::new()),
+            UnsentChoice::AcceptedFor(ms) => (&TAKE_PAST_SETTING, vec![ms.into()]),
+            UnsentChoice::PastOwnLimit => (&TAKE_PAST_OWN_LIMIT, Vec::new()),
         };
         let mut taken =
-            Self::lease_keys(db, sql, LeaseOrigin::TakeOver, token, lease_ms, limit, values)
-                .await?;
+            self.lease_keys(sql, LeaseOrigin::TakeOver, token, lease_ms, limit, values).await?;
         taken.sort_by_key(|leased| leased.record.created_at_ms);
         Ok(taken)
     }
@@ -179,7 +175,7 @@ impl Keys {
         skipped_items: &[String],
     ) -> Result<Vec<String>, StoreError> {
         let values = vec![i64::from(limit).into(), json_list(skipped_items)];
-        let rows = self.db.in_index_order().read(&LIST_OLDEST, values).await?;
+        let rows = self.db.read(&LIST_OLDEST, values).await?;
         rows.iter().map(|row| Ok(row.try_get_by_index(0)?)).collect()
     }
 }

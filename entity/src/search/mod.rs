@@ -28,25 +28,35 @@ pub use query::SearchQuery;
 const SEPARATOR: char = '\u{1f}';
 
 /// The values of [`SearchQuery::order_number_spellings`].
-const ORDER_NUMBERS: &str = "($1, $2, $3, $4, $5, $6, $7, $8)";
+const ORDER_NUMBERS: &str = "$1, $2, $3, $4, $5, $6, $7, $8";
 
 // The index of order numbers begins with the account. The `||` keeps the statement away from the
 // indexes of ids, which would give the rows in their order.
 statement!(EXACT as Sql, {
-    let select = |accounts: String| {
+    let select = |of_orders: String| {
         format!(
-            "SELECT id FROM (SELECT id || '' AS id FROM reservation WHERE account{{by_bytes}} \
-             {accounts} AND client_reference{{by_bytes}} IN {ORDER_NUMBERS} \
-             AND client_reference <> '' UNION SELECT id FROM reservation WHERE id{{by_bytes}} = $9 \
+            "SELECT id FROM ({of_orders} UNION SELECT id FROM reservation WHERE id{{by_bytes}} = $9 \
              UNION SELECT reference FROM idempotency_key WHERE reference{{by_bytes}} = $9 \
              AND operation = 'createReservation') AS found ORDER BY id{{by_bytes}} DESC LIMIT $10"
         )
     };
+    let of_orders = |account: &str, number: &str| {
+        format!(
+            "SELECT id || '' AS id FROM reservation WHERE account{{by_bytes}} {account} \
+             AND client_reference{{by_bytes}} {number} AND client_reference <> ''"
+        )
+    };
     let accounts = format!("{ACCOUNTS} SELECT name FROM known");
+    // With a list of numbers, PostgreSQL may read all orders of an account and test each.
+    let one_by_one = format!(
+        "SELECT unnest(ARRAY({})) AS id FROM ({accounts}) AS accounts, \
+         (SELECT DISTINCT unnest(ARRAY[{ORDER_NUMBERS}]::text[]) AS number) AS numbers",
+        of_orders("= name", "= number")
+    );
     Sql::per_backend(
         "search exactly",
-        &select(format!("= ANY (ARRAY({accounts}))")),
-        &select(format!("IN ({accounts})")),
+        &select(one_by_one),
+        &select(of_orders(&format!("IN ({accounts})"), &format!("IN ({ORDER_NUMBERS})"))),
     )
 });
 
@@ -68,8 +78,8 @@ statement!(CLOSED as Sql, {
         |is_it: &str| format!("SELECT DISTINCT account FROM closed_order WHERE {is_it} ORDER BY 1");
     Sql::per_backend(
         "search closed orders",
-        &select(&format!("lower(client_reference COLLATE \"C\") IN {ORDER_NUMBERS}")),
-        &select(&format!("client_reference COLLATE NOCASE IN {ORDER_NUMBERS}")),
+        &select(&format!("lower(client_reference COLLATE \"C\") IN ({ORDER_NUMBERS})")),
+        &select(&format!("client_reference COLLATE NOCASE IN ({ORDER_NUMBERS})")),
     )
 });
 

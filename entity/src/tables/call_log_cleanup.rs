@@ -59,12 +59,14 @@ statement!(
 
 statement!(DELETE_SURPLUS as Sql, delete_by_ids_sql("shorten call log", "attempt_journal", "true"));
 
-statement!(
-    ORPHANS = "find orphaned calls",
-    "SELECT id, at_ms FROM attempt_journal WHERE at_ms >= $1 AND at_ms <= {{now}} - $2 AND {} \
-     ORDER BY at_ms LIMIT $3",
-    key_is_gone_sql("attempt_journal")
-);
+statement!(ORPHANS as Sql, {
+    let template = format!(
+        "SELECT id, at_ms FROM attempt_journal WHERE at_ms >= $1 AND at_ms <= {{now}} - $2 AND {} \
+         ORDER BY at_ms LIMIT $3",
+        key_is_gone_sql("attempt_journal")
+    );
+    Sql::new("find orphaned calls", &template).in_index_order_unprepared()
+});
 
 statement!(
     DELETE_ORPHANS as Sql,
@@ -132,7 +134,7 @@ impl<'a> OrphanSweep<'a> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let from_ms = self.from_ms.load(Ordering::Relaxed);
         let values = vec![from_ms.into(), self.retention_ms.into(), limit.into()];
-        let rows = self.db.in_index_order_unprepared().read(&ORPHANS, values).await?;
+        let rows = self.db.read(&ORPHANS, values).await?;
         if let Some(last) = rows.last() {
             self.from_ms.store(last.try_get("", "at_ms")?, Ordering::Relaxed);
         }

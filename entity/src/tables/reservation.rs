@@ -14,7 +14,7 @@ pub use super::reservation_list::{Cursor, ListSelection, select, select_with_que
 use crate::database::batch::{BatchSql, ColumnType};
 use crate::database::scan::TableScan;
 use crate::database::sql::{Sql, statement};
-use crate::database::{Database, StoreError};
+use crate::database::{Database, Planning, StoreError};
 use crate::differences::Differences;
 use crate::extras::Extras;
 use crate::spelling::other_case;
@@ -427,7 +427,8 @@ pub async fn latest_of_period(
     let mut latest = Vec::new();
     for query in [all.clone().filter(Column::Status.eq(Status::Confirmed)), all] {
         let query = select_full_row(db, query);
-        let rows = db.in_index_order().select("read reservations of period", &query).await?;
+        let rows =
+            db.select_with(Planning::IndexOrder, "read reservations of period", &query).await?;
         latest = rows.iter().map(Reservation::read).collect::<Result<_, _>>()?;
         latest.retain(|reservation| reservation.created_at_ms >= period.start);
         if !latest.is_empty() {

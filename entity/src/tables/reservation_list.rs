@@ -141,11 +141,13 @@ impl ListSelection {
         self.client_reference.is_none() || (self.account.is_some() && !self.sorts_by_start())
     }
 
+    /// Whether it lists one account by its ids.
+    const fn is_whole_account(&self) -> bool {
+        self.account.is_some() && self.client_reference.is_none() && !self.sorts_by_start()
+    }
+
     fn uses_index_of_cancelled(&self) -> bool {
-        self.status == Some(Status::Cancelled)
-            && self.account.is_some()
-            && self.client_reference.is_none()
-            && !self.sorts_by_start()
+        self.is_whole_account() && self.status == Some(Status::Cancelled)
     }
 
     /// The conditions that the index does not answer. None of them may lead to another index.
@@ -165,13 +167,25 @@ impl ListSelection {
 
     /// The conditions that the index answers, besides the account.
     fn indexed_conditions(&self, has_end: bool) -> Vec<String> {
-        // These two indexes have only some rows, and are used only if the statement says so too.
+        // These indexes are partial, and are used only if the statement has their conditions too.
         let of_order = "client_reference{by_bytes} = $2 AND client_reference <> ''";
         let mut range: Vec<String> = Vec::new();
         range.extend(self.client_reference.as_ref().map(|_| of_order.into()));
-        range.extend(self.uses_index_of_cancelled().then(|| "status = 'cancelled'".into()));
+        if self.uses_index_of_cancelled() {
+            range.push("status = 'cancelled'".into());
+        } else if self.is_whole_account() {
+            range.push(BY_ACCOUNT.into());
+        }
         if !self.sorts_by_start() {
-            range.extend(self.after.as_ref().map(|_| "id{by_bytes} < $7".into()));
+            // PostgreSQL must not take the index of ids for a cursor, and sort all that it finds.
+            let before = if self.is_whole_account() {
+                "(account{by_bytes}, id{by_bytes}) < ($1, $7)"
+            } else if self.client_reference.is_some() {
+                "(id{by_bytes} < $7) IS TRUE"
+            } else {
+                "id{by_bytes} < $7"
+            };
+            range.extend(self.after.as_ref().map(|_| before.into()));
             return range;
         }
         let start = self.start_column_sql();
@@ -200,10 +214,15 @@ impl ListSelection {
     }
 }
 
-/// Takes each account from an index in one step.
-pub(crate) const ACCOUNTS: &str = "WITH RECURSIVE known (name) AS (SELECT min(account{by_bytes}) \
-     FROM reservation UNION ALL SELECT (SELECT min(account{by_bytes}) FROM reservation \
-     WHERE account{by_bytes} > name) FROM known WHERE name IS NOT NULL)";
+/// Every row meets this condition of the index of accounts. Only a list names it, so no other
+/// statement can read a whole account to find one id or one order.
+const BY_ACCOUNT: &str = "id <> ''";
+
+/// Takes each account from an index in one step. It names [`BY_ACCOUNT`].
+pub(crate) const ACCOUNTS: &str = "WITH RECURSIVE known (name) AS (SELECT (SELECT account{by_bytes} \
+     FROM reservation WHERE account{by_bytes} >= '' AND id <> '' ORDER BY 1 LIMIT 1) \
+     UNION ALL SELECT (SELECT account{by_bytes} FROM reservation WHERE account{by_bytes} > name \
+     AND id <> '' ORDER BY 1 LIMIT 1) FROM known WHERE name IS NOT NULL)";
 
 /// The part of a list that follows its cursor.
 struct ListBatch {
@@ -295,6 +314,10 @@ impl ListBatch {
             let all =
                 || self.in_subquery_sql("account", &format!("{ACCOUNTS} SELECT name FROM known"));
             return self.selection.spans_accounts().then(all);
+        }
+        // The cursor is the upper bound. Beside `=`, a scan would begin at the account's last id.
+        if self.selection.is_whole_account() && self.selection.after.is_some() {
+            return Some("account{by_bytes} >= $1".into());
         }
         // For a single account, PostgreSQL may read all ids downwards instead, past the
         // reservations of all others. From two accounts, even if they are the same, only the index

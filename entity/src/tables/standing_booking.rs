@@ -119,7 +119,7 @@ statement!(ANY_UNREVIEWED = "find a closed order to review", "{UNREVIEWED} LIMIT
 statement!(
     REVIEW = "review closed orders",
     "WITH due AS MATERIALIZED ({UNREVIEWED} LIMIT $1 {{skip_locked}}) \
-     UPDATE closed_order SET reviewed_closings = closings WHERE digest IN (SELECT digest FROM due) \
+     UPDATE closed_order SET reviewed_closings = closings WHERE digest {{in_due}} \
      RETURNING account, client_reference, closings, (SELECT id {} LIMIT 1)",
     confirmed_of_order_sql("closed_order.account", "closed_order.client_reference")
 );

@@ -44,7 +44,7 @@ statement!(
      WHERE next_check_at_ms <= {{now}} ORDER BY next_check_at_ms LIMIT $2 {{skip_locked}}) \
      UPDATE withdrawal SET next_check_at_ms = {{now}} + $1 + CASE \
      WHEN wished_at_ms < {{now}} - 600000 THEN 60000 ELSE ({{now}} - wished_at_ms) / 10 END \
-     WHERE reservation_id IN (SELECT reservation_id FROM due) RETURNING {}",
+     WHERE reservation_id {{in_due}} RETURNING {}",
     column_list::<Column>()
 );
 

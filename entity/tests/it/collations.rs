@@ -198,10 +198,9 @@ async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
     for (sql, index) in [
         (
             "SELECT id FROM reservation WHERE account = 'nobody' COLLATE \"C\" \
-             AND id < 'z' COLLATE \"C\" ORDER BY id COLLATE \"C\" DESC LIMIT 9",
+             AND id < 'z' COLLATE \"C\" AND id <> '' ORDER BY id COLLATE \"C\" DESC LIMIT 9",
             "reservation_account_c_idx",
         ),
-        // For `account` alone, PostgreSQL 18 would skip through the index of accounts instead.
         ("SELECT * FROM reservation WHERE id COLLATE \"C\" = 'x'", "reservation_id_c_idx"),
         (
             "SELECT account FROM idempotency_key WHERE reference COLLATE \"C\" = 'x'",

@@ -1,11 +1,10 @@
 //! How PostgreSQL runs the statements.
 
-use std::ops::Range;
 use std::time::Duration;
 
 use crate::support::{
-    LONG_MS, TestDatabase, change_of, confirmed, entry, lease, new_key, response, to_version,
-    unknown,
+    LONG_MS, TestDatabase, all_due, change_of, confirmed, entry, lease, new_key, response,
+    to_version, unknown,
 };
 use entity::key::KeyState;
 use entity::lifecycle::{KeyFilter, NewKey, OrderId, Precondition, ReservationEffect, Transition};
@@ -222,59 +221,6 @@ async fn an_exact_search_reads_only_its_matches() {
     assert!(read < 100, "{read} rows");
 }
 
-/// Books each order, and finds its reservation.
-async fn book_orders(fresh: &TestDatabase, numbers: Range<u32>) {
-    for number in numbers {
-        let order = format!("order-{number}");
-        crate::orders::book(fresh, &order).await;
-        assert!(reservation::of_order(&fresh.db, "local", &order).await.unwrap().is_some());
-    }
-}
-
-/// Stores the reservations of many orders in one statement, so no session plans in between.
-async fn insert_orders(fresh: &TestDatabase, numbers: Range<u32>) {
-    let insert = format!(
-        "INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, \
-         booking_id, created_at_ms, updated_at_ms, client_reference) SELECT lpad(i::text, 36, '0'), \
-         'local', 'confirmed', 'ROOM', 1, 'taro', i, 1, 1, 'order-' || i \
-         FROM generate_series({}, {} - 1) AS i",
-        numbers.start, numbers.end
-    );
-    fresh.raw.execute_unprepared(&insert).await.unwrap();
-}
-
-/// A session keeps the plans that it made while the table was empty. It may also plan again at any
-/// time, so the table skips the sizes that the next test is about.
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn an_order_reads_no_other_reservation_of_its_account() {
-    let url = TestDatabase::postgres_database().await;
-    let fresh = TestDatabase::connect(url.clone(), None).await;
-    book_orders(&fresh, 0..10).await;
-    insert_orders(&fresh, 10..5000).await;
-    book_orders(&fresh, 5000..5020).await;
-    drop(fresh);
-    let read = counted(&url, RESERVATIONS_READ).await;
-    assert!(read < 1000, "{read} rows");
-}
-
-/// From 120 to 135 of these rows, the index of orders has two levels and that of accounts only one.
-/// A plan from that time reads the whole account, as `docs/operate/scaling.md` warns.
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn analyze_ends_the_plans_for_orders_from_a_small_table() {
-    let url = TestDatabase::postgres_database().await;
-    let fresh = TestDatabase::connect(url.clone(), None).await;
-    insert_orders(&fresh, 0..125).await;
-    book_orders(&fresh, 125..127).await;
-    insert_orders(&fresh, 127..5000).await;
-    fresh.raw.execute_unprepared("ANALYZE reservation").await.unwrap();
-    book_orders(&fresh, 5000..5020).await;
-    drop(fresh);
-    let read = counted(&url, RESERVATIONS_READ).await;
-    assert!(read < 1000, "{read} rows");
-}
-
 /// The statistics are from a time when all keys had expired.
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
@@ -358,7 +304,7 @@ async fn postponing_events_reads_only_its_batch() {
     let step = async || {
         let answer = (event.clone(), String::new(), webhook::DeliveryOutcome::Delivered);
         webhook::answered(&fresh.db, &[answer]).await.unwrap();
-        webhook::postpone_blocked_events(&fresh.db, id, 8, 0).await.unwrap()
+        webhook::postpone_blocked_events(&fresh.db, all_due(id), 8, 0).await.unwrap()
     };
     assert_eq!(step().await, 0);
     let many = format!(
@@ -481,7 +427,7 @@ async fn the_order_of_an_index_is_forced_for_one_statement_only() {
              RETURN NULL; END $$; CREATE TRIGGER record AFTER UPDATE OR DELETE ON webhook_event \
              EXECUTE FUNCTION record()";
         fresh.raw.execute_unprepared(record).await.unwrap();
-        webhook::take(&fresh.db, 1, 1, LONG_MS).await.unwrap();
+        webhook::take(&fresh.db, all_due(1), 1, LONG_MS).await.unwrap();
         let orphan = "INSERT INTO webhook_event (webhook_id, event_type, operation, \
              reservation_id, key_id, created_at_ms) VALUES (1, '', '', '', '', 1)";
         fresh.raw.execute_unprepared(orphan).await.unwrap();

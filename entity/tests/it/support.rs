@@ -104,6 +104,10 @@ macro_rules! on_both_databases {
     };
 }
 
+pub const fn all_due(webhook_id: i64) -> entity::tables::webhook::DueEvents {
+    entity::tables::webhook::DueEvents { webhook_id, from_ms: 0 }
+}
+
 pub fn details() -> Details {
     Details {
         item_code: "ROOM".into(),

@@ -72,7 +72,10 @@ async fn no_new_migration_builds_an_index_on_a_large_table() {
          fingerprint, request, reservation_id, reference, state, attempt, looks, created_at_ms) \
          VALUES (sha256(''), 'a', 'createReservation', 1, sha256(''), '{}', 'k', 'k', \
          'outcome_unknown', 1, 0, 1)";
-    raw.execute_unprepared(&format!("{ONE_RESERVATION}; {one_event}; {one_key}")).await.unwrap();
+    // An index of fewer reservations takes a tenth of a second.
+    let many = ONE_RESERVATION.replace("VALUES (", "SELECT ").replace("1)", "1");
+    let many = format!("{many} FROM generate_series(0, 50000)");
+    raw.execute_unprepared(&format!("{many}; {one_event}; {one_key}")).await.unwrap();
     let before = texts(&raw, files).await;
     assert!(before.len() > 10, "{before:?}");
     migration::up(&raw, Sessions::Own).await.unwrap();

@@ -8,8 +8,8 @@ use entity::tables::withdrawal;
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
 use crate::support::{
-    LONG_MS, TestDatabase, booked, change_of, confirmed, details, lease, locks_in_this_order,
-    new_key, record, response, to_version, until_one_waits,
+    LONG_MS, TestDatabase, all_due, booked, change_of, confirmed, details, lease,
+    locks_in_this_order, new_key, record, response, to_version, until_one_waits,
 };
 
 crate::on_both_databases![
@@ -20,6 +20,8 @@ crate::on_both_databases![
     events_of_one_reservation_are_sent_one_after_the_other,
     events_of_one_order_are_sent_one_after_the_other,
     events_behind_one_that_failed_are_not_due_before_it,
+    only_one_event_stays_due_behind_one_in_progress,
+    an_event_that_was_not_sent_keeps_its_attempts_and_its_place,
     a_webhook_that_is_off_or_paused_gets_nothing,
     nothing_holds_back_an_event_that_is_sent_again,
     an_answer_that_comes_late_changes_nothing_that_was_decided_since,
@@ -55,7 +57,7 @@ async fn a_later_release_may_add_columns_under_a_running_process(fresh: TestData
         let id = hook(&fresh, "local").await;
         let key = lease(&fresh.keys, &new_key(round)).await;
         fresh.keys.finalize(&key.lease, &response("x"), &booked(&key), LONG_MS).await.unwrap();
-        assert_eq!(webhook::take(&fresh.db, id, 9, LONG_MS).await.unwrap().len(), 1);
+        assert_eq!(webhook::take(&fresh.db, all_due(id), 9, LONG_MS).await.unwrap().len(), 1);
         withdrawal::request(&fresh.db, &key.record, 0).await.unwrap();
         assert_eq!(withdrawal::take_due(&fresh.db, LONG_MS, 9).await.unwrap().len(), 1);
         for table in ["webhook", "webhook_event", "withdrawal", "idempotency_key", "reservation"] {
@@ -398,7 +400,7 @@ async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: TestDatab
         .await
         .unwrap();
 
-    let take = async || webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap();
+    let take = async || webhook::take(&fresh.db, all_due(id), 10, LONG_MS).await.unwrap();
     let answer = async |event: &Event, text: &str, next| {
         webhook::answered(&fresh.db, &[(event.clone(), text.to_owned(), next)]).await.unwrap()
     };
@@ -456,7 +458,7 @@ async fn events_of_one_order_are_sent_one_after_the_other(fresh: TestDatabase) {
     }
     let all: Vec<_> = events(&fresh).await.iter().map(|event| event.id).collect();
     let send = async |next| {
-        let taken = webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap();
+        let taken = webhook::take(&fresh.db, all_due(id), 10, LONG_MS).await.unwrap();
         let answers: Vec<_> = taken.iter().map(|it| (it.clone(), String::new(), next)).collect();
         if !answers.is_empty() {
             webhook::answered(&fresh.db, &answers).await.unwrap();
@@ -486,9 +488,10 @@ async fn events_behind_one_that_failed_are_not_due_before_it(fresh: TestDatabase
         );
         fresh.raw.execute_unprepared(&insert).await.unwrap();
     }
-    let postpone =
-        async || webhook::postpone_blocked_events(&fresh.db, id, 10, HOLD_MS).await.unwrap();
-    let take = async || webhook::take(&fresh.db, id, 10, HOLD_MS).await.unwrap();
+    let postpone = async || {
+        webhook::postpone_blocked_events(&fresh.db, all_due(id), 10, HOLD_MS).await.unwrap()
+    };
+    let take = async || webhook::take(&fresh.db, all_due(id), 10, HOLD_MS).await.unwrap();
     let answer = async |events: Vec<Event>, next| {
         let answers: Vec<_> = events.into_iter().map(|it| (it, String::new(), next)).collect();
         webhook::answered(&fresh.db, &answers).await.unwrap();
@@ -513,6 +516,40 @@ async fn events_behind_one_that_failed_are_not_due_before_it(fresh: TestDatabase
     }
 }
 
+async fn add_events_of_one_order(fresh: &TestDatabase, webhook_id: i64, count: usize) {
+    let insert = format!(
+        "INSERT INTO webhook_event (webhook_id, event_type, operation, reservation_id, key_id, \
+         client_reference, created_at_ms, next_attempt_at_ms, last_answer) \
+         VALUES ({webhook_id}, '', '', 'a', '', 'o', 1, 1, '500');"
+    );
+    fresh.raw.execute_unprepared(&insert.repeat(count)).await.unwrap();
+}
+
+async fn only_one_event_stays_due_behind_one_in_progress(fresh: TestDatabase) {
+    let id = hook(&fresh, "local").await;
+    add_events_of_one_order(&fresh, id, 5).await;
+    let postponed = webhook::postpone_blocked_events(&fresh.db, all_due(id), 10, LONG_MS).await;
+    assert_eq!(postponed.unwrap(), 3);
+    for expected in events(&fresh).await {
+        let (_, due) = webhook::due(&fresh.db).await.unwrap().remove(0);
+        let [event] = webhook::take(&fresh.db, due, 10, LONG_MS).await.unwrap().try_into().unwrap();
+        assert_eq!(event.id, expected.id);
+        let delivered = (event, String::new(), DeliveryOutcome::Delivered);
+        webhook::answered(&fresh.db, &[delivered]).await.unwrap();
+    }
+}
+
+async fn an_event_that_was_not_sent_keeps_its_attempts_and_its_place(fresh: TestDatabase) {
+    let id = hook(&fresh, "local").await;
+    add_events_of_one_order(&fresh, id, 2).await;
+    let take = async || webhook::take(&fresh.db, all_due(id), 10, LONG_MS).await.unwrap();
+    let [first] = take().await.try_into().unwrap();
+    let unsent = (first.clone(), String::new(), DeliveryOutcome::NotSent);
+    webhook::answered(&fresh.db, &[unsent]).await.unwrap();
+    let [again] = take().await.try_into().unwrap();
+    assert_eq!((again.id, again.attempts, again.last_answer), (first.id, 1, Some("500".into())));
+}
+
 async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: TestDatabase) {
     let id = hook(&fresh, "local").await;
     let settle = async |name: &str| {
@@ -525,6 +562,7 @@ async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: TestDatabase) {
     assert!(webhook::oldest_waiting_ms(&fresh.db).await.unwrap().is_some());
     webhook::pause(&fresh.db, id, LONG_MS).await.unwrap();
     assert_eq!(due().await, 0);
+    assert_eq!(webhook::take(&fresh.db, all_due(id), 10, LONG_MS).await.unwrap(), []);
     webhook::pause(&fresh.db, id, 0).await.unwrap();
     assert_eq!(due().await, 0, "a shorter pause does not end a longer one");
     fresh.raw.execute_unprepared("UPDATE webhook SET paused_until_ms = 1").await.unwrap();
@@ -542,7 +580,7 @@ async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: TestDatabase) {
     assert!(webhook::enable(&fresh.db, id).await.unwrap());
     assert_eq!((due().await, webhook::count_disabled(&fresh.db).await.unwrap()), (1, 0));
     assert_eq!(
-        webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap().len(),
+        webhook::take(&fresh.db, all_due(id), 10, LONG_MS).await.unwrap().len(),
         2,
         "no event was lost while it was off"
     );
@@ -561,7 +599,7 @@ async fn nothing_holds_back_an_event_that_is_sent_again(fresh: TestDatabase) {
         )
         .await
         .unwrap();
-    let mut first = webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap().remove(0);
+    let mut first = webhook::take(&fresh.db, all_due(id), 10, LONG_MS).await.unwrap().remove(0);
     for again in [
         ResendSelection::One { id: events(&fresh).await[1].id },
         ResendSelection::Since { webhook_id: id, ms_ago: LONG_MS },
@@ -575,7 +613,7 @@ async fn nothing_holds_back_an_event_that_is_sent_again(fresh: TestDatabase) {
         .unwrap();
         assert_eq!(webhook::send_again(&fresh.db, again).await.unwrap(), 2);
         assert_eq!(webhook::due(&fresh.db).await.unwrap().len(), 1, "the pause is over");
-        first = webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap().remove(0);
+        first = webhook::take(&fresh.db, all_due(id), 10, LONG_MS).await.unwrap().remove(0);
         assert_eq!(first.event_type, "reservation.confirmed");
     }
 }
@@ -596,7 +634,8 @@ async fn an_answer_that_comes_late_changes_nothing_that_was_decided_since(fresh:
         .await
         .unwrap();
     // The holds differ, because a test may take an event twice within a millisecond.
-    let take = async |hold_ms| webhook::take(&fresh.db, id, 10, hold_ms).await.unwrap().remove(0);
+    let take =
+        async |hold_ms| webhook::take(&fresh.db, all_due(id), 10, hold_ms).await.unwrap().remove(0);
     let answer = async |event: &Event, next| {
         webhook::answered(&fresh.db, &[(event.clone(), "x".into(), next)]).await.unwrap()
     };
@@ -638,7 +677,7 @@ async fn events_are_locked_in_the_order_of_their_ids() {
             .await
             .unwrap();
     }
-    let mut taken = webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap();
+    let mut taken = webhook::take(&fresh.db, all_due(id), 10, LONG_MS).await.unwrap();
     taken.sort_by_key(|event| event.id);
     let rows = [&taken[0], &taken[1]].map(|event| format!("webhook_event WHERE id = {}", event.id));
     let rows = rows.each_ref().map(String::as_str);

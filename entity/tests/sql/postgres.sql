@@ -179,7 +179,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   AND status = 'confirmed'
   AND (SELECT is_refused FROM standing_booking
   WHERE reservation_id = reservation.id) = 0 LIMIT 1) IS NOT NULL THEN CASE WHEN ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 < 300000 THEN ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 ELSE 300000 END ELSE CASE WHEN ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 < 60000 THEN ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 ELSE 60000 END END
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::UNSETTLED
@@ -369,7 +369,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE (state IN ('released')) IS TRUE
   AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_look_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $1
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('released')) IS TRUE
   AND (next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
@@ -426,10 +426,11 @@ UPDATE reservation
 
 -- entity::lifecycle::finalize::DROP_EVENTS
 DELETE FROM webhook_event
-  WHERE webhook_id IN (SELECT id FROM webhook
-  WHERE account = $1)
+  WHERE id = ANY (ARRAY(SELECT id FROM webhook_event
+  WHERE webhook_id = ANY (ARRAY(SELECT id FROM webhook
+  WHERE account = $1))
   AND reservation_id COLLATE "C" = $2
-  AND next_attempt_at_ms IS NOT NULL
+  AND next_attempt_at_ms IS NOT NULL ORDER BY webhook_id, id))
   AND key_id = (SELECT reference FROM idempotency_key
   WHERE digest = $3
   AND accepted_at_ms IS NULL);
@@ -455,7 +456,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('outcome_unknown')) IS TRUE
   AND (next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
@@ -479,7 +480,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('outcome_unknown')) IS TRUE
   AND (next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
@@ -500,7 +501,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND ((unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
@@ -1025,7 +1026,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
@@ -1055,7 +1056,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND (reference COLLATE "C" = ANY (ARRAY(SELECT json_array_elements_text($4::text::json)))
   AND (lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
@@ -1075,7 +1076,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
@@ -1097,7 +1098,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
@@ -1122,7 +1123,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
@@ -1146,7 +1147,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
@@ -1169,7 +1170,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
@@ -1274,14 +1275,16 @@ SELECT DISTINCT account FROM closed_order
   WHERE lower(client_reference COLLATE "C") IN ($1, $2, $3, $4, $5, $6, $7, $8) ORDER BY 1;
 
 -- entity::search::EXACT
-SELECT id FROM (SELECT id || '' AS id FROM reservation
-  WHERE account COLLATE "C" = ANY (ARRAY(WITH RECURSIVE known (name) AS (SELECT min(account COLLATE "C") FROM reservation UNION ALL
-  SELECT (SELECT min(account COLLATE "C") FROM reservation
-  WHERE account COLLATE "C" > name) FROM known
+SELECT id FROM (SELECT unnest(ARRAY(SELECT id || '' AS id FROM reservation
+  WHERE account COLLATE "C" = name
+  AND client_reference COLLATE "C" = number
+  AND client_reference <> '')) AS id FROM (WITH RECURSIVE known (name) AS (SELECT (SELECT account COLLATE "C" FROM reservation
+  WHERE id <> '' ORDER BY 1 LIMIT 1) UNION ALL
+  SELECT (SELECT account COLLATE "C" FROM reservation
+  WHERE account COLLATE "C" > name
+  AND id <> '' ORDER BY 1 LIMIT 1) FROM known
   WHERE name IS NOT NULL)
-  SELECT name FROM known))
-  AND client_reference COLLATE "C" IN ($1, $2, $3, $4, $5, $6, $7, $8)
-  AND client_reference <> '' UNION
+  SELECT name FROM known) AS accounts, (SELECT DISTINCT unnest(ARRAY[$1, $2, $3, $4, $5, $6, $7, $8]::text[]) AS number) AS numbers UNION
   SELECT id FROM reservation
   WHERE id COLLATE "C" = $9 UNION
   SELECT reference FROM idempotency_key
@@ -1706,7 +1709,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   WHERE next_check_at_ms IS NULL
   AND reviewed_closings < closings ORDER BY closed_at_ms LIMIT $1 FOR UPDATE SKIP LOCKED) UPDATE closed_order
   SET reviewed_closings = closings
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
   RETURNING account, client_reference, closings, (SELECT id FROM reservation
   WHERE reservation.account COLLATE "C" = closed_order.account
   AND reservation.client_reference COLLATE "C" = closed_order.client_reference
@@ -1767,14 +1770,14 @@ WITH RECURSIVE owner (id) AS (SELECT (SELECT webhook_id FROM webhook_event
 
 -- entity::tables::webhook::delivery::ANSWERED
 WITH batch(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::text[], $5::bigint[], $6::bigint[]) AS item) UPDATE webhook_event
-  SET last_answer = answer, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + pause_ms, delivered_at_ms = CASE WHEN is_delivered = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint ELSE delivered_at_ms END FROM batch
+  SET last_answer = coalesce(answer, last_answer), attempts = attempts - CASE WHEN answer IS NULL THEN 1 ELSE 0 END, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + pause_ms, delivered_at_ms = CASE WHEN is_delivered = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint ELSE delivered_at_ms END FROM batch
   WHERE id = ANY (ARRAY[event_id])
   AND attempts = attempt
   AND (next_attempt_at_ms = held_until_ms OR (next_attempt_at_ms IS NULL
   AND is_delivered = 1));
 -- for one row
 WITH batch(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS NOT MATERIALIZED (SELECT $1::bigint, $2::bigint, $3::bigint, $4::text, $5::bigint, $6::bigint) UPDATE webhook_event
-  SET last_answer = answer, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + pause_ms, delivered_at_ms = CASE WHEN is_delivered = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint ELSE delivered_at_ms END FROM set_config('lock_timeout', '1s', true), batch
+  SET last_answer = coalesce(answer, last_answer), attempts = attempts - CASE WHEN answer IS NULL THEN 1 ELSE 0 END, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + pause_ms, delivered_at_ms = CASE WHEN is_delivered = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint ELSE delivered_at_ms END FROM set_config('lock_timeout', '1s', true), batch
   WHERE id = event_id
   AND attempts = attempt
   AND (next_attempt_at_ms = held_until_ms OR (next_attempt_at_ms IS NULL
@@ -1803,25 +1806,39 @@ UPDATE webhook_event
   WHERE id = ANY (ARRAY(SELECT json_array_elements_text($1::text::json)::bigint)) ORDER BY id FOR UPDATE));
 
 -- entity::tables::webhook::delivery::POSTPONE
-WITH due AS MATERIALIZED (SELECT id, reservation_id, client_reference FROM webhook_event
-  WHERE webhook_id = $1
-  AND next_attempt_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_attempt_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED), behind AS MATERIALIZED (SELECT id AS event_id, coalesce((SELECT next_attempt_at_ms FROM webhook_event
+WITH oldest AS MATERIALIZED (SELECT id, reservation_id, client_reference, coalesce((SELECT next_attempt_at_ms FROM webhook_event
   WHERE webhook_id = $1
   AND id < due.id
   AND next_attempt_at_ms IS NOT NULL
   AND client_reference IS NOT NULL
   AND client_reference COLLATE "C" BETWEEN due.client_reference
-  AND due.client_reference ORDER BY client_reference COLLATE "C", id LIMIT 1), (SELECT next_attempt_at_ms FROM webhook_event
+  AND due.client_reference ORDER BY client_reference COLLATE "C", id LIMIT 1 OFFSET 0), (SELECT next_attempt_at_ms FROM webhook_event
   WHERE webhook_id = $1
   AND id < due.id
   AND next_attempt_at_ms IS NOT NULL
   AND reservation_id IS NOT NULL
   AND reservation_id COLLATE "C" BETWEEN due.reservation_id
-  AND due.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1)) AS until_ms FROM due) UPDATE webhook_event
+  AND due.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1 OFFSET 0)) AS first_ms FROM webhook_event AS due
+  WHERE webhook_id = $1
+  AND next_attempt_at_ms BETWEEN $4
+  AND (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_attempt_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED), behind AS MATERIALIZED (SELECT id AS event_id, CASE WHEN first_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2 THEN first_ms WHEN coalesce((SELECT next_attempt_at_ms FROM webhook_event
+  WHERE webhook_id = $1
+  AND id < due.id
+  AND next_attempt_at_ms IS NOT NULL
+  AND client_reference IS NOT NULL
+  AND client_reference COLLATE "C" BETWEEN due.client_reference
+  AND due.client_reference ORDER BY client_reference COLLATE "C", id LIMIT 1 OFFSET 1), (SELECT next_attempt_at_ms FROM webhook_event
+  WHERE webhook_id = $1
+  AND id < due.id
+  AND next_attempt_at_ms IS NOT NULL
+  AND reservation_id IS NOT NULL
+  AND reservation_id COLLATE "C" BETWEEN due.reservation_id
+  AND due.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1 OFFSET 1)) IS NOT NULL THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2 END AS until_ms FROM oldest AS due
+  WHERE first_ms IS NOT NULL) UPDATE webhook_event
   SET next_attempt_at_ms = until_ms FROM behind
   WHERE id = event_id
   AND id = ANY (ARRAY(SELECT event_id FROM behind
-  WHERE until_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2));
+  WHERE until_ms IS NOT NULL));
 
 -- entity::tables::webhook::delivery::RESUME
 WITH batch(done_id) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[]) AS item) UPDATE webhook_event
@@ -1832,13 +1849,13 @@ WITH batch(done_id) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true
   AND next_attempt_at_ms IS NOT NULL
   AND client_reference IS NOT NULL
   AND client_reference COLLATE "C" BETWEEN done.client_reference
-  AND done.client_reference ORDER BY client_reference COLLATE "C", id LIMIT 1), (SELECT id FROM webhook_event
+  AND done.client_reference ORDER BY client_reference COLLATE "C", id LIMIT 1 OFFSET 0), (SELECT id FROM webhook_event
   WHERE webhook_id = done.webhook_id
   AND id > done.id
   AND next_attempt_at_ms IS NOT NULL
   AND reservation_id IS NOT NULL
   AND reservation_id COLLATE "C" BETWEEN done.reservation_id
-  AND done.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1)) FROM webhook_event AS done
+  AND done.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1 OFFSET 0)) FROM webhook_event AS done
   WHERE done.id = done_id) FROM batch))
   AND attempts = 0
   AND coalesce(next_attempt_at_ms, 0) > (extract(epoch FROM statement_timestamp()) * 1000)::bigint;
@@ -1851,13 +1868,13 @@ WITH batch(done_id) AS NOT MATERIALIZED (SELECT $1::bigint) UPDATE webhook_event
   AND next_attempt_at_ms IS NOT NULL
   AND client_reference IS NOT NULL
   AND client_reference COLLATE "C" BETWEEN done.client_reference
-  AND done.client_reference ORDER BY client_reference COLLATE "C", id LIMIT 1), (SELECT id FROM webhook_event
+  AND done.client_reference ORDER BY client_reference COLLATE "C", id LIMIT 1 OFFSET 0), (SELECT id FROM webhook_event
   WHERE webhook_id = done.webhook_id
   AND id > done.id
   AND next_attempt_at_ms IS NOT NULL
   AND reservation_id IS NOT NULL
   AND reservation_id COLLATE "C" BETWEEN done.reservation_id
-  AND done.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1)) FROM webhook_event AS done
+  AND done.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1 OFFSET 0)) FROM webhook_event AS done
   WHERE done.id = done_id) FROM set_config('lock_timeout', '1s', true), batch))
   AND attempts = 0
   AND coalesce(next_attempt_at_ms, 0) > (extract(epoch FROM statement_timestamp()) * 1000)::bigint;
@@ -1868,6 +1885,11 @@ UPDATE webhook_event
   WHERE id = ANY (ARRAY(SELECT id FROM webhook_event AS due
   WHERE webhook_id = $1
   AND next_attempt_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND next_attempt_at_ms >= $4
+  AND (SELECT 1 FROM webhook
+  WHERE webhook.id = $1
+  AND disabled_at_ms IS NULL
+  AND coalesce(paused_until_ms, 0) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT NULL
   AND coalesce((SELECT id FROM webhook_event
   WHERE webhook_id = $1
   AND next_attempt_at_ms IS NOT NULL
@@ -1913,5 +1935,5 @@ INSERT INTO withdrawal (reservation_id, account, wished_at_ms, next_check_at_ms)
 WITH due AS MATERIALIZED (SELECT reservation_id FROM withdrawal
   WHERE next_check_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_check_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) UPDATE withdrawal
   SET next_check_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $1 + CASE WHEN wished_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 600000 THEN 60000 ELSE ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - wished_at_ms) / 10 END
-  WHERE reservation_id IN (SELECT reservation_id FROM due)
+  WHERE reservation_id = ANY (ARRAY(SELECT * FROM due))
   RETURNING reservation_id, account, wished_at_ms, next_check_at_ms;

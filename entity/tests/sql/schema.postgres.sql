@@ -219,7 +219,7 @@ CREATE TABLE reservation (
     note_changed_at_ms bigint,
     confirmed_at_ms bigint
 );
-CREATE INDEX reservation_account_c_idx ON reservation USING btree (account COLLATE "C", id COLLATE "C");
+CREATE INDEX reservation_account_c_idx ON reservation USING btree (account COLLATE "C", id COLLATE "C") WHERE (id <> ''::text);
 CREATE INDEX reservation_cancelled_idx ON reservation USING btree (account COLLATE "C", id COLLATE "C") WHERE (status = 'cancelled'::text);
 CREATE INDEX reservation_client_reference_idx ON reservation USING btree (account COLLATE "C", client_reference COLLATE "C", id COLLATE "C") WHERE (client_reference <> ''::text);
 CREATE INDEX reservation_start_idx ON reservation USING btree (account COLLATE "C", starts_at_us, id COLLATE "C") WHERE (starts_at_us IS NOT NULL);
@@ -304,7 +304,6 @@ CREATE INDEX webhook_event_due_idx ON webhook_event USING btree (webhook_id, nex
 CREATE INDEX webhook_event_given_up_idx ON webhook_event USING btree (webhook_id) WHERE ((next_attempt_at_ms IS NULL) AND (delivered_at_ms IS NULL));
 CREATE INDEX webhook_event_order_idx ON webhook_event USING btree (webhook_id, reservation_id COLLATE "C", id) WHERE (next_attempt_at_ms IS NOT NULL);
 CREATE INDEX webhook_event_reference_idx ON webhook_event USING btree (webhook_id, client_reference COLLATE "C", id) WHERE ((next_attempt_at_ms IS NOT NULL) AND (client_reference IS NOT NULL));
-CREATE INDEX webhook_event_waiting_idx ON webhook_event USING btree (id) WHERE (next_attempt_at_ms IS NOT NULL);
 CREATE UNIQUE INDEX webhook_event_pkey ON webhook_event USING btree (id);
 -- trigger webhook_event_count
 

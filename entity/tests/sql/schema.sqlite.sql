@@ -288,7 +288,6 @@ CREATE INDEX webhook_event_due_idx ON webhook_event (webhook_id, next_attempt_at
 CREATE INDEX webhook_event_given_up_idx ON webhook_event (webhook_id) WHERE next_attempt_at_ms IS NULL AND delivered_at_ms IS NULL;
 CREATE INDEX webhook_event_order_idx ON webhook_event (webhook_id, reservation_id , id) WHERE next_attempt_at_ms IS NOT NULL;
 CREATE INDEX webhook_event_reference_idx ON webhook_event (webhook_id, client_reference , id) WHERE next_attempt_at_ms IS NOT NULL AND client_reference IS NOT NULL;
-CREATE INDEX webhook_event_waiting_idx ON webhook_event (id) WHERE next_attempt_at_ms IS NOT NULL;
 
 CREATE TABLE withdrawal (
     reservation_id   text  PRIMARY KEY NOT NULL,

@@ -175,7 +175,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   AND status = 'confirmed'
   AND (SELECT is_refused FROM standing_booking
   WHERE reservation_id = reservation.id) = 0 LIMIT 1) IS NOT NULL THEN CASE WHEN (CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - closed_at_ms) / 10 < 300000 THEN (CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - closed_at_ms) / 10 ELSE 300000 END ELSE CASE WHEN (CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - closed_at_ms) / 10 < 60000 THEN (CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - closed_at_ms) / 10 ELSE 60000 END END
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest IN (SELECT * FROM due)
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::UNSETTLED
@@ -368,7 +368,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE (state IN ('released')) IS TRUE
   AND next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY next_look_at_ms LIMIT $2 ) UPDATE idempotency_key
   SET next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $1
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest IN (SELECT * FROM due)
   AND (state IN ('released')) IS TRUE
   AND (next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
@@ -425,10 +425,11 @@ UPDATE reservation
 
 -- entity::lifecycle::finalize::DROP_EVENTS
 DELETE FROM webhook_event
+  WHERE id IN (SELECT id FROM webhook_event
   WHERE webhook_id IN (SELECT id FROM webhook
   WHERE account = $1)
   AND reservation_id = $2
-  AND next_attempt_at_ms IS NOT NULL
+  AND next_attempt_at_ms IS NOT NULL ORDER BY webhook_id, id)
   AND key_id = (SELECT reference FROM idempotency_key
   WHERE digest = $3
   AND accepted_at_ms IS NULL);
@@ -454,7 +455,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest IN (SELECT * FROM due)
   AND (state IN ('outcome_unknown')) IS TRUE
   AND (next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
@@ -478,7 +479,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest IN (SELECT * FROM due)
   AND (state IN ('outcome_unknown')) IS TRUE
   AND (next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
@@ -499,7 +500,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest IN (SELECT * FROM due)
   AND (state IN ('in_progress')) IS TRUE
   AND ((unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
@@ -935,7 +936,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest IN (SELECT * FROM due)
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
@@ -965,7 +966,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest IN (SELECT * FROM due)
   AND (state IN ('in_progress')) IS TRUE
   AND (reference IN (SELECT value FROM json_each($4))
   AND (lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
@@ -985,7 +986,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest IN (SELECT * FROM due)
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
@@ -1007,7 +1008,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest IN (SELECT * FROM due)
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
@@ -1032,7 +1033,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest IN (SELECT * FROM due)
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
@@ -1056,7 +1057,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest IN (SELECT * FROM due)
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
@@ -1079,7 +1080,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest IN (SELECT * FROM due)
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
@@ -1185,9 +1186,11 @@ SELECT DISTINCT account FROM closed_order
 
 -- entity::search::EXACT
 SELECT id FROM (SELECT id || '' AS id FROM reservation
-  WHERE account IN (WITH RECURSIVE known (name) AS (SELECT min(account) FROM reservation UNION ALL
-  SELECT (SELECT min(account) FROM reservation
-  WHERE account > name) FROM known
+  WHERE account IN (WITH RECURSIVE known (name) AS (SELECT (SELECT account FROM reservation
+  WHERE id <> '' ORDER BY 1 LIMIT 1) UNION ALL
+  SELECT (SELECT account FROM reservation
+  WHERE account > name
+  AND id <> '' ORDER BY 1 LIMIT 1) FROM known
   WHERE name IS NOT NULL)
   SELECT name FROM known)
   AND client_reference IN ($1, $2, $3, $4, $5, $6, $7, $8)
@@ -1602,7 +1605,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   WHERE next_check_at_ms IS NULL
   AND reviewed_closings < closings ORDER BY closed_at_ms LIMIT $1 ) UPDATE closed_order
   SET reviewed_closings = closings
-  WHERE digest IN (SELECT digest FROM due)
+  WHERE digest IN (SELECT * FROM due)
   RETURNING account, client_reference, closings, (SELECT id FROM reservation
   WHERE reservation.account = closed_order.account
   AND reservation.client_reference = closed_order.client_reference
@@ -1662,7 +1665,7 @@ WITH RECURSIVE owner (id) AS (SELECT (SELECT webhook_id FROM webhook_event
 -- entity::tables::webhook::delivery::ANSWERED
 WITH given(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE event_id IS NOT NULL) UPDATE webhook_event
-  SET last_answer = answer, next_attempt_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + pause_ms, delivered_at_ms = CASE WHEN is_delivered = 1 THEN CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ELSE delivered_at_ms END FROM batch
+  SET last_answer = coalesce(answer, last_answer), attempts = attempts - CASE WHEN answer IS NULL THEN 1 ELSE 0 END, next_attempt_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + pause_ms, delivered_at_ms = CASE WHEN is_delivered = 1 THEN CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ELSE delivered_at_ms END FROM batch
   WHERE id = event_id
   AND attempts = attempt
   AND (next_attempt_at_ms = held_until_ms OR (next_attempt_at_ms IS NULL
@@ -1690,25 +1693,39 @@ UPDATE webhook_event
   WHERE id IN (SELECT value FROM json_each($1));
 
 -- entity::tables::webhook::delivery::POSTPONE
-WITH due AS MATERIALIZED (SELECT id, reservation_id, client_reference FROM webhook_event
-  WHERE webhook_id = $1
-  AND next_attempt_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY next_attempt_at_ms LIMIT $3 ), behind AS MATERIALIZED (SELECT id AS event_id, coalesce((SELECT next_attempt_at_ms FROM webhook_event
+WITH oldest AS MATERIALIZED (SELECT id, reservation_id, client_reference, coalesce((SELECT next_attempt_at_ms FROM webhook_event
   WHERE webhook_id = $1
   AND id < due.id
   AND next_attempt_at_ms IS NOT NULL
   AND client_reference IS NOT NULL
   AND client_reference BETWEEN due.client_reference
-  AND due.client_reference ORDER BY client_reference, id LIMIT 1), (SELECT next_attempt_at_ms FROM webhook_event
+  AND due.client_reference ORDER BY client_reference, id LIMIT 1 OFFSET 0), (SELECT next_attempt_at_ms FROM webhook_event
   WHERE webhook_id = $1
   AND id < due.id
   AND next_attempt_at_ms IS NOT NULL
   AND reservation_id IS NOT NULL
   AND reservation_id BETWEEN due.reservation_id
-  AND due.reservation_id ORDER BY reservation_id, id LIMIT 1)) AS until_ms FROM due) UPDATE webhook_event
+  AND due.reservation_id ORDER BY reservation_id, id LIMIT 1 OFFSET 0)) AS first_ms FROM webhook_event AS due
+  WHERE webhook_id = $1
+  AND next_attempt_at_ms BETWEEN $4
+  AND CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY next_attempt_at_ms LIMIT $3 ), behind AS MATERIALIZED (SELECT id AS event_id, CASE WHEN first_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2 THEN first_ms WHEN coalesce((SELECT next_attempt_at_ms FROM webhook_event
+  WHERE webhook_id = $1
+  AND id < due.id
+  AND next_attempt_at_ms IS NOT NULL
+  AND client_reference IS NOT NULL
+  AND client_reference BETWEEN due.client_reference
+  AND due.client_reference ORDER BY client_reference, id LIMIT 1 OFFSET 1), (SELECT next_attempt_at_ms FROM webhook_event
+  WHERE webhook_id = $1
+  AND id < due.id
+  AND next_attempt_at_ms IS NOT NULL
+  AND reservation_id IS NOT NULL
+  AND reservation_id BETWEEN due.reservation_id
+  AND due.reservation_id ORDER BY reservation_id, id LIMIT 1 OFFSET 1)) IS NOT NULL THEN CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2 END AS until_ms FROM oldest AS due
+  WHERE first_ms IS NOT NULL) UPDATE webhook_event
   SET next_attempt_at_ms = until_ms FROM behind
   WHERE id = event_id
   AND id IN (SELECT event_id FROM behind
-  WHERE until_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2);
+  WHERE until_ms IS NOT NULL);
 
 -- entity::tables::webhook::delivery::RESUME
 WITH given(done_id) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -1720,13 +1737,13 @@ WITH given(done_id) AS (VALUES {rows}), batch AS (SELECT * FROM given
   AND next_attempt_at_ms IS NOT NULL
   AND client_reference IS NOT NULL
   AND client_reference BETWEEN done.client_reference
-  AND done.client_reference ORDER BY client_reference, id LIMIT 1), (SELECT id FROM webhook_event
+  AND done.client_reference ORDER BY client_reference, id LIMIT 1 OFFSET 0), (SELECT id FROM webhook_event
   WHERE webhook_id = done.webhook_id
   AND id > done.id
   AND next_attempt_at_ms IS NOT NULL
   AND reservation_id IS NOT NULL
   AND reservation_id BETWEEN done.reservation_id
-  AND done.reservation_id ORDER BY reservation_id, id LIMIT 1)) FROM webhook_event AS done
+  AND done.reservation_id ORDER BY reservation_id, id LIMIT 1 OFFSET 0)) FROM webhook_event AS done
   WHERE done.id = done_id) FROM batch)
   AND attempts = 0
   AND coalesce(next_attempt_at_ms, 0) > CAST(round(unixepoch('subsec') * 1000) AS INTEGER);
@@ -1737,6 +1754,11 @@ UPDATE webhook_event
   WHERE id IN (SELECT id FROM webhook_event AS due
   WHERE webhook_id = $1
   AND next_attempt_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND next_attempt_at_ms >= $4
+  AND (SELECT 1 FROM webhook
+  WHERE webhook.id = $1
+  AND disabled_at_ms IS NULL
+  AND coalesce(paused_until_ms, 0) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT NULL
   AND coalesce((SELECT id FROM webhook_event
   WHERE webhook_id = $1
   AND next_attempt_at_ms IS NOT NULL
@@ -1782,5 +1804,5 @@ INSERT INTO withdrawal (reservation_id, account, wished_at_ms, next_check_at_ms)
 WITH due AS MATERIALIZED (SELECT reservation_id FROM withdrawal
   WHERE next_check_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY next_check_at_ms LIMIT $2 ) UPDATE withdrawal
   SET next_check_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $1 + CASE WHEN wished_at_ms < CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 600000 THEN 60000 ELSE (CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - wished_at_ms) / 10 END
-  WHERE reservation_id IN (SELECT reservation_id FROM due)
+  WHERE reservation_id IN (SELECT * FROM due)
   RETURNING reservation_id, account, wished_at_ms, next_check_at_ms;

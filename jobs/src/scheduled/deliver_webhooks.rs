@@ -5,42 +5,41 @@
 //! one reservation or order, an event is sent only after the earlier ones.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use entity::database::{Database, StoreError};
-use entity::tables::webhook::{self, DeliveryOutcome, Event, Webhook};
+use entity::tables::webhook::{self, DeliveryOutcome, DueEvents, Event, Webhook};
 use reqwest::Url;
-use tokio::sync::Semaphore;
 use tokio::task::{JoinError, JoinSet};
+use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use crate::engine::retry::add_jitter_ms;
 use crate::process::boot_clock::{BootInstant, millis};
 use crate::process::metrics::Metrics;
+use crate::webhooks::queue::EventQueue;
 use crate::webhooks::{CALL_TIMEOUT, DeliveryVerdict, Receiver, ReceiverResponse};
 
-/// The most concurrent calls per webhook, so that a hanging receiver cannot block the others.
-const CALLS_PER_WEBHOOK: usize = 16;
-/// How often a run looks for events while calls are in flight.
+/// How often a run looks for further webhooks with events.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// A run that has caught up with the bookings lets new events gather for this long. It would
+/// otherwise spend its statements on a few events at a time.
+const GATHER_EVENTS_MS: i64 = 200;
+/// A run has caught up if its batch is not full, and has no event older than this.
+const NEW_EVENT_MS: i64 = 1000;
+/// How long a response waits for others, so that they share a commit.
+const GATHER_RESPONSES: Duration = Duration::from_millis(50);
 /// A run waits for the end of a shorter pause. The next run, by default after five seconds, would
 /// leave a receiver that allows some events per second idle for most of the time.
 const SHORT_PAUSE_MS: i64 = 5000;
 /// How often a run looks for events while it waits for the end of a pause.
 const PAUSE_POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// How long a receiver's request for a pause holds without the database. Events that are taken
-/// while the pause is being stored would be refused too, and their retries would come ever later.
-const STORING_PAUSE: Duration = Duration::from_millis(500);
-/// This many gateway errors without a delivery between them pause a webhook. A single one would
-/// throttle a receiver that mostly works.
-const GATEWAY_ERRORS_TO_PAUSE: u32 = 5;
-const GATEWAY_PAUSE_S: i64 = 5;
 /// An event that was taken becomes due again after this time, unless its result was stored.
 const REDELIVER_AFTER: Duration = CALL_TIMEOUT.saturating_mul(2);
-/// The batch size for postponing events that must wait for an earlier one.
-const POSTPONE_BATCH_SIZE: u32 = 500;
+/// How often, and in which batches, a run postpones events that must wait for an earlier one.
+const POSTPONE_INTERVAL: Duration = Duration::from_millis(500);
+const POSTPONE_BATCH_SIZE: u32 = 128;
 /// How often an event is retried. The pauses double from one second, and add up to three days.
 ///
 /// Standard Webhooks suggests five minutes after the second failure, which would keep a backlog
@@ -72,14 +71,34 @@ pub struct DeliveryReport {
 #[derive(Debug, Clone)]
 struct WebhookClient {
     receiver: Result<Receiver, String>,
-    free: Arc<Semaphore>,
-    /// When the receiver last asked for a pause.
-    busy_at: Arc<Mutex<Option<BootInstant>>>,
-    /// The number of gateway errors since the last delivery.
-    gateway_errors: Arc<AtomicU32>,
+    queue: Arc<EventQueue>,
 }
 
-type RunningDeliveries = JoinSet<(Event, ReceiverResponse)>;
+/// An event, and the response to its call if it had one.
+type Delivery = (Event, Option<ReceiverResponse>);
+type RunningDeliveries = JoinSet<Delivery>;
+
+/// What a run remembers from one look for events to the next.
+#[derive(Default)]
+struct Run {
+    calls: RunningDeliveries,
+    /// The webhooks that had events at the last search, unless a batch has since found none.
+    due: Vec<(WebhookClient, DueEvents)>,
+    searched_at: Option<BootInstant>,
+    postponed_at: Option<BootInstant>,
+    /// When the run last caught up with each webhook.
+    caught_up_at: HashMap<i64, BootInstant>,
+}
+
+impl Run {
+    fn lets_events_gather(&self, webhook_id: i64) -> bool {
+        self.caught_up_at.get(&webhook_id).is_some_and(|at| at.elapsed_ms() < GATHER_EVENTS_MS)
+    }
+
+    fn lets_any_gather(&self) -> bool {
+        self.caught_up_at.keys().any(|id| self.lets_events_gather(*id))
+    }
+}
 
 impl DeliverWebhooks {
     pub fn new(db: Database, proxy: Option<Url>, metrics: Metrics, time_limit: Duration) -> Self {
@@ -94,30 +113,29 @@ impl DeliverWebhooks {
         let began = BootInstant::now();
         let mut report = DeliveryReport::default();
         let mut failed = None;
-        let mut calls = RunningDeliveries::new();
-        let mut postponed_at: Option<BootInstant> = None;
+        let mut run = Run::default();
         let mut waits_until_ms = 0;
         loop {
             let is_over = began.elapsed_ms() >= millis(self.time_limit);
             let may_take = failed.is_none() && !stop.is_cancelled() && !is_over;
             // This is read before the events are taken, so the last look comes after the pause.
-            let is_waiting = may_take && began.elapsed_ms() < waits_until_ms;
+            let is_waiting =
+                may_take && (began.elapsed_ms() < waits_until_ms || run.lets_any_gather());
             if may_take {
-                let postpones = postponed_at.is_none_or(|at| at.elapsed() >= POLL_INTERVAL);
-                failed = self.start_due_deliveries(&mut calls, postpones).await.err();
-                postponed_at = if postpones { Some(BootInstant::now()) } else { postponed_at };
+                failed = self.start_due_deliveries(&mut run, stop).await.err();
             }
+            let calls = &mut run.calls;
             tokio::select! {
                 ended = calls.join_next(), if !(is_waiting && calls.is_empty()) => {
                     let Some(ended) = ended else { break };
-                    let wait_ms = self.record_results(ended, &mut calls, &mut report).await;
+                    let wait_ms = self.record_results(ended, calls, &mut report).await;
                     waits_until_ms = waits_until_ms.max(began.elapsed_ms() + wait_ms);
                 }
                 () = tokio::time::sleep(PAUSE_POLL_INTERVAL), if is_waiting => {}
                 () = tokio::time::sleep(POLL_INTERVAL), if may_take => {}
                 // A receiver that hangs must not hold up the next run, which calls the others.
                 () = tokio::time::sleep(POLL_INTERVAL), if is_over && !stop.is_cancelled() => {
-                    tokio::spawn(self.clone().drain_deliveries(calls));
+                    tokio::spawn(self.clone().drain_deliveries(std::mem::take(calls)));
                     break;
                 }
             }
@@ -131,58 +149,64 @@ impl DeliverWebhooks {
         }
     }
 
-    /// Takes the events that are due, and starts their calls. With `postpones`, it first postpones
-    /// the events that must wait for an earlier one.
+    /// Takes the events that are due, and starts their calls.
     async fn start_due_deliveries(
         &self,
-        calls: &mut RunningDeliveries,
-        postpones: bool,
+        run: &mut Run,
+        stop: &CancellationToken,
     ) -> Result<(), StoreError> {
-        for webhook in webhook::due(&self.db).await? {
-            let id = webhook.id;
-            let postpone = || {
-                webhook::postpone_blocked_events(
-                    &self.db,
-                    id,
-                    POSTPONE_BATCH_SIZE,
-                    millis(REDELIVER_AFTER),
-                )
-            };
-            while postpones && postpone().await? > u64::from(POSTPONE_BATCH_SIZE / 2) {}
-            let WebhookClient { receiver, free, busy_at, gateway_errors } =
-                self.client_for(webhook);
-            let last_busy = *busy_at.lock().unwrap_or_else(PoisonError::into_inner);
-            if last_busy.is_some_and(|at| at.elapsed() < STORING_PAUSE) {
-                continue;
+        if run.searched_at.is_some_and(|at| at.elapsed() < POLL_INTERVAL) {
+            self.start_batches(run, stop).await?;
+            // Only a new search can show that nothing else is due.
+            let would_end = run.calls.is_empty() && !run.lets_any_gather();
+            if !run.due.is_empty() && !would_end {
+                return Ok(());
             }
-            // Wait until half of the permits are free, because taking a batch costs the database no
-            // more than taking one event.
-            if free.available_permits() < CALLS_PER_WEBHOOK / 2 {
-                continue;
+        }
+        let due = webhook::due(&self.db).await?;
+        run.due = due.into_iter().map(|(hook, events)| (self.client_for(hook), events)).collect();
+        run.searched_at = Some(BootInstant::now());
+        self.start_batches(run, stop).await
+    }
+
+    /// Starts a batch for each known webhook whose queue has room.
+    async fn start_batches(
+        &self,
+        run: &mut Run,
+        stop: &CancellationToken,
+    ) -> Result<(), StoreError> {
+        let hold_ms = millis(REDELIVER_AFTER);
+        if !run.due.is_empty()
+            && run.postponed_at.is_none_or(|at| at.elapsed() >= POSTPONE_INTERVAL)
+        {
+            for (_, due) in &run.due {
+                let postpone = || {
+                    webhook::postpone_blocked_events(&self.db, *due, POSTPONE_BATCH_SIZE, hold_ms)
+                };
+                while postpone().await? > u64::from(POSTPONE_BATCH_SIZE / 2) {}
             }
-            for event in
-                webhook::take(&self.db, id, free.available_permits(), millis(REDELIVER_AFTER))
-                    .await?
-            {
-                let (receiver, busy_at) = (receiver.clone(), Arc::clone(&busy_at));
-                let gateway_errors = Arc::clone(&gateway_errors);
-                let permit = Arc::clone(&free).acquire_owned().await;
-                calls.spawn(async move {
-                    let _permit = permit;
-                    let mut answer = match receiver {
-                        Ok(receiver) => receiver.send(&event).await,
-                        Err(why) => {
-                            ReceiverResponse { text: why, verdict: DeliveryVerdict::Failed }
-                        }
-                    };
-                    answer.verdict = count_gateway_errors(answer.verdict, &gateway_errors);
-                    if matches!(answer.verdict, DeliveryVerdict::Busy { .. }) {
-                        *busy_at.lock().unwrap_or_else(PoisonError::into_inner) =
-                            Some(BootInstant::now());
-                    }
-                    (event, answer)
-                });
+            run.postponed_at = Some(BootInstant::now());
+        }
+        for (client, due) in std::mem::take(&mut run.due) {
+            let batch = client.queue.next_batch();
+            if let Some(batch) = batch.filter(|_| !run.lets_events_gather(due.webhook_id)) {
+                let events = webhook::take(&self.db, due, batch.room, hold_ms).await?;
+                if events.is_empty() {
+                    continue;
+                }
+                let is_new = |event: &Event| {
+                    (0..NEW_EVENT_MS).contains(&(event.now_ms - event.created_at_ms))
+                };
+                if events.len() < batch.room && events.iter().all(is_new) {
+                    run.caught_up_at.insert(due.webhook_id, BootInstant::now());
+                }
+                for event in events {
+                    let response =
+                        batch.push(send(client.receiver.clone(), event.clone()), stop.clone());
+                    run.calls.spawn(async move { (event, response.await) });
+                }
             }
+            run.due.push((client, due));
         }
         Ok(())
     }
@@ -191,35 +215,32 @@ impl DeliverWebhooks {
     /// such as a new secret.
     fn client_for(&self, webhook: Webhook) -> WebhookClient {
         let mut called = self.called.lock().unwrap_or_else(PoisonError::into_inner);
-        let before = called.get(&webhook.id);
-        let free = before.map_or_else(
-            || Arc::new(Semaphore::new(CALLS_PER_WEBHOOK)),
-            |before| Arc::clone(&before.free),
-        );
-        let busy_at = before.map(|before| Arc::clone(&before.busy_at)).unwrap_or_default();
-        let gateway_errors =
-            before.map(|before| Arc::clone(&before.gateway_errors)).unwrap_or_default();
         let id = webhook.id;
+        let before = called.get(&id);
+        let queue = before.map(|before| Arc::clone(&before.queue)).unwrap_or_default();
         let receiver = match before {
             Some(WebhookClient { receiver: Ok(receiver), .. }) => Ok(receiver.with(webhook)),
             Some(_) | None => Receiver::new(webhook, self.proxy.as_ref()),
         };
-        let now = WebhookClient { receiver, free, busy_at, gateway_errors };
+        let now = WebhookClient { receiver, queue };
         called.insert(id, now.clone());
         now
     }
 
-    /// Stores this result, and all others that have arrived meanwhile, in one commit. Returns how
-    /// long the run should wait for paused receivers, in milliseconds.
+    /// Stores this result, and the others that arrive soon, in one commit. Returns how long the run
+    /// should wait for paused receivers, in milliseconds.
     async fn record_results(
         &self,
-        ended: Result<(Event, ReceiverResponse), JoinError>,
+        ended: Result<Delivery, JoinError>,
         calls: &mut RunningDeliveries,
         report: &mut DeliveryReport,
     ) -> i64 {
-        let more = std::iter::from_fn(|| calls.try_join_next());
-        let answers: Vec<_> = std::iter::once(ended).chain(more).flatten().collect();
-        for (_, answer) in &answers {
+        let until = Instant::now() + GATHER_RESPONSES;
+        let mut answers = Vec::from_iter(ended);
+        while let Ok(Some(ended)) = timeout_at(until, calls.join_next()).await {
+            answers.extend(ended);
+        }
+        for answer in answers.iter().filter_map(|(_, answer)| answer.as_ref()) {
             let is_delivered = answer.verdict == DeliveryVerdict::Delivered;
             *(if is_delivered { &mut report.delivered } else { &mut report.failed }) += 1;
             self.metrics.webhook_called(if is_delivered { "delivered" } else { "failed" });
@@ -230,15 +251,16 @@ impl DeliverWebhooks {
         })
     }
 
-    async fn apply_responses(
-        &self,
-        answers: Vec<(Event, ReceiverResponse)>,
-    ) -> Result<i64, StoreError> {
+    async fn apply_responses(&self, answers: Vec<Delivery>) -> Result<i64, StoreError> {
         let mut noted = Vec::new();
         let mut waits_ms = Vec::new();
         let mut busy_s = BTreeMap::<i64, i64>::new();
         let mut gone = BTreeSet::new();
-        for (event, ReceiverResponse { text, verdict }) in answers {
+        for (event, answer) in answers {
+            let Some(ReceiverResponse { text, verdict }) = answer else {
+                noted.push((event, String::new(), DeliveryOutcome::NotSent));
+                continue;
+            };
             let next = match verdict {
                 DeliveryVerdict::Delivered => DeliveryOutcome::Delivered,
                 DeliveryVerdict::Gone => DeliveryOutcome::Again { in_ms: 0 },
@@ -285,18 +307,11 @@ impl DeliverWebhooks {
     }
 }
 
-/// Turns the last of several gateway errors in a row into a pause.
-fn count_gateway_errors(verdict: DeliveryVerdict, count: &AtomicU32) -> DeliveryVerdict {
-    match verdict {
-        DeliveryVerdict::Delivered => count.store(0, Ordering::Relaxed),
-        DeliveryVerdict::GatewayError
-            if count.fetch_add(1, Ordering::Relaxed) >= GATEWAY_ERRORS_TO_PAUSE - 1 =>
-        {
-            return DeliveryVerdict::Busy { seconds: GATEWAY_PAUSE_S };
-        }
-        _ => {}
+async fn send(receiver: Result<Receiver, String>, event: Event) -> ReceiverResponse {
+    match receiver {
+        Ok(receiver) => receiver.send(&event).await,
+        Err(why) => ReceiverResponse { text: why, verdict: DeliveryVerdict::Failed },
     }
-    verdict
 }
 
 /// Decides whether and when to retry after this failed attempt. `busy_s` is the receiver's
@@ -322,21 +337,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_five_gateway_errors_in_a_row_pause_a_webhook() {
-        use DeliveryVerdict::{Busy, Delivered, GatewayError};
-        let count = AtomicU32::default();
-        let verdicts = [[GatewayError; 4].as_slice(), &[Delivered], &[GatewayError; 5]].concat();
-        let first_pause = verdicts
-            .into_iter()
-            .position(|verdict| matches!(count_gateway_errors(verdict, &count), Busy { .. }));
-        assert_eq!(first_pause, Some(9));
-    }
-
-    #[test]
     fn the_pauses_grow_until_the_event_is_given_up() {
         let pause_s = |attempt, busy_s| match retry_or_give_up(attempt, busy_s) {
             DeliveryOutcome::Again { in_ms } => in_ms / 1000,
-            DeliveryOutcome::Delivered | DeliveryOutcome::GiveUp => -1,
+            DeliveryOutcome::Delivered | DeliveryOutcome::GiveUp | DeliveryOutcome::NotSent => -1,
         };
         assert_eq!([pause_s(1, 0), pause_s(2, 0)], [1, 2]);
         assert!((512..=640).contains(&pause_s(10, 60)));

@@ -2,6 +2,7 @@
 //! `scheduled/deliver_webhooks.rs` decides when.
 
 pub(crate) mod address;
+pub(crate) mod queue;
 mod signature;
 
 use std::time::Duration;
@@ -9,7 +10,7 @@ use std::time::Duration;
 use entity::tables::webhook::{Event, Webhook};
 use entity::timestamp::Timestamp;
 use reqwest::{
-    Client, Url,
+    Client, Response, Url,
     header::{CONTENT_TYPE, RETRY_AFTER},
 };
 use serde::Serialize;
@@ -21,6 +22,9 @@ pub use signature::new_secret;
 
 /// For one call, from the connection to the end of the response's head.
 pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(15);
+/// Beyond these limits, a new connection costs less than the rest of a response's body.
+const BODY_TIMEOUT: Duration = Duration::from_millis(500);
+const MAX_BODY_BYTES: usize = 64 << 10;
 
 /// What a receiver answered.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -126,11 +130,22 @@ impl Receiver {
                     502..=504 => DeliveryVerdict::GatewayError,
                     _ => DeliveryVerdict::Failed,
                 };
+                let _ = tokio::time::timeout(BODY_TIMEOUT, discard_body(response)).await;
                 ReceiverResponse { text: status.as_u16().to_string(), verdict }
             }
             Err(error) if error.is_timeout() => failed("no answer in time"),
             Err(error) => failed(&address::root_cause(&error)),
         }
+    }
+}
+
+/// Only a connection whose response was read to its end is used again.
+async fn discard_body(mut response: Response) {
+    let mut bytes = 0;
+    while bytes <= MAX_BODY_BYTES
+        && let Ok(Some(chunk)) = response.chunk().await
+    {
+        bytes += chunk.len();
     }
 }
 

@@ -52,6 +52,7 @@ mod m20270105_000070_create_origin_period;
 mod m20270105_000072_add_change_settings;
 mod m20270105_000074_add_refusal_words;
 mod m20270105_000076_add_deadline;
+mod m20270105_000078_narrow_indexes;
 
 /// The indexes that their migrations may leave to [`crate::late_indexes::build`].
 pub(crate) const LATE_INDEXES: &[LateIndex] = &[
@@ -120,5 +121,6 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20270105_000072_add_change_settings::Migration),
         Box::new(m20270105_000074_add_refusal_words::Migration),
         Box::new(m20270105_000076_add_deadline::Migration),
+        Box::new(m20270105_000078_narrow_indexes::Migration),
     ]
 }

@@ -68,7 +68,7 @@ async fn reads_follow_the_work_and_not_the_age(case: &Case) {
     assert!(excessive.is_empty(), "these steps read too much: {excessive:#?}");
 }
 
-async fn private_server() -> (Server, tempfile::TempDir) {
+pub(super) async fn private_server() -> (Server, tempfile::TempDir) {
     let programs = Programs::find().expect("PostgreSQL is installed");
     let folder = programs.owned_folder("reservation-aged-");
     let server = Server::new(&programs, folder.path(), "data", free_port(), 50);
@@ -455,8 +455,7 @@ async fn statistics_of_three_keys_make_no_batch_read_its_table(case: &Case) {
     .await;
     api.kill_9();
     let after = case.database.rows_read_by_table().await;
-    // The claim of an order may still read its account's reservations (docs/operate/scaling.md).
-    for table in ["idempotency_key", "webhook_event"] {
+    for table in ["idempotency_key", "reservation", "webhook_event"] {
         let read = after[table] - before[table];
         eprintln!("{table}: {read}");
         assert!(read < 25 * BOOKINGS as i64, "{read} rows of {table}");

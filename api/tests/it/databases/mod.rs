@@ -2,6 +2,8 @@
 
 mod aged;
 mod backup;
+mod early_plans;
+mod event_costs;
 mod failover;
 mod forgotten_connections;
 mod full_volume;

@@ -1,14 +1,18 @@
 //! Bulk work makes few round trips. On loopback they cost nothing, so the tests count them.
 
+use std::sync::{Arc, Mutex};
+
 use crate::common::aged::KeyKind;
 use crate::common::distant::DistantDatabase;
 use crate::common::lists::ListShape;
+use crate::common::proxy::{Inspector, Proxy, ProxyAction};
 use crate::support::prelude::*;
 use crate::support::receiver::{Receiver, ReceiverAction};
 
 tests!(postgres [
-    a_batch_of_events_takes_four_round_trips,
+    a_batch_of_events_takes_three_round_trips,
     a_list_is_compared_in_batches,
+    an_upgrade_keeps_its_locks_for_a_few_round_trips,
     the_cleanup_takes_one_round_trip_per_statement,
 ]);
 
@@ -21,7 +25,7 @@ async fn count(case: &Case, upstream: &Upstream, arguments: &str) -> (String, u6
 }
 
 /// The events belong to one order, so each is a batch of its own however fast the receiver is.
-async fn a_batch_of_events_takes_four_round_trips(case: &Case) {
+async fn a_batch_of_events_takes_three_round_trips(case: &Case) {
     const EVENTS: usize = 100;
     let (upstream, api) = case.start_service().await;
     api.kill_9();
@@ -39,8 +43,38 @@ async fn a_batch_of_events_takes_four_round_trips(case: &Case) {
     })
     .await;
     assert_eq!(receiver.requests().len(), EVENTS);
-    // The job also polls once per second. One statement in a transaction would make it six.
-    assert!(round_trips < 6 * EVENTS as u64, "{round_trips} round trips");
+    // The job also polls a few times per second. One statement in a transaction would make it five.
+    assert!(round_trips < 5 * EVENTS as u64, "{round_trips} round trips");
+}
+
+/// Requests wait from the first lock of a migration until the commit.
+async fn an_upgrade_keeps_its_locks_for_a_few_round_trips(case: &Case) {
+    let raw = case.database.connect().await;
+    // The schema of 0.3.0.
+    migration::up_to(&raw, 16).await.unwrap();
+    let sent = Arc::<Mutex<Vec<String>>>::default();
+    let log = Arc::clone(&sent);
+    let record = move || -> Inspector {
+        let (log, mut was_request) = (Arc::clone(&log), false);
+        Box::new(move |is_request, bytes| {
+            if is_request {
+                let mut log = log.lock().unwrap();
+                log.extend((!was_request).then(String::new));
+                log.last_mut().unwrap().push_str(&String::from_utf8_lossy(bytes));
+            }
+            was_request = is_request;
+            ProxyAction::Pass
+        })
+    };
+    let proxy = Proxy::inspected(case.database.address(), record).await;
+    let url = crate::common::database::Database::url(&case.database, Some(proxy.port()));
+    let up = case.program("migration").set("DATABASE_URL", url);
+    up.arguments(["up"]).run().await.expect_success();
+    let sent = sent.lock().unwrap();
+    let locked = sent.iter().skip_while(|text| !text.contains("ALTER TABLE"));
+    let round_trips = locked.take_while(|text| !text.contains("COMMIT\0")).count();
+    eprintln!("{round_trips} round trips before the commit");
+    assert!((1..10).contains(&round_trips), "{round_trips} round trips");
 }
 
 async fn a_list_is_compared_in_batches(case: &Case) {

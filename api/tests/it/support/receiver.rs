@@ -18,6 +18,8 @@ const FORGED: &str = "400 Bad Signature";
 pub enum ReceiverAction {
     /// A status, and further lines of the head.
     Say(&'static str),
+    /// 200, with a body that arrives after the head.
+    Body,
     /// Breaks the connection.
     Drop,
     /// Never answers.
@@ -36,6 +38,7 @@ struct Inner {
     seen: Mutex<Vec<(Message, &'static str)>>,
     /// Calls that the sender has given up.
     given_up: AtomicUsize,
+    connections: AtomicUsize,
     server: mock::Server,
 }
 
@@ -48,6 +51,7 @@ impl Receiver {
             secret: OnceLock::new(),
             seen: Mutex::default(),
             given_up: AtomicUsize::new(0),
+            connections: AtomicUsize::new(0),
             server: mock::Server::default(),
         }));
         receiver.open().await;
@@ -64,6 +68,7 @@ impl Receiver {
     }
 
     async fn serve(self, mut wire: HttpConnection) {
+        self.0.connections.fetch_add(1, Ordering::Relaxed);
         while let Ok(request) = wire.read(UnframedBody::Empty).await {
             let then = {
                 let mut seen = self.0.seen.lock().unwrap();
@@ -83,6 +88,11 @@ impl Receiver {
                     _ = wire
                         .write(format!("HTTP/1.1 {head}\r\nContent-Length: 0\r\n\r\n").as_bytes())
                         .await
+                }
+                ReceiverAction::Body => {
+                    _ = wire.write(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n").await;
+                    tokio::time::sleep(std::time::Duration::from_millis(5)).await;
+                    _ = wire.write(b"ok").await;
                 }
                 ReceiverAction::Drop => return,
                 ReceiverAction::Hang => {
@@ -135,6 +145,10 @@ impl Receiver {
             .filter(|(_, status)| status.starts_with('2'))
             .filter_map(|(request, _)| Some(request.header("webhook-id")?.to_owned()))
             .collect()
+    }
+
+    pub fn connections(&self) -> usize {
+        self.0.connections.load(Ordering::Relaxed)
     }
 
     /// The number of requests whose signature was wrong.

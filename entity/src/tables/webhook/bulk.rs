@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 use super::event::{Column, Entity};
 use crate::database::cleanup::is_listed_sql;
 use crate::database::sql::Sql;
-use crate::database::{Database, StoreError};
+use crate::database::{Database, Planning, StoreError};
 
 const BATCH_SIZE: usize = 1000;
 
@@ -38,7 +38,7 @@ pub(super) async fn in_batches<F: Future<Output = Result<u64, StoreError>>>(
             .order_by_asc(Column::Id)
             .limit(BATCH_SIZE as u64)
             .into_query();
-        let rows = db.in_index_order().select("find events", &next).await?;
+        let rows = db.select_with(Planning::IndexOrder, "find events", &next).await?;
         let ids: Vec<i64> =
             rows.iter().map(|row| row.try_get_by_index(0)).collect::<Result<_, _>>()?;
         let Some(&last) = ids.last() else { return Ok(changed) };

@@ -13,11 +13,13 @@ fn is_expired_sql() -> String {
     format!("delivered_at_ms IS NOT NULL AND created_at_ms < {{now}} - {RETENTION_MS}")
 }
 
-statement!(
-    FIND_EXPIRED = "find old events",
-    "SELECT id FROM webhook_event WHERE {} ORDER BY created_at_ms LIMIT $1",
-    is_expired_sql()
-);
+statement!(FIND_EXPIRED as Sql, {
+    let template = format!(
+        "SELECT id FROM webhook_event WHERE {} ORDER BY created_at_ms LIMIT $1",
+        is_expired_sql()
+    );
+    Sql::new("find old events", &template).in_index_order_unprepared()
+});
 
 /// Builds the search for the events in this state that an interrupted [`super::delete`] has left.
 /// It jumps through the index from one webhook to the next.
@@ -35,7 +37,7 @@ fn find_orphans_sql(state: &str) -> Sql {
          AND webhook_id BETWEEN (SELECT id FROM deleted) AND (SELECT id FROM deleted) \
          ORDER BY webhook_id LIMIT $1"
     );
-    Sql::new("find events of deleted webhooks", &template)
+    Sql::new("find events of deleted webhooks", &template).in_index_order_unprepared()
 }
 
 statement!(FIND_WAITING_ORPHANS as Sql, find_orphans_sql(UNDELIVERED_STATES[0]));
@@ -59,7 +61,7 @@ pub async fn delete_obsolete_events(db: &Database, limit: u64) -> Result<u64, St
         if room == 0 {
             break;
         }
-        for row in db.in_index_order_unprepared().read(find, vec![room.into()]).await? {
+        for row in db.read(find, vec![room.into()]).await? {
             ids.push(row.try_get_by_index(0)?);
         }
     }

@@ -1,8 +1,8 @@
 //! Which event is sent when: a sender takes events that are due and records the answers, and an
 //! operator can make events due again.
 //!
-//! Five partial indexes hold the waiting events. So each statement that searches them names its index
-//! with an `ORDER BY`, and runs [`Database::in_index_order_unprepared`]. It takes only integers, so
+//! Four partial indexes hold the waiting events. So each statement that searches them names its index
+//! with an `ORDER BY`, and runs with [`Planning::IndexOrderUnprepared`]. It takes only integers, so
 //! it needs one round trip.
 
 use sea_orm::entity::prelude::*;
@@ -13,16 +13,32 @@ use super::bulk::{change_listed_sql, in_batches};
 use super::event::{Column, Entity, Event, Model, clock_ms, is_pending};
 use crate::database::batch::{BatchSql, ColumnType, WriteBatches as _};
 use crate::database::cleanup::id_list;
-use crate::database::sql::{Sql, column_list, guard, id_in_sql, statement};
-use crate::database::{Database, StoreError};
+use crate::database::sql::{Sql, column_list, guard, id_in_sql, now, statement};
+use crate::database::{Database, Planning, StoreError};
 use crate::tables::webhook::{self, Webhook};
 
 /// What became of an attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DeliveryOutcome {
     Delivered,
-    Again { in_ms: i64 },
+    Again {
+        in_ms: i64,
+    },
     GiveUp,
+    /// No call was made. The event is due again, and the attempt does not count.
+    NotSent,
+}
+
+/// A webhook, and the part of its events that a sender looks at.
+///
+/// While a dump runs, the index of due events keeps the entries of all that were delivered since it
+/// began. [`due`] passes over those once, and the statements after it begin behind them. They miss
+/// an event that is committed with an earlier time, until the next [`due`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DueEvents {
+    pub webhook_id: i64,
+    /// The time since when its first event is due.
+    pub from_ms: i64,
 }
 
 /// Which events to send again.
@@ -34,19 +50,33 @@ pub enum ResendSelection {
 
 /// Returns the webhooks that may be called and have events to send. Their events are not counted:
 /// `waiting` is 1.
-pub async fn due(db: &Database) -> Result<Vec<Webhook>, StoreError> {
-    let paused_until = webhook::Column::PausedUntilMs;
+pub async fn due(db: &Database) -> Result<Vec<(Webhook, DueEvents)>, StoreError> {
     let next_attempt = webhook::events_subquery()
         .column(Column::NextAttemptAtMs)
         .filter(is_pending())
         .order_by_asc(Column::NextAttemptAtMs)
         .limit(1);
+    // The subquery may pass over many dead entries, so it stands only once.
     let query = webhook::select(db, 1_i64)
-        .filter(webhook::Column::DisabledAtMs.is_null())
-        .filter(paused_until.is_null().or(Expr::col(paused_until).lte(db.now())))
-        .filter(Expr::from(next_attempt.into_query()).lte(db.now()));
-    db.in_index_order_unprepared().select_as("find due webhooks", &query.into_query()).await
+        .expr_as(next_attempt.into_query(), "from_ms")
+        .expr_as(db.now(), "now_ms")
+        .filter(Expr::cust(MAY_CALL.replace("{now}", now(db.backend()))))
+        .into_query();
+    let mut due = Vec::new();
+    for row in db.select_with(Planning::IndexOrderUnprepared, "find due webhooks", &query).await? {
+        let now_ms = row.try_get("", "now_ms")?;
+        if let Some(from_ms) = row.try_get::<Option<i64>>("", "from_ms")?.filter(|at| *at <= now_ms)
+        {
+            let webhook = Webhook::from_query_result(&row, "")?;
+            let events = DueEvents { webhook_id: webhook.id, from_ms };
+            due.push((webhook, events));
+        }
+    }
+    Ok(due)
 }
+
+/// Matches a webhook that is neither switched off nor paused.
+const MAY_CALL: &str = "disabled_at_ms IS NULL AND coalesce(paused_until_ms, 0) <= {now}";
 
 statement!(TAKE as Sql, {
     let is_due = "next_attempt_at_ms <= {now}";
@@ -56,6 +86,8 @@ statement!(TAKE as Sql, {
     });
     let next = format!(
         "SELECT id FROM webhook_event AS due WHERE webhook_id = $1 AND {is_due} \
+         AND next_attempt_at_ms >= $4 \
+         AND (SELECT 1 FROM webhook WHERE webhook.id = $1 AND {MAY_CALL}) IS NOT NULL \
          AND {leads_reservation} AND {leads_order} ORDER BY next_attempt_at_ms \
          LIMIT $3 {{skip_locked}}"
     );
@@ -67,7 +99,7 @@ statement!(TAKE as Sql, {
             column_list::<Column>()
         )
     });
-    Sql::per_backend("take events", &postgres, &sqlite)
+    Sql::per_backend("take events", &postgres, &sqlite).in_index_order_unprepared()
 });
 
 /// Takes at most `limit` events of a webhook that are due. An event waits until all earlier ones of
@@ -78,13 +110,13 @@ statement!(TAKE as Sql, {
 /// [`StoreError`]: they may have been taken.
 pub async fn take(
     db: &Database,
-    webhook_id: i64,
+    DueEvents { webhook_id, from_ms }: DueEvents,
     limit: usize,
     hold_ms: i64,
 ) -> Result<Vec<Event>, StoreError> {
     let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-    let values = vec![webhook_id.into(), hold_ms.into(), limit.into()];
-    let rows = db.in_index_order_unprepared().write(&TAKE, values).await?;
+    let values = vec![webhook_id.into(), hold_ms.into(), limit.into(), from_ms.into()];
+    let rows = db.write(&TAKE, values).await?;
     rows.iter().map(|row| Ok(Event::from_query_result(row, "")?)).collect()
 }
 
@@ -107,52 +139,49 @@ fn first_of_group_sql(column: &str, condition: &str, group: &str, value: &str) -
 }
 
 /// Like [`first_of_group_sql`], for the events of an order, or else for those of a reservation.
-fn first_pending_event_sql(
-    column: &str,
-    condition: &str,
-    order: &str,
-    reservation: &str,
-) -> String {
-    let first = [("client_reference", order), ("reservation_id", reservation)]
-        .map(|(group, value)| first_of_group_sql(column, condition, group, value));
+/// `event` names the row that has them, and the subquery passes over `skipped` of them.
+fn pending_event_sql(column: &str, condition: &str, event: &str, skipped: u32) -> String {
+    let first = ["client_reference", "reservation_id"].map(|group| {
+        let events = group_sql(column, condition, group, &format!("{event}.{group}"));
+        format!("({events} LIMIT 1 OFFSET {skipped})")
+    });
     format!("coalesce({})", first.join(", "))
 }
 
 statement!(POSTPONE as Sql, {
-    let earlier = "webhook_id = $1 AND id < due.id";
-    let until_ms = first_pending_event_sql(
-        "next_attempt_at_ms",
-        earlier,
-        "due.client_reference",
-        "due.reservation_id",
-    );
-    let postponed = id_in_sql("SELECT event_id FROM behind WHERE until_ms > {now} + $2");
+    let [first_ms, second_ms] = [0, 1].map(|skipped| {
+        pending_event_sql("next_attempt_at_ms", "webhook_id = $1 AND id < due.id", "due", skipped)
+    });
+    let postponed = id_in_sql("SELECT event_id FROM behind WHERE until_ms IS NOT NULL");
     let [postgres, sqlite] = postponed.map(|is_postponed| {
         format!(
-            "WITH due AS MATERIALIZED (SELECT id, reservation_id, client_reference \
-             FROM webhook_event WHERE webhook_id = $1 AND next_attempt_at_ms <= {{now}} \
-             ORDER BY next_attempt_at_ms LIMIT $3 {{skip_locked}}), behind AS MATERIALIZED \
-             (SELECT id AS event_id, {until_ms} AS until_ms FROM due) UPDATE webhook_event \
-             SET next_attempt_at_ms = until_ms FROM behind WHERE id = event_id AND {is_postponed}"
+            "WITH oldest AS MATERIALIZED (SELECT id, reservation_id, client_reference, \
+             {first_ms} AS first_ms FROM webhook_event AS due WHERE webhook_id = $1 \
+             AND next_attempt_at_ms BETWEEN $4 AND {{now}} ORDER BY next_attempt_at_ms LIMIT $3 \
+             {{skip_locked}}), behind AS MATERIALIZED (SELECT id AS event_id, \
+             CASE WHEN first_ms > {{now}} + $2 THEN first_ms \
+             WHEN {second_ms} IS NOT NULL THEN {{now}} + $2 END AS until_ms FROM oldest AS due \
+             WHERE first_ms IS NOT NULL) UPDATE webhook_event SET next_attempt_at_ms = until_ms \
+             FROM behind WHERE id = event_id AND {is_postponed}"
         )
     });
-    Sql::per_backend("postpone events", &postgres, &sqlite)
+    Sql::per_backend("postpone events", &postgres, &sqlite).in_index_order_unprepared()
 });
 
-/// Postpones events that wait for an earlier one until its next attempt, and returns their number.
-/// Otherwise each [`take`] would read them all again. It looks at the `limit` events that are due
-/// longest.
+/// Postpones events that wait for an earlier one until its next attempt, at least by `hold_ms`, and
+/// returns their number. Otherwise each [`take`] would read them all again. It looks at the `limit`
+/// events that are due longest.
 ///
 /// An earlier event that is due within `hold_ms` may be in progress, and be delivered at any
-/// moment. The events behind it stay due.
+/// moment. The one directly behind it stays due, because [`answered`] may just have passed it.
 pub async fn postpone_blocked_events(
     db: &Database,
-    webhook_id: i64,
+    DueEvents { webhook_id, from_ms }: DueEvents,
     limit: u32,
     hold_ms: i64,
 ) -> Result<u64, StoreError> {
-    let values = vec![webhook_id.into(), hold_ms.into(), i64::from(limit).into()];
-    db.in_index_order_unprepared().execute(&POSTPONE, values).await
+    let values = vec![webhook_id.into(), hold_ms.into(), i64::from(limit).into(), from_ms.into()];
+    db.execute(&POSTPONE, values).await
 }
 
 /// Records the answers to attempts in one commit, and then lets the events behind them go. A crash
@@ -166,14 +195,17 @@ pub async fn answered(
     answers: &[(Event, String, DeliveryOutcome)],
 ) -> Result<(), StoreError> {
     let values = |(event, answer, next): &(Event, String, DeliveryOutcome)| -> [Value; 6] {
-        let pause_ms =
-            if let DeliveryOutcome::Again { in_ms } = next { Some(*in_ms) } else { None };
+        let (pause_ms, answer) = match next {
+            DeliveryOutcome::Again { in_ms } => (Some(*in_ms), Some(answer.clone())),
+            DeliveryOutcome::NotSent => (Some(0), None),
+            DeliveryOutcome::Delivered | DeliveryOutcome::GiveUp => (None, Some(answer.clone())),
+        };
         let is_delivered = i64::from(*next == DeliveryOutcome::Delivered);
         [
             event.id.into(),
             event.attempts.into(),
             event.next_attempt_at_ms.into(),
-            answer.clone().into(),
+            answer.into(),
             pause_ms.into(),
             is_delivered.into(),
         ]
@@ -181,16 +213,13 @@ pub async fn answered(
     // Sorted, as `change_listed_sql` locks them.
     let mut answers: Vec<_> = answers.iter().collect();
     answers.sort_by_key(|(event, ..)| event.id);
-    let done = answers.iter().filter(|(.., next)| !matches!(next, DeliveryOutcome::Again { .. }));
+    let done = answers
+        .iter()
+        .filter(|(.., next)| matches!(next, DeliveryOutcome::Delivered | DeliveryOutcome::GiveUp));
     let done: Vec<[Value; 1]> = done.map(|(event, ..)| [event.id.into()]).collect();
     let record = ANSWERED.batch(db.backend(), answers.into_iter().map(values).collect());
     let resume = (!done.is_empty()).then(|| RESUME.batch(db.backend(), done));
-    if !db.is_postgres() {
-        return db.write_batches([record].into_iter().chain(resume).collect()).await.map(drop);
-    }
-    // The answers find their events by the primary key, so they need no order.
-    db.write_batches(vec![record]).await?;
-    db.in_index_order_unprepared().write_batches(Vec::from_iter(resume)).await.map(drop)
+    db.write_batches([record].into_iter().chain(resume).collect()).await.map(drop)
 }
 
 // An answer must belong to the event's current attempt. The attempt number cannot show that alone,
@@ -206,19 +235,20 @@ statement!(ANSWERED as BatchSql<6>, {
         ("is_delivered", ColumnType::Number),
     ];
     let update = " UPDATE webhook_event \
-         SET last_answer = answer, next_attempt_at_ms = {now} + pause_ms, delivered_at_ms = CASE \
+         SET last_answer = coalesce(answer, last_answer), \
+         attempts = attempts - CASE WHEN answer IS NULL THEN 1 ELSE 0 END, \
+         next_attempt_at_ms = {now} + pause_ms, delivered_at_ms = CASE \
          WHEN is_delivered = 1 THEN {now} ELSE delivered_at_ms END FROM batch \
          WHERE id = event_id AND attempts = attempt AND (next_attempt_at_ms = held_until_ms \
          OR (next_attempt_at_ms IS NULL AND is_delivered = 1))";
     BatchSql::new("note answers", columns, update, update)
 });
 
-// Makes the event behind a finished one due now. It was postponed until the next attempt of that
-// event, which an operator may have sent earlier.
+// Makes the event behind a finished one due now, if it was postponed.
 statement!(RESUME as BatchSql<1>, {
     let columns = [("done_id", ColumnType::Number)];
     let later = "webhook_id = done.webhook_id AND id > done.id";
-    let next = first_pending_event_sql("id", later, "done.client_reference", "done.reservation_id");
+    let next = pending_event_sql("id", later, "done", 0);
     let next = format!("(SELECT {next} FROM webhook_event AS done WHERE done.id = done_id)");
     let [postgres, sqlite] = id_in_sql(&format!("SELECT {next} FROM batch")).map(|is_next| {
         format!(
@@ -226,7 +256,7 @@ statement!(RESUME as BatchSql<1>, {
              AND attempts = 0 AND coalesce(next_attempt_at_ms, 0) > {{now}}"
         )
     });
-    BatchSql::new("resume events", columns, &postgres, &sqlite)
+    BatchSql::new("resume events", columns, &postgres, &sqlite).in_index_order_unprepared()
 });
 
 statement!(FIND_EARLIER as Sql, {
@@ -236,7 +266,7 @@ statement!(FIND_EARLIER as Sql, {
         "SELECT id FROM ({of_reservation}) AS of_reservation \
          UNION ALL SELECT id FROM ({of_order}) AS of_order"
     );
-    Sql::new("find earlier events", &template)
+    Sql::new("find earlier events", &template).in_index_order()
 });
 
 statement!(MAKE_DUE as Sql, {
@@ -277,7 +307,7 @@ pub async fn send_again(db: &Database, which: ResendSelection) -> Result<u64, St
             let values =
                 vec![webhook_id.into(), id.into(), reservation_id.into(), client_reference.into()];
             let mut ids = vec![id];
-            for earlier in db.in_index_order().read(&FIND_EARLIER, values).await? {
+            for earlier in db.read(&FIND_EARLIER, values).await? {
                 ids.push(earlier.try_get_by_index(0)?);
             }
             make_due(db, webhook_id, ids).await

@@ -16,7 +16,7 @@ use sea_orm::{
 
 pub use cleanup::delete_obsolete_events;
 pub use delivery::postpone_blocked_events;
-pub use delivery::{DeliveryOutcome, ResendSelection, answered, due, send_again, take};
+pub use delivery::{DeliveryOutcome, DueEvents, ResendSelection, answered, due, send_again, take};
 pub use event::{Event, EventFilter, count_undelivered, events, oldest_waiting_ms, test_event};
 
 use crate::database::cleanup::id_list;

@@ -6,7 +6,7 @@ use sea_orm::{FromQueryResult, QuerySelect as _, QueryTrait as _};
 
 use super::event::{self, UNDELIVERED_STATES};
 use super::{Column, Entity};
-use crate::database::{Database, StoreError};
+use crate::database::{Database, Planning, StoreError};
 
 /// A younger event may only wait for its first retry.
 const LATE_AFTER_MS: i64 = 60_000;
@@ -45,7 +45,10 @@ pub async fn count_late_events(db: &Database) -> Result<usize, StoreError> {
             .filter(Expr::cust(state))
             .filter(is_old)
             .limit((MOST_COUNTED - count) as u64);
-        count += db.in_index_order().select("count late events", &query.into_query()).await?.len();
+        count += db
+            .select_with(Planning::IndexOrder, "count late events", &query.into_query())
+            .await?
+            .len();
     }
     Ok(count)
 }
