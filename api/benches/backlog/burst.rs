@@ -52,7 +52,7 @@ pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
         return;
     }
     let settled = arguments.burst * SETTLED_PER_EVENT;
-    let (_, receiver) = System::start_as(SystemCapabilities::Stateless, Duration::ZERO);
+    let (_, receiver) = System::start_as(SystemCapabilities::Instant, Duration::ZERO);
     ProcessSetup::new(folder, store, receiver.clone(), arguments).api(&[]).await.kill();
     store.age(settled, &receiver).await;
     let week = QuietWeek { arguments, template: store, folder, settled };

@@ -14,7 +14,7 @@ pub const HEAD: &str = "| database | list | rows | MiB | compared in s | peak me
 
 pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
     let rows = arguments.compare;
-    let (_, url) = System::start_as(SystemCapabilities::Stateless, Duration::ZERO);
+    let (_, url) = System::start_as(SystemCapabilities::Instant, Duration::ZERO);
     let setup = ProcessSetup::new(folder, store, url.clone(), arguments);
     setup.api(&[]).await.kill();
     store.age(rows, &url).await;

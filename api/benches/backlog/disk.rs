@@ -26,7 +26,7 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 /// Books with an order number, times and a contact, and divides each table with its indexes by the
 /// number of bookings.
 pub async fn measure_sizes(arguments: &Arguments, store: &Store, folder: &Path) {
-    let (_, url) = System::start_as(SystemCapabilities::Stateless, Duration::ZERO);
+    let (_, url) = System::start_as(SystemCapabilities::Instant, Duration::ZERO);
     let api = ProcessSetup::new(folder, store, url, arguments).api(&[]).await;
     live::send_all(api.port, arguments.sizes, async |wire, number| {
         let day = format!("2031-{:02}-{:02}", number % 12 + 1, number % 27 + 1);

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::builder::ArgPredicate;
-use clap::{Parser, Subcommand};
+use clap::{Parser, Subcommand, ValueEnum};
 
 use crate::common::database::Engine;
 use crate::common::process::pair;
@@ -21,7 +21,7 @@ pub struct Arguments {
         long,
         value_enum,
         value_delimiter = ',',
-        default_values = ["fresh", "ensure", "hot", "random", "conflict", "mixed"]
+        default_values = ["fresh", "ensure", "change", "cancel", "list", "events", "hot", "random", "conflict", "mixed"]
     )]
     pub workload: Vec<Workload>,
     /// Concurrent callers; with --sustained, the default is 64
@@ -116,6 +116,16 @@ pub struct Arguments {
     /// Bookings per second that --sustained offers; without it, the callers book at full speed
     #[arg(long, value_name = "N", requires = "sustained")]
     pub rate: Option<NonZeroU32>,
+    /// With --sustained: each server has a webhook in a second run, or in the `only` one
+    #[arg(
+        long,
+        value_enum,
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "too",
+        requires = "sustained"
+    )]
+    pub webhook: Option<WithWebhook>,
     /// Measure instead a rush on a booking system with limits: all cases, or those named
     #[arg(
         long,
@@ -152,6 +162,12 @@ pub struct Arguments {
     bench: bool,
     #[command(subcommand)]
     pub role: Option<HelperProcess>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum WithWebhook {
+    Too,
+    Only,
 }
 
 /// Helper processes that this program starts from itself.

@@ -8,11 +8,13 @@ use std::time::Duration;
 use entity::key::{KeyDigest, Operation};
 use jobs::booking::rest::Mapping;
 use sea_orm::{ConnectOptions, ConnectionTrait, DatabaseConnection, Statement};
+use sha2::{Digest as _, Sha256};
 
 use crate::BenchResult;
 use crate::common::database::{Database as Store, Engine};
 use crate::common::distant::DistantDatabase;
-use crate::connection::{Connection, key_text};
+use crate::connection::Connection;
+use crate::request::{OPERATOR_TOKEN, TOKEN, key_text};
 use crate::workload::ExpectedResponse;
 
 pub struct Database {
@@ -45,6 +47,33 @@ impl Database {
         }
     }
 
+    /// Stores the tokens of the load, in a database that has its schema.
+    pub async fn add_tokens(&self) -> BenchResult<()> {
+        let rows = [(TOKEN, "client"), (OPERATOR_TOKEN, "operator")].map(|(token, role)| {
+            format!(
+                "({}, 'local', '{role}', 1)",
+                self.bytes_sql(&hex::encode(Sha256::digest(token)))
+            )
+        });
+        let insert = "INSERT INTO api_token (token_sha256, account, role, created_at_ms) VALUES";
+        self.execute(&format!("{insert} {}", rows.join(", "))).await
+    }
+
+    /// Runs a query for one number.
+    pub async fn number(&self, sql: &str) -> BenchResult<i64> {
+        let connection = connect(&self.url).await?;
+        let query = Statement::from_string(connection.get_database_backend(), sql);
+        let row = connection.query_one_raw(query).await?.ok_or("the query returned no row")?;
+        connection.close().await?;
+        Ok(row.try_get_by_index(0)?)
+    }
+
+    pub async fn execute(&self, sql: &str) -> BenchResult<()> {
+        let connection = connect(&self.url).await?;
+        connection.execute_unprepared(sql).await?;
+        Ok(connection.close().await?)
+    }
+
     /// Completes `count` keys. A request to the server makes the first one, the others are copies
     /// of its row.
     pub async fn prepare_keys(&self, port: u16, count: u64) -> BenchResult<()> {
@@ -69,11 +98,8 @@ impl Database {
         });
         let (columns, values) = (columns.join(", "), values.collect::<Vec<_>>().join(", "));
         let original = self.digest(0);
-        let rows = match self.engine {
-            // A statement has at most 1 MB.
-            Engine::Sqlite => 2000,
-            Engine::Postgres => 100_000,
-        };
+        // A statement of SQLite has at most 1 MB.
+        let rows = 2000;
         for first in (1..count).step_by(rows as usize) {
             let copies = self.copies(first..count.min(first + rows))?;
             let copy = format!(
@@ -129,33 +155,13 @@ impl Database {
     /// A server refuses a database that was used with another protocol. Here both make the same
     /// bookings.
     pub async fn switch_to(&self, mapping: Option<&Mapping>) -> BenchResult<()> {
-        let connection = connect(&self.url).await?;
         let noted =
             mapping.map_or_else(|| "NULL".into(), |mapping| format!("'{}'", mapping.record()));
-        connection
-            .execute_unprepared(&format!("UPDATE booking_system SET mapping = {noted}"))
-            .await?;
-        Ok(connection.close().await?)
+        self.execute(&format!("UPDATE booking_system SET mapping = {noted}")).await
     }
 
     /// A query for the digests and references of these keys.
     fn copies(&self, keys: Range<u64>) -> BenchResult<String> {
-        if self.engine == Engine::Postgres {
-            // As in `KeyDigest::of`. So the server makes ten million keys in minutes.
-            let mut hashed = Vec::new();
-            for part in ["local", Operation::Create.method(), Operation::Create.route()] {
-                hashed.extend((part.len() as u64).to_be_bytes());
-                hashed.extend(part.as_bytes());
-            }
-            hashed.extend((key_text(0).len() as u64).to_be_bytes());
-            return Ok(format!(
-                "SELECT sha256('\\x{}'::bytea || convert_to(lpad(to_hex(n), 32, '0'), 'UTF8')), \
-                 lpad(to_hex(n), 36, '0') FROM generate_series({}::bigint, {}) AS n ORDER BY 1",
-                hex::encode(hashed),
-                keys.start,
-                keys.end - 1
-            ));
-        }
         let mut copies = String::from("VALUES ");
         for key in keys.clone() {
             let comma = if key == keys.start { "" } else { ", " };
@@ -166,10 +172,13 @@ impl Database {
 
     /// SQL literal of the digest under which the key is stored.
     fn digest(&self, key: u64) -> String {
-        let digest = KeyDigest::of("local", Operation::Create, &key_text(key));
+        self.bytes_sql(&KeyDigest::of("local", Operation::Create, &key_text(key)).to_string())
+    }
+
+    fn bytes_sql(&self, hex: &str) -> String {
         match self.engine {
-            Engine::Sqlite => format!("x'{digest}'"),
-            Engine::Postgres => format!("'\\x{digest}'::bytea"),
+            Engine::Sqlite => format!("x'{hex}'"),
+            Engine::Postgres => format!("'\\x{hex}'::bytea"),
         }
     }
 

@@ -28,6 +28,7 @@ use crate::common::process::{self, Program};
 use crate::connection::Connection;
 use crate::http::message_length;
 use crate::process::Process;
+use crate::request::request;
 use crate::server::{Server, Servers};
 use crate::workload::{ExpectedResponse, new_key};
 
@@ -299,7 +300,7 @@ fn median(mut times: Vec<f64>) -> f64 {
 }
 
 fn get(target: &str) -> String {
-    format!("GET {target} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
+    request("GET", target, &[], "")
 }
 
 fn search(text: &str) -> String {
@@ -307,12 +308,7 @@ fn search(text: &str) -> String {
 }
 
 fn post(search: &Value) -> String {
-    let body = search.to_string();
-    format!(
-        "POST /operator/search HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: \
-         application/json\r\nContent-Length: {}\r\n\r\n{body}",
-        body.len()
-    )
+    request("POST", "/operator/search", &[], &search.to_string())
 }
 
 /// Returns the body of the response.

@@ -10,6 +10,7 @@ use crate::BenchResult;
 use crate::common::database::Engine;
 use crate::database::connect;
 use crate::http::message_length;
+use crate::request::request;
 use crate::server::Servers;
 
 const SCRAPES: usize = 5;
@@ -64,7 +65,7 @@ pub async fn print(servers: &Servers) -> BenchResult<()> {
 async fn scrape(port: u16) -> BenchResult<Duration> {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).await?;
     let began = Instant::now();
-    stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n").await?;
+    stream.write_all(request("GET", "/metrics", &[], "").as_bytes()).await?;
     let mut received = Vec::new();
     while message_length(&received).is_none() {
         if stream.read_buf(&mut received).await? == 0 {

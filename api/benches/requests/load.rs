@@ -3,6 +3,7 @@
 
 use std::time::{Duration, Instant};
 
+use futures_util::future::try_join_all;
 use tokio::task::JoinSet;
 
 use crate::BenchResult;
@@ -50,8 +51,11 @@ impl LoadResult {
 
 impl Load {
     pub async fn run(&self, process: &Process) -> BenchResult<LoadResult> {
-        match tokio::time::timeout(self.warm_up + self.length + PATIENCE, self.measure(process))
-            .await
+        match tokio::time::timeout(
+            (self.warm_up + self.length) * 3 + PATIENCE,
+            self.measure(process),
+        )
+        .await
         {
             Ok(figures) => figures,
             Err(_elapsed) => {
@@ -61,15 +65,29 @@ impl Load {
         }
     }
 
+    /// Opens a connection. For changes and cancellations it first books, for longer than they take.
+    async fn connect(&self, port: u16) -> BenchResult<Connection> {
+        let (mut connection, began) = (Connection::open(port).await?, Instant::now());
+        let time = self.warm_up + self.length * 3 / 2;
+        while self.workload.needs_reservations()
+            && (began.elapsed() < time || !connection.has_reservations())
+        {
+            connection.book_for_later().await?;
+        }
+        Ok(connection)
+    }
+
     async fn measure(&self, process: &Process) -> BenchResult<LoadResult> {
         let held_key = new_key();
         if matches!(self.workload, Workload::Conflict | Workload::Mixed) {
             Connection::open(process.port).await?.hold(held_key).await?;
         }
+        let connections = (0..self.connections).map(|_| self.connect(process.port));
+        let connections = try_join_all(connections).await?;
         let begin = Instant::now() + self.warm_up;
         let end = begin + self.length;
         let mut callers = JoinSet::new();
-        for number in 1..=self.connections as u64 {
+        for (number, connection) in (1_u64..).zip(connections) {
             let random = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
             let choice = RequestPicker {
                 workload: self.workload,
@@ -77,7 +95,7 @@ impl Load {
                 held_key,
                 random,
             };
-            callers.spawn(call(process.port, choice, begin, end));
+            callers.spawn(call(connection, choice, begin, end));
         }
         let pid = process.pid();
         let cpu = tokio::spawn(async move {
@@ -113,23 +131,24 @@ pub fn percentile_ms(sorted: &[Duration], share: f64) -> f64 {
 
 /// Latencies of the requests of one caller that were answered in time.
 async fn call(
-    port: u16,
+    mut connection: Connection,
     mut choice: RequestPicker,
     begin: Instant,
     end: Instant,
 ) -> BenchResult<Vec<Duration>> {
-    let mut connection = Connection::open(port).await?;
     let mut latencies = Vec::new();
     let mut sent = Instant::now();
     loop {
         let (key, expected) = choice.next();
         connection.exchange(key, expected).await?;
         let answered = Instant::now();
-        if answered >= end {
-            return Ok(latencies);
-        }
-        if answered >= begin {
+        if (begin..end).contains(&answered) {
             latencies.push(answered - sent);
+        }
+        if answered >= end
+            || (choice.workload.needs_reservations() && !connection.has_reservations())
+        {
+            return Ok(latencies);
         }
         sent = answered;
     }

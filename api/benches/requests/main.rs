@@ -27,6 +27,7 @@ mod load;
 mod metrics;
 mod pgbench;
 mod process;
+mod request;
 mod rounds;
 mod server;
 mod sqlite;
@@ -34,6 +35,7 @@ mod sustained;
 mod table;
 mod traffic_spike;
 mod waiting;
+mod webhook;
 mod workload;
 
 use std::error::Error;
@@ -74,7 +76,7 @@ fn run(arguments: &Arguments) -> BenchResult<()> {
             let listener = booking_system::listen()?;
             announce(listener.local_addr()?);
             let system =
-                System::new(SystemCapabilities::Stateless, Limits::default(), Instant::now());
+                System::new(SystemCapabilities::Instant, Limits::default(), Instant::now());
             return Err(system.serve(listener).await.into());
         }
         if arguments.rush.is_some() {

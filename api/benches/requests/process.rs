@@ -77,3 +77,11 @@ pub fn cpu_seconds(pid: u32) -> f64 {
         || fields.next().and_then(|field| field.parse::<f64>().ok()).unwrap_or(f64::NAN);
     (ticks() + ticks()) / TICKS_PER_SECOND
 }
+
+/// The time that all processors have worked since the boot, or NaN if the system does not tell.
+pub fn busy_seconds() -> f64 {
+    let stat = std::fs::read_to_string("/proc/stat").unwrap_or_default();
+    // The first line is: cpu user nice system idle iowait irq softirq.
+    let ticks = |at| stat.split_whitespace().nth(at).and_then(|field| field.parse().ok());
+    [1, 2, 3, 6, 7].map(|at| ticks(at).unwrap_or(f64::NAN)).iter().sum::<f64>() / TICKS_PER_SECOND
+}

@@ -11,7 +11,7 @@ use crate::load::{Load, LoadResult};
 use crate::server::{Server, Servers};
 use crate::workload::Workload;
 use crate::{BenchResult, unless_stopped};
-use crate::{growth, metrics, table};
+use crate::{growth, metrics, table, webhook};
 
 const MAPPING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/benches/requests/mapping.toml");
 
@@ -79,6 +79,12 @@ async fn measure(arguments: &Arguments, servers: &Servers, limits: &Baselines) -
             };
             let measured = match cell.subject {
                 BenchTarget::Limit(limit) => limits.measure(limit, &load, servers).await,
+                BenchTarget::Server { server, .. } if cell.workload == Workload::Events => {
+                    if arguments.mapped {
+                        server.database.switch_to(None).await?;
+                    }
+                    webhook::measure(server, servers, load.length).await
+                }
                 BenchTarget::Server { server, variant } => {
                     let collector = servers.booking.url();
                     let settings: &[_] = match variant {

@@ -69,6 +69,9 @@ impl Servers {
                     knows_answer_cache,
                     knows_ensure,
                 };
+                // Only this build can make its schema.
+                drop(servers.start(&server, &[("ALLOW_ANONYMOUS", "true")])?);
+                server.database.add_tokens().await?;
                 let process = servers.start(&server, &[])?;
                 server.database.prepare_keys(process.port, keys).await?;
                 if arguments.reservations {
@@ -93,7 +96,6 @@ impl Servers {
             ("DATABASE_URL", &*server.database.url),
             ("BOOKING_URL", &booking),
             ("LISTEN", "127.0.0.1:0"),
-            ("ALLOW_ANONYMOUS", "true"),
         ]
         .into_iter()
         // The held request must stay in progress until its cell ends.

@@ -10,6 +10,14 @@ pub enum Workload {
     Fresh,
     /// Each request a new order for `POST /reservations/ensure`
     Ensure,
+    /// Each request a `PATCH` of another reservation
+    Change,
+    /// Each request a `DELETE` of another reservation
+    Cancel,
+    /// The first 20 confirmed reservations
+    List,
+    /// No requests: the webhook job delivers the events of earlier bookings
+    Events,
     /// Replays of one key
     Hot,
     /// Replays of all prepared keys, at random
@@ -23,12 +31,20 @@ pub enum Workload {
     Limit,
 }
 
+impl Workload {
+    pub const fn needs_reservations(self) -> bool {
+        matches!(self, Self::Change | Self::Cancel)
+    }
+}
+
 /// Number of keys that `Mixed` replays. Callers retry recent requests, not all of a day.
 const RECENT_KEYS: u64 = 1000;
 
-/// Next unused key. Cells share databases, so one counter serves the whole run. Prepared keys are
-/// smaller.
-static NEXT_KEY: AtomicU64 = AtomicU64::new(1 << 32);
+/// Prepared keys are smaller.
+pub const FIRST_NEW_KEY: u64 = 1 << 32;
+
+/// Next unused key. Cells share databases, so one counter serves the whole run.
+static NEXT_KEY: AtomicU64 = AtomicU64::new(FIRST_NEW_KEY);
 
 pub fn new_key() -> u64 {
     NEXT_KEY.fetch_add(1, Ordering::Relaxed)
@@ -40,6 +56,12 @@ pub enum ExpectedResponse {
     Created,
     /// The same, to `POST /reservations/ensure`.
     Ensured,
+    /// 200, to a `PATCH`.
+    Changed,
+    /// 204, to a `DELETE`.
+    Cancelled,
+    /// 200, to `GET /reservations`.
+    Listed,
     /// 201 with `Idempotent-Replayed: true`.
     Replay,
     /// 409.
@@ -63,8 +85,11 @@ impl RequestPicker {
     /// Next key, and the response that its request must get.
     pub fn next(&mut self) -> (u64, ExpectedResponse) {
         match self.workload {
-            Workload::Fresh => (new_key(), ExpectedResponse::Created),
+            Workload::Fresh | Workload::Events => (new_key(), ExpectedResponse::Created),
             Workload::Ensure => (new_key(), ExpectedResponse::Ensured),
+            Workload::Change => (new_key(), ExpectedResponse::Changed),
+            Workload::Cancel => (0, ExpectedResponse::Cancelled),
+            Workload::List => (0, ExpectedResponse::Listed),
             Workload::Hot => (0, ExpectedResponse::Replay),
             Workload::Random => (self.below(self.prepared_keys), ExpectedResponse::Replay),
             Workload::Conflict => (self.held_key, ExpectedResponse::InProgress),

@@ -5,15 +5,15 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::time::Instant;
 
 use super::wire::{HttpConnection, Message, UnframedBody, response};
 
-/// With [`SystemCapabilities::Stateless`], a call for this item gets no response.
+/// With [`SystemCapabilities::Instant`], a call for this item gets no response.
 pub const HELD_ITEM: &str = "HELD-101";
-/// With [`SystemCapabilities::Stateless`], a call for this item takes [`SLOW_TAKES`].
+/// With [`SystemCapabilities::Instant`], a call for this item takes [`SLOW_TAKES`].
 pub const SLOW_ITEM: &str = "SLOW-101";
 pub const SLOW_TAKES: Duration = Duration::from_secs(1);
 
@@ -24,8 +24,8 @@ pub enum SystemCapabilities {
     Both,
     Lookup,
     Neither,
-    /// It confirms immediately and remembers nothing, so that its own work is not what is measured.
-    Stateless,
+    /// It answers all routes immediately, so that its own work is not what is measured.
+    Instant,
 }
 
 #[derive(Clone, Copy)]
@@ -127,6 +127,8 @@ struct State {
     /// The id of each booking, by its reference.
     bookings: HashMap<String, usize>,
     guests: HashSet<String>,
+    /// With [`SystemCapabilities::Instant`]: each booking as JSON, by its reference.
+    shown: HashMap<String, Vec<u8>>,
     is_down: bool,
 }
 
@@ -189,7 +191,7 @@ impl System {
     pub async fn serve_one(self: Arc<Self>, mut wire: HttpConnection) {
         while let Ok(request) = wire.read(UnframedBody::Empty).await {
             let answer = match self.kind {
-                SystemCapabilities::Stateless => stateless_answer(&request).await,
+                SystemCapabilities::Instant => self.instant_answer(&request).await,
                 _ => self.answer(&request).await,
             };
             if wire.write(&answer).await.is_err() {
@@ -239,6 +241,41 @@ impl System {
         response(status, "application/json", &[], body.to_string().as_bytes())
     }
 
+    /// Any other path gets 201, so it can also stand for a receiver or a collector.
+    async fn instant_answer(&self, request: &Message) -> Vec<u8> {
+        let json = |status, body: &[u8]| response(status, "application/json", &[], body);
+        let mut words = request.start_line.split(' ');
+        let (method, path) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+        let Some(reference) = path.strip_prefix("/bookings") else { return json(201, b"") };
+        let sent: Map<String, Value> = serde_json::from_slice(&request.body).unwrap_or_default();
+        match sent.get("item_code").and_then(Value::as_str) {
+            Some(HELD_ITEM) => return Vec::new(),
+            Some(SLOW_ITEM) => tokio::time::sleep(SLOW_TAKES).await,
+            _ => {}
+        }
+        let reference =
+            reference.strip_prefix('/').or(sent.get("reference").and_then(Value::as_str));
+        let reference = reference.unwrap_or_default().to_owned();
+        let shown = &mut self.state().shown;
+        let mut booking: Map<String, Value> = match (method, shown.get(&reference)) {
+            ("POST", _) => {
+                Map::from_iter([("booking_id".into(), format!("BK-{}", shown.len()).into())])
+            }
+            ("GET", Some(booking)) => return json(200, booking),
+            (_, Some(booking)) => serde_json::from_slice(booking).unwrap_or_default(),
+            (_, None) => return json(404, json!({"reference": reference}).to_string().as_bytes()),
+        };
+        booking.extend(sent);
+        booking.insert(
+            "status".into(),
+            if method == "DELETE" { "cancelled" } else { "confirmed" }.into(),
+        );
+        let body = Value::from(booking).to_string().into_bytes();
+        let answer = json(if method == "POST" { 201 } else { 200 }, &body);
+        shown.insert(reference, body);
+        answer
+    }
+
     fn arrive(&self, is_lookup: bool) -> Result<Duration, Duration> {
         let State { schedule, counts, .. } = &mut *self.state();
         *(if is_lookup { &mut counts.lookups } else { &mut counts.sends }) += 1;
@@ -274,25 +311,6 @@ impl System {
 /// The reference that this request looks up, if it is a lookup.
 fn looked_up(request: &Message) -> Option<&str> {
     request.start_line.strip_prefix("GET /bookings/")?.split(' ').next()
-}
-
-async fn stateless_answer(request: &Message) -> Vec<u8> {
-    let is_for = |item: &str| request.body.windows(item.len()).any(|text| text == item.as_bytes());
-    if is_for(HELD_ITEM) {
-        return Vec::new();
-    }
-    if is_for(SLOW_ITEM) {
-        tokio::time::sleep(SLOW_TAKES).await;
-    }
-    match looked_up(request) {
-        Some(reference) => {
-            let body = json!({"reference": reference}).to_string();
-            response(404, "application/json", &[], body.as_bytes())
-        }
-        None => {
-            response(201, "application/json", &[], br#"{"booking_id":"BK-8e03978e40d543e8bc"}"#)
-        }
-    }
 }
 
 fn booking(id: usize, reference: &str) -> Value {

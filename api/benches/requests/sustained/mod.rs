@@ -10,10 +10,10 @@ mod verdict;
 use std::num::NonZeroU32;
 use std::time::{Duration, Instant};
 
-use crate::BenchResult;
-use crate::arguments::Arguments;
-use crate::process::Process;
+use crate::arguments::{Arguments, WithWebhook};
+use crate::process::{Process, busy_seconds, cpu_seconds};
 use crate::server::{Server, Servers};
+use crate::{BenchResult, webhook};
 use callers::Callers;
 use observer::Observer;
 use report::Summary;
@@ -76,26 +76,54 @@ pub async fn run(arguments: &Arguments, length: Duration, servers: &Servers) -> 
     let rate = plan.rate.map_or("at full speed".into(), |rate| format!("{rate} times per second"));
     println!("{}", servers.describe().await?);
     println!(
-        "{connections} callers book {rate} for {:?}; KEY_RETENTION={:?}, a cleanup every {:?}, no \
-         webhook",
+        "{connections} callers book {rate} for {:?}; KEY_RETENTION={:?}, a cleanup every {:?}",
         plan.length, plan.retention, plan.period
     );
     let retention = format!("{}s", plan.retention.as_secs());
     let settings = [plan.settings, &[("KEY_RETENTION", &retention)]].concat();
+    let runs: &[bool] = match arguments.webhook {
+        None => &[false],
+        Some(WithWebhook::Too) => &[false, true],
+        Some(WithWebhook::Only) => &[true],
+    };
     for server in &servers.all {
-        println!("\n{}, {}\n\n{}", server.database.product(), server.name, report::HEAD);
-        let mut summary = measure(&plan, server, &servers.start(server, &settings)?).await?;
-        summary.print(&plan);
-        if arguments.check && (summary.cleanups.is_empty() || summary.logs.checked == 0) {
-            return Err("the benchmark saw no cleanup, or checked no call log".into());
+        let mut cpu_us = Vec::new();
+        for &has_webhook in runs {
+            let with = if has_webhook { "with" } else { "without" };
+            let product = server.database.product();
+            println!("\n{product}, {}, {with} a webhook\n\n{}", server.name, report::HEAD);
+            if has_webhook {
+                webhook::create(&server.database, servers).await?;
+            }
+            let mut summary =
+                measure(&plan, server, servers, &servers.start(server, &settings)?).await?;
+            summary.print(&plan);
+            if arguments.check && (summary.cleanups.is_empty() || summary.logs.checked == 0) {
+                return Err("the benchmark saw no cleanup, or checked no call log".into());
+            }
+            cpu_us.push(summary.cpu_us());
+        }
+        if let [without, with] = cpu_us[..] {
+            println!("\nprocessor time with a webhook ÷ without: {:.2}", with / without);
         }
     }
     Ok(())
 }
 
-async fn measure(plan: &Plan, server: &Server, process: &Process) -> BenchResult<Summary> {
+/// The processor time of the whole machine, without that of the callers and the booking system.
+/// PostgreSQL has many processes, and some end during a run.
+fn service_cpu_seconds(servers: &Servers) -> f64 {
+    busy_seconds() - cpu_seconds(std::process::id()) - cpu_seconds(servers.booking.pid())
+}
+
+async fn measure(
+    plan: &Plan,
+    server: &Server,
+    servers: &Servers,
+    process: &Process,
+) -> BenchResult<Summary> {
     let mut observer = Observer::connect(&server.database, plan).await?;
-    let began = Instant::now();
+    let (began, cpu_before) = (Instant::now(), service_cpu_seconds(servers));
     let mut callers = Callers::start(process.port, plan, began);
     let mut summary = Summary::default();
     let mut row_began = began;
@@ -115,6 +143,8 @@ async fn measure(plan: &Plan, server: &Server, process: &Process) -> BenchResult
     summary.latencies.extend(callers.take_latencies());
     summary.peak_mib = process.peak_mib();
     tokio::time::sleep(plan.log_deadline()).await;
+    summary.cpu_seconds = service_cpu_seconds(servers) - cpu_before;
+    summary.waiting_events = webhook::waiting_events(&server.database).await?;
     observer.check_logs(&mut summary.logs).await?;
     observer.close().await?;
     Ok(summary)

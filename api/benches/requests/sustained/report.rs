@@ -20,6 +20,10 @@ pub struct Summary {
     pub latencies: Vec<Latency>,
     pub peak_mib: f64,
     pub steal: StealTime,
+    /// Of `api` and the database.
+    pub cpu_seconds: f64,
+    /// Some seconds after the last booking.
+    pub waiting_events: i64,
 }
 
 impl Summary {
@@ -45,6 +49,10 @@ impl Summary {
         self.latencies.extend(latencies);
     }
 
+    pub fn cpu_us(&self) -> f64 {
+        self.cpu_seconds * 1e6 / self.latencies.len() as f64
+    }
+
     pub fn print(&mut self, plan: &Plan) {
         let bookings = self.latencies.len();
         let per_second = bookings as f64 / plan.length.as_secs_f64();
@@ -55,6 +63,7 @@ impl Summary {
             self.peak_mib,
             self.logs.incomplete
         );
+        println!("processor time of api and database per booking: {:.0} µs", self.cpu_us());
         let minutes = self.p99_ms_by_minute();
         println!("p99 of each minute, ms: {minutes:.1?}");
         println!("steal time of each minute, s: {:.1?}", self.steal.seconds_by_minute);
@@ -67,6 +76,7 @@ impl Summary {
             p99_ms_by_minute: minutes,
             checked_logs: self.logs.checked,
             incomplete_logs: self.logs.incomplete,
+            waiting_events: self.waiting_events,
             cleanups_ms: self.cleanups.iter().map(|it| (it.due_ms, it.ended_ms)).collect(),
         };
         println!("{}", run.verdict());

@@ -20,6 +20,7 @@ pub struct Run {
     pub p99_ms_by_minute: Vec<f64>,
     pub checked_logs: i64,
     pub incomplete_logs: i64,
+    pub waiting_events: i64,
     /// When each cleanup was due and when it ended, from the start of the load.
     pub cleanups_ms: Vec<(i64, i64)>,
 }
@@ -36,6 +37,7 @@ impl Run {
             (per_second < offered, "the bookings fell behind the offered rate"),
             (self.p99_ms_by_minute.iter().any(|p99| *p99 >= P99_LIMIT_MS), &too_slow),
             (self.incomplete_logs > 0, "the call log lost entries"),
+            (self.waiting_events > 0, "the webhook's events fell behind"),
             (!has_caught_up && self.length >= long_enough, "the cleanup did not catch up"),
         ];
         let faults: Vec<_> = faults.iter().filter_map(|(is, text)| is.then_some(*text)).collect();

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use crate::BenchResult;
 use crate::common::reply::Reply;
 use crate::common::wire::{HttpConnection, UnframedBody};
-use crate::connection::key_text;
+use crate::request::key_text;
 use crate::workload::new_key;
 
 /// The pause after a request that got no response.

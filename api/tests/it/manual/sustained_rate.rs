@@ -17,6 +17,7 @@ fn good_run() -> Run {
         p99_ms_by_minute: vec![5.0, 5.0, 99.9, 5.0, 5.0],
         checked_logs: 30_000,
         incomplete_logs: 0,
+        waiting_events: 0,
         cleanups_ms: vec![(120_000, 121_000), (180_000, 240_000)],
     }
 }
@@ -31,6 +32,7 @@ fn a_rate_holds_only_if_it_meets_every_condition() {
         (Run { bookings: 29_999, ..good_run() }, "NOT hold: the bookings fell behind"),
         (Run { p99_ms_by_minute: vec![5.0, 100.0, 5.0], ..good_run() }, "NOT hold: the p99"),
         (Run { incomplete_logs: 1, ..good_run() }, "NOT hold: the call log"),
+        (Run { waiting_events: 1, ..good_run() }, "NOT hold: the webhook's events"),
         (Run { cleanups_ms: only_an_early_cleanup, ..good_run() }, "NOT hold: the cleanup"),
         (short, "No verdict: the cleanup needs a run of at least 220s"),
         (Run { checked_logs: 29_999, ..good_run() }, "No verdict: the logs"),
