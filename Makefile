@@ -3,8 +3,8 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
-# The commit of the last version, 0.17.0.
-RELEASED := 3926a52c
+# The commit of the last version, 0.18.0.
+RELEASED := 377b683b
 
 CARGO_DENY_VERSION := 0.19.0
 

@@ -1279,7 +1279,8 @@ SELECT id FROM (SELECT unnest(ARRAY(SELECT id || '' AS id FROM reservation
   WHERE account COLLATE "C" = name
   AND client_reference COLLATE "C" = number
   AND client_reference <> '')) AS id FROM (WITH RECURSIVE known (name) AS (SELECT (SELECT account COLLATE "C" FROM reservation
-  WHERE id <> '' ORDER BY 1 LIMIT 1) UNION ALL
+  WHERE account COLLATE "C" >= ''
+  AND id <> '' ORDER BY 1 LIMIT 1) UNION ALL
   SELECT (SELECT account COLLATE "C" FROM reservation
   WHERE account COLLATE "C" > name
   AND id <> '' ORDER BY 1 LIMIT 1) FROM known

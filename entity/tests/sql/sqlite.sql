@@ -1187,7 +1187,8 @@ SELECT DISTINCT account FROM closed_order
 -- entity::search::EXACT
 SELECT id FROM (SELECT id || '' AS id FROM reservation
   WHERE account IN (WITH RECURSIVE known (name) AS (SELECT (SELECT account FROM reservation
-  WHERE id <> '' ORDER BY 1 LIMIT 1) UNION ALL
+  WHERE account >= ''
+  AND id <> '' ORDER BY 1 LIMIT 1) UNION ALL
   SELECT (SELECT account FROM reservation
   WHERE account > name
   AND id <> '' ORDER BY 1 LIMIT 1) FROM known
