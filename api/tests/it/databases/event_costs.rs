@@ -19,8 +19,8 @@ tests!(sqlite [
 const ACCEPT: ReceiverAction = ReceiverAction::Say("204 No Content");
 
 async fn add_events(case: &Case, db: &Database, events: usize, action: ReceiverAction) -> Receiver {
-    let migration = case.program("migration").set("DATABASE_URL", db.url(None));
-    migration.arguments(["up"]).run().await.expect_success();
+    let migration = case.program("reservation-ctl").set("DATABASE_URL", db.url(None));
+    migration.arguments(["migration", "up"]).run().await.expect_success();
     let receiver = Receiver::start(move |_| action).await;
     db.age(1, &receiver.url()).await;
     db.add_due_events(1..events + 1).await;

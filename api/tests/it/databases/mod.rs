@@ -17,6 +17,7 @@ mod postgres_urls;
 mod practice_restore;
 mod private_data;
 mod read_only_root;
+mod refused_claims;
 mod released_databases;
 mod released_uuids;
 mod round_trips;
