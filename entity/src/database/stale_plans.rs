@@ -1,9 +1,8 @@
 //! No plan of PostgreSQL depends on when it was made.
 //!
 //! A session plans each `statement!` beside small tables or stale statistics. Then the tables grow,
-//! and the statement must not read much more than it does after an `ANALYZE`. `--nocapture` prints
-//! the worst statement of each state. `api/tests/it/databases/early_plans.rs` has the statements that
-//! are built for each call.
+//! and the statement must not read much more than it does after an `ANALYZE`.
+//! `api/tests/it/databases/early_plans.rs` has the statements that are built for each call.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -208,14 +207,11 @@ async fn no_statement_reads_more_because_of_when_it_was_planned() {
         for (session, replan) in
             [("an old session", None), ("a new session", Some("DISCARD PLANS"))]
         {
-            let mut worst = (i64::MIN, String::new());
             for (name, reads) in reads_after(before, replan).await {
                 let needed = with_statistics[&name];
                 let line = format!("{state}, {session}: {name} reads {reads} instead of {needed}");
-                excessive.extend((reads > 3 * needed + 100).then(|| line.clone()));
-                worst = worst.max((reads - 3 * needed, line));
+                excessive.extend((reads > 3 * needed + 100).then_some(line));
             }
-            eprintln!("{}", worst.1);
         }
     }
     assert!(excessive.is_empty(), "{excessive:#?}");

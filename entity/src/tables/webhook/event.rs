@@ -196,12 +196,10 @@ pub async fn count_undelivered(db: &Database, webhook_id: i64) -> Result<i64, St
 
 // It reads one event per webhook, so the backlog of a disabled one costs nothing.
 statement!(OLDEST_WAITING as Sql, {
-    let template = format!(
-        "SELECT {{now}} - min((SELECT event.created_at_ms FROM webhook_event AS event \
+    let template = "SELECT {now} - min((SELECT event.created_at_ms FROM webhook_event AS event \
          WHERE webhook_id = webhook.id AND next_attempt_at_ms IS NOT NULL \
-         ORDER BY event.created_at_ms LIMIT 1)) FROM webhook WHERE disabled_at_ms IS NULL"
-    );
-    Sql::new("oldest waiting event", &template).in_index_order()
+         ORDER BY event.created_at_ms LIMIT 1)) FROM webhook WHERE disabled_at_ms IS NULL";
+    Sql::new("oldest waiting event", template).in_index_order()
 });
 
 /// Returns the age of the oldest event that waits for a webhook that is switched on.
