@@ -527,7 +527,9 @@ async fn add_events_of_one_order(fresh: &TestDatabase, webhook_id: i64, count: u
 
 async fn only_one_event_stays_due_behind_one_in_progress(fresh: TestDatabase) {
     let id = hook(&fresh, "local").await;
-    add_events_of_one_order(&fresh, id, 5).await;
+    add_events_of_one_order(&fresh, id, 6).await;
+    let tried = "UPDATE webhook_event SET attempts = 1 WHERE id = 4";
+    fresh.raw.execute_unprepared(tried).await.unwrap();
     let postponed = webhook::postpone_blocked_events(&fresh.db, all_due(id), 10, LONG_MS).await;
     assert_eq!(postponed.unwrap(), 3);
     for expected in events(&fresh).await {

@@ -1807,7 +1807,7 @@ UPDATE webhook_event
   WHERE id = ANY (ARRAY(SELECT json_array_elements_text($1::text::json)::bigint)) ORDER BY id FOR UPDATE));
 
 -- entity::tables::webhook::delivery::POSTPONE
-WITH oldest AS MATERIALIZED (SELECT id, reservation_id, client_reference, coalesce((SELECT next_attempt_at_ms FROM webhook_event
+WITH oldest AS MATERIALIZED (SELECT id, reservation_id, client_reference, attempts, coalesce((SELECT next_attempt_at_ms FROM webhook_event
   WHERE webhook_id = $1
   AND id < due.id
   AND next_attempt_at_ms IS NOT NULL
@@ -1822,7 +1822,8 @@ WITH oldest AS MATERIALIZED (SELECT id, reservation_id, client_reference, coales
   AND due.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1 OFFSET 0)) AS first_ms FROM webhook_event AS due
   WHERE webhook_id = $1
   AND next_attempt_at_ms BETWEEN $4
-  AND (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_attempt_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED), behind AS MATERIALIZED (SELECT id AS event_id, CASE WHEN first_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2 THEN first_ms WHEN coalesce((SELECT next_attempt_at_ms FROM webhook_event
+  AND (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_attempt_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED), behind AS MATERIALIZED (SELECT id AS event_id, CASE WHEN first_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2 THEN first_ms WHEN attempts = 0
+  AND coalesce((SELECT next_attempt_at_ms FROM webhook_event
   WHERE webhook_id = $1
   AND id < due.id
   AND next_attempt_at_ms IS NOT NULL

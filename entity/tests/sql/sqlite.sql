@@ -1694,7 +1694,7 @@ UPDATE webhook_event
   WHERE id IN (SELECT value FROM json_each($1));
 
 -- entity::tables::webhook::delivery::POSTPONE
-WITH oldest AS MATERIALIZED (SELECT id, reservation_id, client_reference, coalesce((SELECT next_attempt_at_ms FROM webhook_event
+WITH oldest AS MATERIALIZED (SELECT id, reservation_id, client_reference, attempts, coalesce((SELECT next_attempt_at_ms FROM webhook_event
   WHERE webhook_id = $1
   AND id < due.id
   AND next_attempt_at_ms IS NOT NULL
@@ -1709,7 +1709,8 @@ WITH oldest AS MATERIALIZED (SELECT id, reservation_id, client_reference, coales
   AND due.reservation_id ORDER BY reservation_id, id LIMIT 1 OFFSET 0)) AS first_ms FROM webhook_event AS due
   WHERE webhook_id = $1
   AND next_attempt_at_ms BETWEEN $4
-  AND CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY next_attempt_at_ms LIMIT $3 ), behind AS MATERIALIZED (SELECT id AS event_id, CASE WHEN first_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2 THEN first_ms WHEN coalesce((SELECT next_attempt_at_ms FROM webhook_event
+  AND CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY next_attempt_at_ms LIMIT $3 ), behind AS MATERIALIZED (SELECT id AS event_id, CASE WHEN first_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2 THEN first_ms WHEN attempts = 0
+  AND coalesce((SELECT next_attempt_at_ms FROM webhook_event
   WHERE webhook_id = $1
   AND id < due.id
   AND next_attempt_at_ms IS NOT NULL

@@ -91,6 +91,10 @@ struct Run {
 }
 
 impl Run {
+    fn knows(&self, webhook_id: i64) -> bool {
+        self.due.iter().any(|(_, due)| due.webhook_id == webhook_id)
+    }
+
     fn lets_events_gather(&self, webhook_id: i64) -> bool {
         self.caught_up_at.get(&webhook_id).is_some_and(|at| at.elapsed_ms() < GATHER_EVENTS_MS)
     }
@@ -128,7 +132,12 @@ impl DeliverWebhooks {
             tokio::select! {
                 ended = calls.join_next(), if !(is_waiting && calls.is_empty()) => {
                     let Some(ended) = ended else { break };
-                    let wait_ms = self.record_results(ended, calls, &mut report).await;
+                    let answers = self.gather_answers(ended, calls).await;
+                    // An answer may let the next event of its order go.
+                    if answers.iter().any(|(event, _)| !run.knows(event.webhook_id)) {
+                        run.searched_at = None;
+                    }
+                    let wait_ms = self.record_results(answers, &mut report).await;
                     waits_until_ms = waits_until_ms.max(began.elapsed_ms() + wait_ms);
                 }
                 () = tokio::time::sleep(PAUSE_POLL_INTERVAL), if is_waiting => {}
@@ -145,7 +154,8 @@ impl DeliverWebhooks {
 
     async fn drain_deliveries(self, mut calls: RunningDeliveries) {
         while let Some(ended) = calls.join_next().await {
-            self.record_results(ended, &mut calls, &mut DeliveryReport::default()).await;
+            let answers = self.gather_answers(ended, &mut calls).await;
+            self.record_results(answers, &mut DeliveryReport::default()).await;
         }
     }
 
@@ -227,19 +237,31 @@ impl DeliverWebhooks {
         now
     }
 
-    /// Stores this result, and the others that arrive soon, in one commit. Returns how long the run
-    /// should wait for paused receivers, in milliseconds.
-    async fn record_results(
+    /// Returns this result with those that arrive soon. It waits only for calls of the same webhook,
+    /// so a receiver that hangs does not slow the others down.
+    async fn gather_answers(
         &self,
         ended: Result<Delivery, JoinError>,
         calls: &mut RunningDeliveries,
-        report: &mut DeliveryReport,
-    ) -> i64 {
+    ) -> Vec<Delivery> {
         let until = Instant::now() + GATHER_RESPONSES;
         let mut answers = Vec::from_iter(ended);
-        while let Ok(Some(ended)) = timeout_at(until, calls.join_next()).await {
+        let queue = answers.first().and_then(|(event, _)| {
+            let called = self.called.lock().unwrap_or_else(PoisonError::into_inner);
+            called.get(&event.webhook_id).map(|client| Arc::clone(&client.queue))
+        });
+        while queue.as_ref().is_some_and(|queue| !queue.is_empty())
+            && let Ok(Some(ended)) = timeout_at(until, calls.join_next()).await
+        {
             answers.extend(ended);
         }
+        answers.extend(std::iter::from_fn(|| calls.try_join_next()).flatten());
+        answers
+    }
+
+    /// Stores the results in one commit. Returns how long the run should wait for paused receivers,
+    /// in milliseconds.
+    async fn record_results(&self, answers: Vec<Delivery>, report: &mut DeliveryReport) -> i64 {
         for answer in answers.iter().filter_map(|(_, answer)| answer.as_ref()) {
             let is_delivered = answer.verdict == DeliveryVerdict::Delivered;
             *(if is_delivered { &mut report.delivered } else { &mut report.failed }) += 1;

@@ -130,7 +130,10 @@ impl Receiver {
                     502..=504 => DeliveryVerdict::GatewayError,
                     _ => DeliveryVerdict::Failed,
                 };
-                let _ = tokio::time::timeout(BODY_TIMEOUT, discard_body(response)).await;
+                // Any other response may pause the webhook, and further calls go out meanwhile.
+                if matches!(verdict, DeliveryVerdict::Delivered | DeliveryVerdict::Failed) {
+                    let _ = tokio::time::timeout(BODY_TIMEOUT, discard_body(response)).await;
+                }
                 ReceiverResponse { text: status.as_u16().to_string(), verdict }
             }
             Err(error) if error.is_timeout() => failed("no answer in time"),

@@ -76,6 +76,10 @@ impl EventQueue {
         })
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.places.available_permits() == MAX_LENGTH
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -19,6 +19,7 @@ tests!(both [
     an_event_outlasts_ten_429s_and_a_500,
     a_run_goes_on_after_a_short_pause,
     a_gateway_error_pauses_the_webhook,
+    a_response_counts_although_its_body_never_comes,
     an_event_that_always_fails_is_given_up_and_can_be_sent_again,
     a_second_webhook_for_an_account_and_url_gets_a_warning,
     a_webhook_for_another_account_or_url_gets_no_warning,
@@ -499,6 +500,13 @@ async fn a_gateway_error_pauses_the_webhook(case: &Case) {
     run_job(case, &upstream, "webhooks").await;
     let got_all = Vec::from_iter(receivers.iter().map(|it| it.requests().len() >= 40));
     assert_eq!(got_all, [false, false, false, true]);
+}
+
+async fn a_response_counts_although_its_body_never_comes(case: &Case) {
+    let receiver = Receiver::start(|_| ReceiverAction::Stall("200 OK")).await;
+    let upstream = add_waiting_event(case, &receiver).await;
+    run_job(case, &upstream, "webhooks").await;
+    assert_eq!((receiver.requests().len(), case.database.waiting_events().await), (1, 0));
 }
 
 async fn an_event_outlasts_ten_429s_and_a_500(case: &Case) {

@@ -20,6 +20,8 @@ pub enum ReceiverAction {
     Say(&'static str),
     /// 200, with a body that arrives after the head.
     Body,
+    /// A status, and a body that never comes.
+    Stall(&'static str),
     /// Breaks the connection.
     Drop,
     /// Never answers.
@@ -93,6 +95,10 @@ impl Receiver {
                     _ = wire.write(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n").await;
                     tokio::time::sleep(std::time::Duration::from_millis(5)).await;
                     _ = wire.write(b"ok").await;
+                }
+                ReceiverAction::Stall(head) => {
+                    let head = format!("HTTP/1.1 {head}\r\nContent-Length: 2\r\n\r\n");
+                    _ = wire.write(head.as_bytes()).await;
                 }
                 ReceiverAction::Drop => return,
                 ReceiverAction::Hang => {

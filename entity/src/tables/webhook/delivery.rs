@@ -155,13 +155,13 @@ statement!(POSTPONE as Sql, {
     let postponed = id_in_sql("SELECT event_id FROM behind WHERE until_ms IS NOT NULL");
     let [postgres, sqlite] = postponed.map(|is_postponed| {
         format!(
-            "WITH oldest AS MATERIALIZED (SELECT id, reservation_id, client_reference, \
+            "WITH oldest AS MATERIALIZED (SELECT id, reservation_id, client_reference, attempts, \
              {first_ms} AS first_ms FROM webhook_event AS due WHERE webhook_id = $1 \
              AND next_attempt_at_ms BETWEEN $4 AND {{now}} ORDER BY next_attempt_at_ms LIMIT $3 \
              {{skip_locked}}), behind AS MATERIALIZED (SELECT id AS event_id, \
              CASE WHEN first_ms > {{now}} + $2 THEN first_ms \
-             WHEN {second_ms} IS NOT NULL THEN {{now}} + $2 END AS until_ms FROM oldest AS due \
-             WHERE first_ms IS NOT NULL) UPDATE webhook_event SET next_attempt_at_ms = until_ms \
+             WHEN attempts = 0 AND {second_ms} IS NOT NULL THEN {{now}} + $2 END AS until_ms \
+             FROM oldest AS due WHERE first_ms IS NOT NULL) UPDATE webhook_event SET next_attempt_at_ms = until_ms \
              FROM behind WHERE id = event_id AND {is_postponed}"
         )
     });
@@ -174,6 +174,7 @@ statement!(POSTPONE as Sql, {
 ///
 /// An earlier event that is due within `hold_ms` may be in progress, and be delivered at any
 /// moment. The one directly behind it stays due, because [`answered`] may just have passed it.
+/// So does one that was tried before, which [`answered`] would not make due.
 pub async fn postpone_blocked_events(
     db: &Database,
     DueEvents { webhook_id, from_ms }: DueEvents,
