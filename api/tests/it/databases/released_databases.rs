@@ -266,7 +266,11 @@ async fn opens_whole(case: &Case) -> (Upstream, Service) {
     };
 
     let upstream = case.upstream_with(false, false).await;
-    let api = case.api(&upstream).unset("ALLOW_ANONYMOUS");
+    let mut api = case.api(&upstream).unset("ALLOW_ANONYMOUS");
+    // From 0.18.0 on, a token of the list is valid only while the list has it.
+    if rows.iter().any(|row| row.starts_with("api_token ") && row.contains("'listed'")) {
+        api = api.set("API_TOKENS", TOKEN.replace("Bearer ", "acme:"));
+    }
     let service = api.set("SCHEDULER", "off").start().await;
     assert_eq!(case.database.rows_of(&written).await, rows);
     for (key, item, state) in KEYS {
@@ -298,7 +302,7 @@ async fn opens_whole(case: &Case) -> (Upstream, Service) {
         .collect();
     assert!(shown.contains(&(&json!("ROOM-101"), &json!("confirmed"), &json!(3))), "{list}");
     assert!(shown.contains(&(&json!("ROOM-102"), &json!("cancelled"), &json!(1))), "{list}");
-    assert_eq!(service.get("/reservations").await.status, 401);
+    assert_eq!(service.get("/reservations").no_token().await.status, 401);
     assert_eq!(upstream.request_count(), 0);
     (upstream, service)
 }
