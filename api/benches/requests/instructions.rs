@@ -16,9 +16,9 @@ use crate::workload::{ExpectedResponse, new_key};
 const USUAL: (u64, u64) = (300, 2000);
 /// For `--check`.
 const FEW: (u64, u64) = (50, 200);
-/// A replay from memory: parse the request, compute its fingerprint, find the response, send it. In
+/// A replay from memory: check the token, parse the request, compute its fingerprint, and respond. In
 /// an unoptimised build, and a fifth more than measured.
-const MOST_FOR_A_REPLAY: u64 = 785_000;
+const MOST_FOR_A_REPLAY: u64 = 1_375_000;
 /// The scheduler works by the clock, so on a busy machine it would add more to each request.
 const WITHOUT_JOBS: [(&str, &str); 1] = [("SCHEDULER", "off")];
 
