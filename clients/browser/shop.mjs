@@ -1,10 +1,10 @@
 /** Serves a page that uses the TypeScript helper without a bundler, through an import map. */
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
-import { extname, normalize } from "node:path";
+import { normalize } from "node:path";
 
 const HELPER = new URL("../typescript/", import.meta.url).pathname;
-const FOLDERS = { "/helper/": `${HELPER}dist/src/`, "/cockatiel/": `${HELPER}node_modules/cockatiel/dist/esm/` };
+const FOLDERS = { "/helper/": `${HELPER}dist/src/`, "/cockatiel/": `${HELPER}node_modules/cockatiel/dist/` };
 
 const PAGE = `<!doctype html>
 <html lang="en">
@@ -33,8 +33,7 @@ export async function startShop(port) {
     const path = normalize(new URL(request.url, "http://shop").pathname);
     const folder = Object.keys(FOLDERS).find((prefix) => path.startsWith(prefix));
     if (!folder) return void response.writeHead(200, { "Content-Type": "text/html" }).end(PAGE);
-    // cockatiel's imports have no file extensions, because it expects a bundler.
-    const file = FOLDERS[folder] + path.slice(folder.length) + (extname(path) ? "" : ".js");
+    const file = FOLDERS[folder] + path.slice(folder.length);
     const code = await readFile(file).catch(() => undefined);
     response.writeHead(code ? 200 : 404, { "Content-Type": "text/javascript" }).end(code);
   });

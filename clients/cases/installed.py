@@ -38,7 +38,7 @@ def install_python(source: str, folder: Path) -> list[str]:
 
 
 def install_typescript(folder: Path) -> list[str]:
-    """Returns the command that runs the shop. `npm run drivers` has compiled the driver."""
+    """Returns the command that runs the shop."""
     run("npm", "pack", "--ignore-scripts", "--pack-destination", folder, folder=TYPESCRIPT)
     (folder / "package.json").write_text('{ "type": "module" }')
     run(

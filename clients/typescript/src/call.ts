@@ -48,7 +48,7 @@ export class Call {
   async repeat<T>(step: () => Promise<T>): Promise<T> {
     if (this.#settings.deadline <= 0) throw new OutcomeUnknown("the deadline left no time to send the request");
     let steps = 0;
-    const inTime = (error: Error) => error instanceof Inconclusive && performance.now() + error.pause < this.#end;
+    const inTime = (error: unknown) => error instanceof Inconclusive && performance.now() + error.pause < this.#end;
     const policy = retry(handleWhen(inTime), {
       maxAttempts: Number.MAX_SAFE_INTEGER,
       backoff: new DelegateBackoff(({ result }) => ("error" in result && result.error instanceof Inconclusive ? result.error.pause : 0)),

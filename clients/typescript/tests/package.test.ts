@@ -33,11 +33,11 @@ test("a CommonJS project can import the package", async () => {
   for (const name of ["@types", "better-sqlite3", "cockatiel", "pg"]) {
     await symlink(join(PACKAGE, "node_modules", name), join(project, "node_modules", name));
   }
-  await writeFile(join(project, "shop.ts"), PROGRAM);
-  const compiler = join(PACKAGE, "node_modules", "typescript", "bin", "tsc");
-  for (const module of [["--module", "commonjs", "--moduleResolution", "node10"], ["--module", "node16"]]) {
-    execFileSync(execPath, [compiler, "--strict", "--skipDefaultLibCheck", "--target", "es2022", "--types", "node", ...module, "shop.ts"], { cwd: project, stdio: "inherit" });
-    assert.equal(execFileSync(execPath, ["shop.js"], { cwd: project, encoding: "utf8" }), "true\n");
+  await writeFile(join(project, "shop.cts"), PROGRAM);
+  const compiler = join(PACKAGE, "node_modules", ".bin", "tsc");
+  for (const module of ["commonjs", "nodenext"]) {
+    execFileSync(compiler, ["--strict", "--skipDefaultLibCheck", "--types", "node", "--module", module, "shop.cts"], { cwd: project, stdio: "inherit" });
+    assert.equal(execFileSync(execPath, ["shop.cjs"], { cwd: project, encoding: "utf8" }), "true\n");
   }
 });
 
