@@ -118,8 +118,7 @@ fn check_quotes(text: &str, delimiter: char) -> Result<(), String> {
 /// guessed.
 fn decode(content: &[u8]) -> Result<String, Box<dyn Error>> {
     let utf_16 = |unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> =
-            content[2..].chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();
+        let units: Vec<u16> = content[2..].as_chunks().0.iter().copied().map(unit).collect();
         Ok(String::from_utf16(&units)?)
     };
     match content {
