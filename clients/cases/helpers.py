@@ -24,8 +24,7 @@ def command(language: str, program: str) -> list[str]:
         case "python":
             return [sys.executable, str(CLIENTS / f"python/examples/{program}.py")]
         case "typescript":
-            # Without the flag, each start optimises the HTTP parser, which takes longer than its few requests.
-            return ["node", "--liftoff-only", str(CLIENTS / f"typescript/dist/examples/{program.replace('_', '-')}.js")]
+            return ["node", str(CLIENTS / f"typescript/dist/examples/{program.replace('_', '-')}.js")]
         case _:
             return [str(target(CLIENTS / "rust") / "debug/examples" / program)]
 

@@ -81,7 +81,7 @@ class Caller:
 
 def node(folder: Path, source: str) -> list[str]:
     """Runs the source with the packages of this folder."""
-    return ["env", "-C", str(folder), "node", "--liftoff-only", "--input-type=module", "-e", source]
+    return ["env", "-C", str(folder), "node", "--input-type=module", "-e", source]
 
 
 def retry_row(library: str, options: str) -> Caller:

@@ -30,7 +30,7 @@ Command = list[str | Path]
 RETRY_AFTER = 3
 #: What a loop says if it does not report a booking.
 CANCELLED, REFUSED, OPEN = "the order is cancelled", "the order was refused", "the order may be booked"
-ORVAL = "orval@7.13.2"
+ORVAL = "orval@8.48.0"
 
 
 def python_client(source: Path) -> Command:
@@ -56,7 +56,7 @@ def orval(source: Path) -> Command:
     (folder / "orval.config.mjs").write_text(f"export default {settings};")
     (folder / "package.json").write_text('{"type": "module"}')
     run("npx", "--yes", "--loglevel=error", ORVAL, cwd=folder)
-    options = ["--strict", "--skipLibCheck", "--target", "ES2022", "--module", "NodeNext"]
+    options = ["--strict", "--skipLibCheck", "--target", "ES2025", "--module", "NodeNext"]
     types = ["--typeRoots", str(modules / "@types"), "--types", "node"]
     run(modules / ".bin/tsc", *options, *types, shutil.copy(source, folder))
     return ["node", folder / source.with_suffix(".js").name]

@@ -39,7 +39,7 @@ def python(sdk: str, source: str) -> Command:
 def typescript(sdk: str) -> Command:
     modules, source = HERE / "typescript/node_modules", BUILD / sdk / "operations.ts"
     shutil.copy(SOURCES / f"{sdk}.ts", source)
-    options = ["--strict", "--skipLibCheck", "--target", "ES2022", "--module", "NodeNext"]
+    options = ["--strict", "--skipLibCheck", "--target", "ES2025", "--module", "NodeNext"]
     run(modules / ".bin/tsc", *options, "--typeRoots", modules / "@types", "--types", "node", source)
     return ["node", source.with_suffix(".js")]
 

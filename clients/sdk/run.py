@@ -89,7 +89,7 @@ def typescript_fetch(tsc: Path) -> None:
     """Checks that the code of openapi-generator, the other common generator, compiles in strict mode."""
     folder = openapi_generator("typescript-fetch", "importFileExtension=.js")
     (folder / "package.json").write_text('{"type": "module"}')
-    options = ["--strict", "--noEmit", "--skipLibCheck", "--target", "ES2022", "--module", "NodeNext", "--lib", "ES2023,DOM"]
+    options = ["--strict", "--noEmit", "--skipLibCheck", "--target", "ES2025", "--module", "NodeNext", "--lib", "ES2025,DOM"]
     run(tsc, *options, folder / "generated/index.ts")
     found = [re.findall(r"^    async (\w+)\(", file.read_text(), re.MULTILINE) for file in folder.glob("generated/apis/*.ts")]
     compare([name for names in found for name in names if not name.endswith(("Raw", "RequestOpts"))], operations())
