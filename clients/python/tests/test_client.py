@@ -74,8 +74,9 @@ def test_no_password_is_logged_or_raised(caplog: pytest.LogCaptureFixture) -> No
     assert f"{URL}/reservations" in caplog.text and "secret" not in caplog.text
     url: Any = "postgresql://taro:secret@127.0.0.1/shop"
     for wrong in [{"base_url": url.encode()}, {"store": url}, {"http": url}]:
+        arguments: dict[str, Any] = {"base_url": URL} | wrong
         with pytest.raises(TypeError, match=r"postgresql://\*\*\*@127"):
-            Client(**{"base_url": URL} | wrong)
+            Client(**arguments)
 
 
 def test_a_closed_client_refuses_calls() -> None:
