@@ -22,7 +22,7 @@ jobs:
       options: --init --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined
     # .ci/run denies warnings, so a new lint of the newest Rust would fail it without any change of ours.
     env:
-      RUSTUP_TOOLCHAIN: "1.95.0"
+      RUSTUP_TOOLCHAIN: "1.100.1"
     steps:
       - uses: actions/checkout@v5
         with:

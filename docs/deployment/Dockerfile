@@ -1,6 +1,6 @@
 # syntax=docker/dockerfile:1
 # docker build -f docs/deployment/Dockerfile -t reservation-api .
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 WORKDIR /build
 COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/build/target \

@@ -1,6 +1,5 @@
 //! The commands of `migration`, which `reservation-ctl` has as well.
 
-use std::convert::Infallible;
 use std::error::Error;
 use std::time::Duration;
 
@@ -41,7 +40,7 @@ impl MigrationCommand {
             wait.for_connecting(database_url).run_with_timeout(connect::open(options, timeout));
         let db = start.step("the database", connect).await?;
         if matches!(self, Self::Up) {
-            let due = async { Ok::<_, Infallible>(PendingMigrations::of(&db, sessions).await) };
+            let due = async { Ok::<_, !>(PendingMigrations::of(&db, sessions).await) };
             let due = start.step("the database", due).await?;
             let up = crate::retry_up(&db, sessions, wait);
             let applied = start.step(due.wait_description(), up).await?;

@@ -52,11 +52,7 @@ impl Start<'_> {
     }
 }
 
-async fn report_waiting(
-    database_url: &str,
-    awaited: &str,
-    blocker: &mut Option<String>,
-) -> std::convert::Infallible {
+async fn report_waiting(database_url: &str, awaited: &str, blocker: &mut Option<String>) -> ! {
     tokio::time::sleep(FIRST_REPORT_AFTER).await;
     loop {
         *blocker = find_blocker(database_url).await;

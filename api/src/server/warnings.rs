@@ -1,8 +1,6 @@
 //! Warns at the start about a setup that works, but can lose keys, lets strangers read or write,
 //! or is probably a slip. Jobs and commands do not, because cron would mail it every minute.
 
-use std::convert::Infallible;
-
 use entity::database::Database;
 use jobs::config::{months_warning, retention_warning};
 use jobs::process::telemetry::protocol_warning;
@@ -11,7 +9,7 @@ use migration::sqlite_path::{mounted_file_warning, unexpanded_path_warning};
 
 use crate::config::Settings;
 
-pub(crate) async fn log(db: &Database, settings: &Settings) -> Result<(), Infallible> {
+pub(crate) async fn log(db: &Database, settings: &Settings) -> Result<(), !> {
     for warning in settings_warnings(settings).into_iter().chain(protocol_warning()) {
         tracing::warn!("{warning}");
     }

@@ -4,6 +4,7 @@
 //!
 //! `.ci/plant` removes these conditions one at a time and names the test that must fail.
 
+use std::assert_matches;
 use std::sync::Arc;
 
 use crate::support::{
@@ -75,7 +76,7 @@ async fn a_claim_takes_only_the_life_that_it_has_read(fresh: TestDatabase) {
     // The next life belongs to another request and has the same state and attempt.
     let next = "UPDATE idempotency_key SET reference = 'next', reservation_id = 'next', fingerprint = digest";
     let claimed = claim_interrupted(&fresh, new_key("k"), next).await;
-    assert!(matches!(claimed, ClaimResult::Mismatch(_)), "{claimed:?}");
+    assert_matches!(claimed, ClaimResult::Mismatch(_));
     assert_eq!(record(&fresh, &seen).await.attempt, 1);
 }
 
@@ -85,7 +86,7 @@ async fn a_claim_takes_no_key_that_was_completed_meanwhile(fresh: TestDatabase) 
     let claimed =
         claim_interrupted(&fresh, new_key("k"), &format!("UPDATE idempotency_key SET {COMPLETED}"))
             .await;
-    assert!(matches!(claimed, ClaimResult::Completed { .. }), "{claimed:?}");
+    assert_matches!(claimed, ClaimResult::Completed { .. });
     assert_eq!(record(&fresh, &seen).await.attempt, 1);
 }
 
@@ -93,7 +94,7 @@ async fn a_claim_takes_no_lease_that_was_renewed_meanwhile(fresh: TestDatabase) 
     lease(&fresh.keys, &NewKey { lease_ms: 0, ..new_key("k") }).await;
     let renewed = "UPDATE idempotency_key SET lease_until_ms = 9000000000000000";
     let claimed = claim_interrupted(&fresh, new_key("k"), renewed).await;
-    assert!(matches!(claimed, ClaimResult::InProgress(_)), "{claimed:?}");
+    assert_matches!(claimed, ClaimResult::InProgress(_));
 }
 
 async fn a_claim_takes_no_key_that_expired_meanwhile(fresh: TestDatabase) {
@@ -116,7 +117,7 @@ async fn a_claim_of_an_existing_key_inserts_nothing_once_it_has_expired(fresh: T
         .unwrap();
     let claimed =
         claim_in_mode(&fresh.keys, &Arc::new(new_key("k")), ClaimMode::Existing).await.unwrap();
-    assert!(matches!(claimed, ClaimResult::NotFound), "{claimed:?}");
+    assert_matches!(claimed, ClaimResult::NotFound);
 }
 
 async fn an_account_cannot_change_the_reservations_of_another(fresh: TestDatabase) {
@@ -124,7 +125,7 @@ async fn an_account_cannot_change_the_reservations_of_another(fresh: TestDatabas
     let before = confirmed(&fresh).await;
     for precondition in [to_version(1), Precondition::Cancel { version: None }] {
         let theirs = NewKey { account: "other".into(), ..change_of(&before, "c", precondition) };
-        assert!(matches!(claim(keys, &theirs).await, ClaimResult::PreconditionFailed));
+        assert_matches!(claim(keys, &theirs).await, ClaimResult::PreconditionFailed);
     }
     assert_eq!(reservation::find(db, "other", &before.id).await.unwrap(), None);
     assert_eq!(
@@ -256,7 +257,7 @@ async fn an_expired_key_that_lives_again_meanwhile_is_not_deleted(fresh: TestDat
     until_one_waits(&fresh).await;
     other.commit().await.unwrap();
     let claimed = claiming.await.unwrap();
-    assert!(matches!(claimed, ClaimResult::Completed { .. }), "{claimed:?}");
+    assert_matches!(claimed, ClaimResult::Completed { .. });
     assert_eq!(record(&fresh, &old.record).await.reference, "next");
 }
 
@@ -387,7 +388,7 @@ async fn a_key_under_recheck_is_not_taken_over(fresh: TestDatabase) {
     unknown(&fresh, "k").await;
     let taken = keys.take_for_recheck("t", 0, 10).await.unwrap().remove(0);
     assert_eq!(keys.take_over_stale("u", LONG_MS, 10).await.unwrap(), []);
-    assert!(matches!(claim(keys, &new_key("k")).await, ClaimResult::OutcomeUnknown(_)));
+    assert_matches!(claim(keys, &new_key("k")).await, ClaimResult::OutcomeUnknown(_));
     let again = keys.take_for_recheck("u", LONG_MS, 10).await.unwrap().remove(0);
     assert_eq!(again.record.attempt, taken.record.attempt + 1);
 }
@@ -399,7 +400,7 @@ async fn only_expired_keys_are_deleted(fresh: TestDatabase) {
         .await
         .unwrap();
     assert_eq!(keys.expire(10).await.unwrap(), 0);
-    assert!(matches!(claim(keys, &new_key("lasts")).await, ClaimResult::Completed { .. }));
+    assert_matches!(claim(keys, &new_key("lasts")).await, ClaimResult::Completed { .. });
 
     // A claim deletes the expired key that it meets, and no other.
     for name in ["one", "two"] {
@@ -407,8 +408,8 @@ async fn only_expired_keys_are_deleted(fresh: TestDatabase) {
         keys.finalize(&leased.lease, &response("x"), &ReservationEffect::Refused, 0).await.unwrap();
     }
     let (first, second) = (new_key("one"), new_key("two"));
-    assert!(matches!(claim(keys, &first).await, ClaimResult::Leased(_)));
-    assert!(matches!(keys.find(&second.digest).await.unwrap(), Some(r) if r.is_expired()));
+    assert_matches!(claim(keys, &first).await, ClaimResult::Leased(_));
+    assert_matches!(keys.find(&second.digest).await.unwrap(), Some(r) if r.is_expired());
     assert_eq!(keys.expire(10).await.unwrap(), 1);
     assert!(keys.find(&leased.record.digest).await.unwrap().is_some());
 }

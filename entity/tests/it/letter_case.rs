@@ -1,5 +1,7 @@
 //! A UUID in both letter cases: races that only a statement can lose.
 
+use std::assert_matches;
+
 use crate::on_both_databases;
 use crate::orders::{claim_during, order};
 use crate::support::{LONG_MS, TestDatabase, claim, lease, new_key};
@@ -114,7 +116,7 @@ async fn a_claim_sees_the_other_case_that_commits_meanwhile() {
              WHERE key_is_free('\\x{capitals}', '\\x{small}')"
         );
         let claimed = claim_during(&fresh, &claim_capitals, uuid_key(SMALL)).await;
-        assert!(matches!(claimed, ClaimResult::InProgress(_)), "{claimed:?}");
+        assert_matches!(claimed, ClaimResult::InProgress(_));
     }
 }
 

@@ -1,6 +1,7 @@
 //! Each transition on a real database: it moves a key exactly where the pure rules allow, and
 //! nothing else.
 
+use std::assert_matches;
 use std::sync::Arc;
 
 use crate::support::{
@@ -107,13 +108,13 @@ async fn a_claim_and_a_finalize_send_no_needless_statement(fresh: TestDatabase) 
     ));
     // PostgreSQL returns the existing key with the statement that tried the insert.
     let (replay, statements) = claimed(new_key("fresh"), ClaimMode::Insert).await;
-    assert!(matches!(replay, ClaimResult::Completed { .. }));
+    assert_matches!(replay, ClaimResult::Completed { .. });
     assert_eq!(statements, if is_postgres { 1 } else { 2 });
 
     let reservation =
         reservation::find(db, "local", &leased.record.reservation_id).await.unwrap().unwrap();
     let change = change_of(&reservation, "c", to_version(1));
-    assert!(matches!(claimed(change, ClaimMode::Insert).await, (ClaimResult::Leased(_), 1)));
+    assert_matches!(claimed(change, ClaimMode::Insert).await, (ClaimResult::Leased(_), 1));
     assert!(matches!(
         claimed(new_key("gone"), ClaimMode::Existing).await,
         (ClaimResult::NotFound, 1)

@@ -1,5 +1,6 @@
 //! The key of an order: races that only a statement can lose.
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -124,7 +125,7 @@ async fn a_key_that_is_booked_and_deleted_during_a_claim_is_not_claimed_anew() {
          status, item_code, quantity, reserved_by, booking_id, created_at_ms, updated_at_ms, \
          client_reference) VALUES ('1', 'local', 'confirmed', 'ROOM', 1, 'taro', 'b', 1, 1, 'o')";
     let claimed = claim_during(&fresh, book_and_delete, order("o")).await;
-    assert!(matches!(claimed, ClaimResult::InProgress(_)), "{claimed:?}");
+    assert_matches!(claimed, ClaimResult::InProgress(_));
     assert_eq!(fresh.keys.find(&order("o").digest).await.unwrap(), None);
 }
 
@@ -139,5 +140,5 @@ async fn a_key_that_was_claimed_again_does_not_give_way() {
     let other_body =
         NewKey { fingerprints: vec![Fingerprint { version: 1, sha256: [8; 32] }], ..order("o") };
     let claimed = claim_during(&fresh, again, other_body).await;
-    assert!(matches!(claimed, ClaimResult::Mismatch(_)), "{claimed:?}");
+    assert_matches!(claimed, ClaimResult::Mismatch(_));
 }

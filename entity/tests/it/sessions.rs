@@ -1,6 +1,7 @@
 //! Two sessions at the same time: one holds a lock that the other one needs. Most tests need
 //! PostgreSQL, because SQLite has one writer at a time.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use crate::support::{
@@ -39,7 +40,7 @@ async fn is_seen(becomes: &str, precondition: Precondition) {
     let claiming = tokio::spawn(async move { claim(&keys, &new).await });
     until_one_waits(&fresh).await;
     other.commit().await.unwrap();
-    assert!(matches!(claiming.await.unwrap(), ClaimResult::PreconditionFailed));
+    assert_matches!(claiming.await.unwrap(), ClaimResult::PreconditionFailed);
 }
 
 #[tokio::test]

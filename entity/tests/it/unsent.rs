@@ -1,5 +1,7 @@
 //! The mark *not sent* and closed orders: each guard of their statements.
 
+use std::assert_matches;
+
 use crate::on_both_databases;
 use crate::orders::order;
 use crate::support::{LONG_MS, TestDatabase, claim, lease, new_key, response, until_one_waits};
@@ -299,7 +301,7 @@ async fn a_claim_sees_a_closing_that_commits_meanwhile() {
          WHERE order_is_locked('\\x{digest}')"
     );
     let claimed = crate::orders::claim_during(&fresh, &close, order("o")).await;
-    assert!(matches!(claimed, ClaimResult::PreconditionFailed), "{claimed:?}");
+    assert_matches!(claimed, ClaimResult::PreconditionFailed);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,6 +1,5 @@
 //! The settings of the database, and how a program opens it.
 
-use std::convert::Infallible;
 use std::error::Error;
 use std::time::Duration;
 
@@ -100,7 +99,7 @@ async fn open_for(
         let url = &database.database_url;
         let settings = database.settings();
         let db = wait.for_connecting(url).run_with_timeout(Database::connect(&settings)).await?;
-        let due = wait.run_with_timeout(db.pending_migrations().map(Ok::<_, Infallible>)).await?;
+        let due = wait.run_with_timeout(db.pending_migrations().map(Ok::<_, !>)).await?;
         Ok::<_, Box<dyn Error>>((db, due))
     };
     // On the heap, because these futures nest deeper than the compiler allows by default.

@@ -1,5 +1,6 @@
 //! What a worker and the release job do for a caller who has a 202, and for one who has cancelled.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use entity::key::State;
@@ -131,7 +132,7 @@ async fn the_job_waits_for_the_lookup_that_checks_a_refusal() {
     world.booking.respond(&[ABSENT, (409, r#"{"code":"sold_out"}"#), BUSY, ABSENT]).await;
     assert_eq!(job.await.unwrap().completed, 1);
     let state = world.state(&leased).await;
-    assert!(matches!(state, State::Completed { response, .. } if response.status == 422));
+    assert_matches!(state, State::Completed { response, .. } if response.status == 422);
 }
 
 #[tokio::test]

@@ -1,6 +1,7 @@
 //! Tests in which a worker creates a reservation, for every response of the booking system, with
 //! and without an earlier call whose effect is unknown.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use entity::key::State;
@@ -84,7 +85,7 @@ async fn a_refusal_counts_as_an_unknown_call_if_its_lookup_is_inconclusive() {
     world.booking.respond(&[(409, "{}"), (500, "{}")]).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), ["POST", "GET"]);
-    assert!(matches!(world.state(&leased).await, State::OutcomeUnknown { .. }));
+    assert_matches!(world.state(&leased).await, State::OutcomeUnknown { .. });
     assert!(world.record(&leased).await.unwrap().maybe_sent_until_ms.is_some());
 }
 
@@ -326,7 +327,7 @@ async fn a_worker_that_lost_its_lease_stores_no_reservation() {
     respond(request, 201, &booking_json(&leased.record.reference, 1)).await;
     assert_eq!(worker.await.unwrap(), Outcome::LeaseLost);
     assert_eq!(world.reservation(&leased.record.reservation_id).await, None);
-    assert!(matches!(world.state(&leased).await, State::InProgress { .. }));
+    assert_matches!(world.state(&leased).await, State::InProgress { .. });
 }
 
 /// For example, a newer release has stored the request.
@@ -340,5 +341,5 @@ async fn an_unreadable_request_is_left_to_an_operator() {
         Outcome::Pending
     );
     assert_eq!(world.booking.methods(), [""; 0]);
-    assert!(matches!(world.state(&leased).await, State::OutcomeUnknown { .. }));
+    assert_matches!(world.state(&leased).await, State::OutcomeUnknown { .. });
 }

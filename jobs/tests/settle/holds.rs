@@ -1,6 +1,7 @@
 //! A booking system that first makes a hold and then waits for a confirmation. It gives the results
 //! that a test has written down.
 
+use std::assert_matches;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -424,7 +425,7 @@ async fn an_operator_waits_for_the_cancellation_of_a_hold_and_a_released_key_boo
     let operator = Operator::of(&settler(&world, &Supplier::new([])));
     let action = OperatorAction { said: "s".into(), reason: "r".into(), operator: "o".into() };
     let early = operator.settle(&seen, &Finding::Booked("BK-1".into()), Some(&action), false).await;
-    assert!(matches!(early, Err(OperatorError::MayStillArrive { .. })), "{early:?}");
+    assert_matches!(early, Err(OperatorError::MayStillArrive { .. }));
     world.execute("UPDATE idempotency_key SET parked_at_ms = 1").await;
     let source = Source::Operator { booking_id: "BK-1".into(), booked_as: None };
     let id = seen.reference.clone();

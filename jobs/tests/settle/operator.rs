@@ -1,5 +1,7 @@
 //! What an operator does with single keys. `api/tests/it` tests the commands.
 
+use std::assert_matches;
+
 use entity::key::{Record, State};
 use entity::lifecycle::{LeasedKey, NextRecheck, ReservationEffect};
 use entity::tables::operator_action::OperatorAction;
@@ -45,7 +47,7 @@ async fn a_key_is_found_by_its_client_reference_before_there_is_a_reservation() 
     let world = World::new().await;
     let operator = Operator::of(&world.settler(NEITHER));
     let name = KeyName::Any("order-17".into());
-    assert!(matches!(operator.find(&name).await, Err(OperatorError::NotFound)));
+    assert_matches!(operator.find(&name).await, Err(OperatorError::NotFound));
     let leased = world
         .claim_key(entity::lifecycle::NewKey {
             request: serde_json::to_vec(&ordered(1)).unwrap(),
@@ -58,7 +60,7 @@ async fn a_key_is_found_by_its_client_reference_before_there_is_a_reservation() 
         unknown(&world, &leased).await;
     }
     ordered_reservation(&world).await;
-    assert!(matches!(operator.find(&name).await, Err(OperatorError::SeveralReservations)));
+    assert_matches!(operator.find(&name).await, Err(OperatorError::SeveralReservations));
 }
 
 /// A process of the release before claimed the change, and knew no `client_reference`. The stored

@@ -1,6 +1,7 @@
 //! Tests of one run of the release job: which keys it takes, how many calls it makes at the same
 //! time, and what it reports.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use entity::key::State;
@@ -57,12 +58,12 @@ async fn a_run_settles_all_due_keys_and_counts_them() {
         awaiting_window: 1,
     };
     assert_eq!(report, expected, "{:?}", world.booking.methods());
-    assert!(matches!(world.state(&booked).await, State::Completed { .. }));
-    assert!(matches!(world.state(&absent).await, State::Released { .. }));
-    assert!(matches!(world.state(&unknown).await, State::OutcomeUnknown { .. }));
-    assert!(matches!(world.state(&released).await, State::Completed { .. }));
+    assert_matches!(world.state(&booked).await, State::Completed { .. });
+    assert_matches!(world.state(&absent).await, State::Released { .. });
+    assert_matches!(world.state(&unknown).await, State::OutcomeUnknown { .. });
+    assert_matches!(world.state(&released).await, State::Completed { .. });
     assert!(world.reservation(&released.record.reservation_id).await.is_some());
-    assert!(matches!(world.state(&in_progress).await, State::InProgress { .. }));
+    assert_matches!(world.state(&in_progress).await, State::InProgress { .. });
     let second_report =
         job(world.settler(LOOKUP), 1).run_once(&CancellationToken::new()).await.unwrap();
     assert_eq!(second_report, ReleaseReport::default());
@@ -157,7 +158,7 @@ async fn a_stopped_run_finishes_the_keys_that_it_has_taken() {
         ReleaseReport { taken_over: 1, released: 1, ..ReleaseReport::default() }
     );
     let states = (world.state(&first).await, world.state(&second).await);
-    assert!(matches!(states, (State::Released { .. }, State::InProgress { .. })), "{states:?}");
+    assert_matches!(states, (State::Released { .. }, State::InProgress { .. }));
 }
 
 #[tokio::test]

@@ -1,5 +1,6 @@
 //! The adapter for mappings, against scripted responses.
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -421,7 +422,7 @@ async fn a_search_by_period_makes_the_period_required() {
 #[tokio::test]
 async fn a_new_booking_that_no_search_shows_yet_is_not_cancelled() {
     let (mut mapped, mut context) = (MappedSystem::with(&[]).await, Context::new(ID));
-    assert!(matches!(mapped.cancel(&context, &[(200, &list(&[]))]).await, WriteReply::Done { .. }));
+    assert_matches!(mapped.cancel(&context, &[(200, &list(&[]))]).await, WriteReply::Done { .. });
     assert_eq!(
         mapped.cancel(&context, &[(500, "")]).await,
         WriteReply::NoEffect(status_fault(500))

@@ -66,6 +66,7 @@ impl TlsProxy {
     async fn start(case: &Case, upstream: &Upstream, own: &str) -> Self {
         let certificate = |name| CertificateDer::from_pem_file(case.folder().join(name)).unwrap();
         let acceptors = ["good.crt", "ca.crt"].map(|root| {
+            #[expect(deprecated, reason = "the programs use ring too")]
             let (mut roots, ring) =
                 (RootCertStore::empty(), Arc::new(crypto::ring::default_provider()));
             roots.add(certificate(root)).unwrap();
@@ -298,6 +299,7 @@ async fn a_response_that_we_cannot_decrypt_leaves_the_outcome_unknown(case: &Cas
     make_certificates(case);
     let certificate = CertificateDer::from_pem_file(case.folder().join("good.crt")).unwrap();
     let key = PrivateKeyDer::from_pem_file(case.folder().join("all.key")).unwrap();
+    #[expect(deprecated, reason = "the programs use ring too")]
     let config = ServerConfig::builder_with_provider(crypto::ring::default_provider().into());
     let config = config.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
     let tls = TlsAcceptor::from(Arc::new(config.with_single_cert(vec![certificate], key).unwrap()));

@@ -1,5 +1,7 @@
 //! `BOOKING_PROTOCOL=rest` and `booking check`, against the real json-server.
 
+use std::assert_matches;
+
 use super::adapters::{SYSTEMS, Supplier};
 use crate::support::gateway::{Call, Fault};
 use crate::support::prelude::*;
@@ -489,7 +491,7 @@ async fn a_moved_booking_that_no_search_shows_yet_is_not_cancelled(case: &Case) 
     let exit = server.program(case, "jobs", &edits).arguments(here_only).run().await;
     assert!(exit.stderr.contains("not settled"), "{exit:?}");
     server.call("PATCH", "/bookings/1", &json!({"reference": "not indexed yet"})).await;
-    assert!(matches!(service.delete(&id).await.status, 409 | 503));
+    assert_matches!(service.delete(&id).await.status, 409 | 503);
 }
 
 async fn a_search_that_outlasts_the_lag_is_not_believed(case: &Case) {

@@ -102,6 +102,7 @@ async fn with_tls(folder: &Path, plain: u16) -> u16 {
     );
     let certificate = CertificateDer::from_pem_file(folder.join("calendar.crt")).unwrap();
     let key = PrivateKeyDer::from_pem_file(folder.join("calendar.key")).unwrap();
+    #[expect(deprecated, reason = "the programs use ring too")]
     let config = ServerConfig::builder_with_provider(crypto::ring::default_provider().into());
     let config = config.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
     let tls = TlsAcceptor::from(Arc::new(config.with_single_cert(vec![certificate], key).unwrap()));

@@ -9,7 +9,6 @@
 mod activity;
 mod unread_body;
 
-use std::convert::Infallible;
 use std::future::poll_fn;
 use std::io;
 use std::pin::pin;
@@ -76,7 +75,7 @@ pub struct ConnectionCutter(CancellationToken);
 
 impl ConnectionCutter {
     /// Never returns: closing the connection drops the future that awaits this.
-    pub async fn cut(&self) -> Infallible {
+    pub async fn cut(&self) -> ! {
         self.0.cancel();
         std::future::pending().await
     }
@@ -203,7 +202,7 @@ impl Connection {
                     body.discard();
                 }
                 let response: hyper::Response<_> = response.into();
-                Ok::<_, Infallible>(response.map(|body| running.response_begins(body)))
+                Ok::<_, !>(response.map(|body| running.response_begins(body)))
             })
         });
         let received = Arc::clone(&activity);

@@ -1,5 +1,6 @@
 //! The request of `[health]`, and its place between the login and the write.
 
+use std::assert_matches;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::*;
@@ -12,12 +13,12 @@ async fn only_its_status_counts() {
     let mut mapped = MappedSystem::with(&[HEALTH]).await;
     for status in [429, 500, 502, 599] {
         let reply = mapped.create(&json!({}), &[(status, "")]).await;
-        assert!(matches!(reply, WriteReply::NoEffect(Fault::NoConnection(_))), "{reply:?}");
+        assert_matches!(reply, WriteReply::NoEffect(Fault::NoConnection(_)));
     }
     let booked = row(1, "booked").to_string();
     for health in [(401, ""), (302, ""), (200, &"x".repeat(2 << 20))] {
         let reply = mapped.create(&json!({}), &[health, (201, &booked)]).await;
-        assert!(matches!(reply, WriteReply::Done { .. }), "{reply:?}");
+        assert_matches!(reply, WriteReply::Done { .. });
     }
     assert_eq!(mapped.look_up(&[(404, "{}")]).await, Lookup::NotFound);
 }

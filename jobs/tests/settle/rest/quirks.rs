@@ -1,5 +1,7 @@
 //! What ordinary systems and their staff do to a mapping.
 
+use std::assert_matches;
+
 use entity::lifecycle::ERASED_NAME;
 use entity::tables::reservation::Reservation;
 use tokio::io::AsyncWriteExt as _;
@@ -107,7 +109,7 @@ async fn a_change_keeps_what_staff_have_changed() {
     let mut context = Context::of(ID, None, Some(&ours));
     context.is_recent = true;
     let result = mapped.change(&context, &after, &[(200, &found), (200, &changed)]).await;
-    assert!(matches!(result, WriteReply::Done { .. }), "{result:?}");
+    assert_matches!(result, WriteReply::Done { .. });
     assert_eq!(mapped.last_body(), json!({"at": five, "note": "hi", "version": 4}));
 
     // Right after a change of ours, the other time may be the one before it.
@@ -230,7 +232,7 @@ async fn a_text_that_is_no_number_is_the_error_of_whoever_wrote_it() {
     let caller = json!({"note": "seven"});
     let sent =
         MappedSystem::with(&[("note or omit", "note | int")]).await.create(&caller, &[]).await;
-    assert!(matches!(sent, WriteReply::Refused(_)), "{sent:?}");
+    assert_matches!(sent, WriteReply::Refused(_));
     let edits = [("note or omit", "[note, item.room | int]"), ("room = 7", "room = \"blue\"")];
     let sent = MappedSystem::with(&edits).await.create(&caller, &[]).await;
     assert_eq!(sent, WriteReply::NoEffect(Fault::Expression));
@@ -244,7 +246,7 @@ async fn the_booking_of_an_erased_person_can_be_cancelled() {
     let found = list(&[row(1, "booked")]);
     let sent =
         mapped.cancel(&Context::of(ID, None, Some(&ours)), &[(200, &found), (200, "{}")]).await;
-    assert!(matches!(sent, WriteReply::Done { .. }), "{sent:?}");
+    assert_matches!(sent, WriteReply::Done { .. });
     assert_eq!(mapped.targets()[1], "DELETE /v1/bookings/1?by=erased%40example.invalid");
 }
 
@@ -253,7 +255,7 @@ async fn our_reference_in_another_note_matters_only_without_our_own_row() {
     let (mut mapped, quoting) =
         (MappedSystem::with(&[]).await, json!({"ref": "theirs", "note": ID}));
     let with_ours = list(&[quoting.clone(), row(1, "cancelled")]);
-    assert!(matches!(mapped.look_up(&[(200, &with_ours)]).await, Lookup::Refused(_)));
+    assert_matches!(mapped.look_up(&[(200, &with_ours)]).await, Lookup::Refused(_));
     assert_eq!(
         mapped.look_up(&[(200, &list(&[quoting]))]).await,
         Lookup::Unknown(EXPRESSION_FAILED)
@@ -325,7 +327,7 @@ async fn nothing_is_cancelled_until_the_search_shows_the_last_change() {
     }
     let shown = list(&[row_with(1, &json!({"note": "new"}))]);
     let sent = mapped.cancel(&context, &[(200, &shown), (200, "{}")]).await;
-    assert!(matches!(sent, WriteReply::Done { .. }), "{sent:?}");
+    assert_matches!(sent, WriteReply::Done { .. });
 
     // After a takeover, only a booking with the last change can be the one that we cancelled.
     context.was_sent = true;
@@ -396,7 +398,7 @@ async fn a_change_of_nothing_is_not_sent() {
     let (mut mapped, same) = (MappedSystem::with(&[]).await, json!({"note": "hi"}));
     let (ours, found) = (reservation(&same), list(&[row_with(1, &same)]));
     let sent = mapped.change(&Context::of(ID, None, Some(&ours)), &same, &[(200, &found)]).await;
-    assert!(matches!(sent, WriteReply::Done { .. }), "{sent:?}");
+    assert_matches!(sent, WriteReply::Done { .. });
     assert_eq!(mapped.targets(), ["GET /v1/search"]);
 }
 

@@ -1,5 +1,7 @@
 //! The provider of the login, and a cache in front of the system.
 
+use std::assert_matches;
+
 use jobs::booking::adapter::{Adapter as _, Fault, Lookup};
 use jobs::booking::age::with_lookup_stamp;
 use jobs::process::boot_clock::skip_for_test;
@@ -31,7 +33,7 @@ async fn a_refused_login_backs_off() {
         let mut logins = 0;
         for _ in 0..3600 {
             let (found, sent) = ask(&mut mapped, status, "", body).await;
-            assert!(matches!(found, Lookup::Unknown(why) if (why == refused) == (status == 401)));
+            assert_matches!(found, Lookup::Unknown(why) if (why == refused) == (status == 401));
             logins += sent;
             skip_for_test(Duration::from_secs(1));
         }
@@ -107,7 +109,7 @@ async fn an_absence_from_a_cache_proves_nothing() {
         assert_eq!(ask(&mut mapped, status, "Age: 0\r\n", &body).await.0, Lookup::NotFound);
     }
     let (found, _) = ask(&mut mapped, 200, "Age: 90\r\n", &list(&[row(1, "booked")])).await;
-    assert!(matches!(found, Lookup::Found(_)));
+    assert_matches!(found, Lookup::Found(_));
 }
 
 #[tokio::test]
