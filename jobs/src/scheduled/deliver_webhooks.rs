@@ -204,6 +204,11 @@ impl DeliverWebhooks {
                 if events.is_empty() {
                     continue;
                 }
+                // The secret may have been rotated since the search, and before these events.
+                let Some(current) = webhook::find(&self.db, due.webhook_id).await? else {
+                    continue;
+                };
+                let receiver = self.client_for(current).receiver;
                 let is_new = |event: &Event| {
                     (0..NEW_EVENT_MS).contains(&(event.now_ms - event.created_at_ms))
                 };
@@ -211,8 +216,7 @@ impl DeliverWebhooks {
                     run.caught_up_at.insert(due.webhook_id, BootInstant::now());
                 }
                 for event in events {
-                    let response =
-                        batch.push(send(client.receiver.clone(), event.clone()), stop.clone());
+                    let response = batch.push(send(receiver.clone(), event.clone()), stop.clone());
                     run.calls.spawn(async move { (event, response.await) });
                 }
             }

@@ -158,6 +158,12 @@ pub async fn all(db: &Database) -> Result<Vec<Webhook>, StoreError> {
     db.select_as("list webhooks", &select(db, waiting).order_by_asc(Column::Id).into_query()).await
 }
 
+/// Returns a webhook with its current secrets. Its events are not counted: `waiting` is 0.
+pub async fn find(db: &Database, id: i64) -> Result<Option<Webhook>, StoreError> {
+    let query = select(db, 0_i64).filter(Column::Id.eq(id)).into_query();
+    Ok(db.select_as("find webhook", &query).await?.pop())
+}
+
 /// Returns the number of webhooks that are switched off.
 pub async fn count_disabled(db: &Database) -> Result<usize, StoreError> {
     let off =
