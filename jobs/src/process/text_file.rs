@@ -1,6 +1,7 @@
 //! Reads text files as people, Windows and spreadsheets save them.
 
 use encoding_rs::Encoding;
+use unicode_normalization::char::is_combining_mark;
 
 /// A message shows at most this many characters on each side of the first hidden one.
 const CONTEXT_CHARS: usize = 80;
@@ -39,10 +40,10 @@ pub(crate) fn show_hidden_characters(text: &str, line: usize) -> String {
     format!("; the line has an invisible character or an unusual space: {}", shown.trim())
 }
 
-/// The standard library knows which characters are not printable. It also escapes an accent at the
-/// start of a text, so a letter goes first.
+/// The standard library knows which characters are not printable. It also escapes accents, which an
+/// editor shows.
 fn is_hidden(c: char) -> bool {
-    !matches!(c, '\t' | '"' | '\'' | '\\') && format!("a{c}").escape_debug().count() > 2
+    !matches!(c, '\t' | '"' | '\'' | '\\') && !is_combining_mark(c) && c.escape_debug().len() > 1
 }
 
 #[cfg(test)]
