@@ -14,4 +14,5 @@ pub(crate) mod schedule;
 mod span_export;
 pub mod telemetry;
 pub(crate) mod text_file;
+pub(crate) mod tls;
 pub(crate) mod values;

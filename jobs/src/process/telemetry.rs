@@ -247,7 +247,7 @@ fn build_tracer_provider(program: &'static str) -> Result<Option<SdkTracerProvid
         return Ok(Some(SdkTracerProvider::builder().build()));
     }
     migration::pem_file::check_trusted_cas()?;
-    crate::booking::client::install_crypto_provider();
+    crate::process::tls::install_crypto_provider();
     let exporter = opentelemetry_otlp::SpanExporter::builder().with_http().build();
     let exporter = exporter.map_err(|error| {
         format!("OTEL_EXPORTER_OTLP_ENDPOINT: {error}; check it, and SSL_CERT_FILE if that is set")
