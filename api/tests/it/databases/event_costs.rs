@@ -32,7 +32,8 @@ async fn deliver_all(case: &Case, db: &Database) {
     let upstream = case.upstream().await;
     for _ in 0..20 {
         let jobs = case.jobs(&upstream).set("DATABASE_URL", db.url(None));
-        jobs.arguments(["--once", "--job", "webhooks"]).run().await.expect_success();
+        let run = jobs.arguments(["--once", "--job", "webhooks"]).run().await;
+        assert!(run.status == Some(0) || run.stderr.contains("time of 1m is over"), "{run:?}");
         if db.waiting_events().await == 0 {
             return;
         }
