@@ -83,7 +83,7 @@ type RunningDeliveries = JoinSet<Delivery>;
 struct Run {
     calls: RunningDeliveries,
     /// The webhooks that had events at the last search, unless a batch has since found none.
-    due: Vec<(WebhookClient, DueEvents)>,
+    due: Vec<(Arc<EventQueue>, DueEvents)>,
     searched_at: Option<BootInstant>,
     postponed_at: Option<BootInstant>,
     /// When the run last caught up with each webhook.
@@ -174,7 +174,8 @@ impl DeliverWebhooks {
             }
         }
         let due = webhook::due(&self.db).await?;
-        run.due = due.into_iter().map(|(hook, events)| (self.client_for(hook), events)).collect();
+        run.due =
+            due.into_iter().map(|(hook, events)| (self.client_for(hook).queue, events)).collect();
         run.searched_at = Some(BootInstant::now());
         self.start_batches(run, stop).await
     }
@@ -197,8 +198,8 @@ impl DeliverWebhooks {
             }
             run.postponed_at = Some(BootInstant::now());
         }
-        for (client, due) in std::mem::take(&mut run.due) {
-            let batch = client.queue.next_batch();
+        for (queue, due) in std::mem::take(&mut run.due) {
+            let batch = queue.next_batch();
             if let Some(batch) = batch.filter(|_| !run.lets_events_gather(due.webhook_id)) {
                 let events = webhook::take(&self.db, due, batch.room, hold_ms).await?;
                 if events.is_empty() {
@@ -220,7 +221,7 @@ impl DeliverWebhooks {
                     run.calls.spawn(async move { (event, response.await) });
                 }
             }
-            run.due.push((client, due));
+            run.due.push((queue, due));
         }
         Ok(())
     }
