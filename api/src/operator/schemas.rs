@@ -124,7 +124,7 @@ pub(crate) struct KeyBody {
     /// When the release job takes the key next; absent if it does not.
     next_at: Option<String>,
     /// The last moment at which a request for it may have been sent to the booking system; absent if none was.
-    /// A call that has timed out counts as sent later, because it may still be running.
+    /// After a timeout or a crash, a call counts as sent later, because it may still be running.
     maybe_sent_until: Option<String>,
     /// The HTTP status of the stored response, if the key is completed.
     #[oai(skip_serializing_if_is_none)]

@@ -27,13 +27,24 @@ pub(crate) const INDEXED_SENT: &str =
 /// A crashed worker may have called at any time during its lease, so `maybe_sent_until_ms` moves to
 /// the end of that lease. There are two exceptions. A key that is marked as not sent passes the
 /// mark on to the new attempt. A worker that ended its own lease has stored the time already.
-pub(super) fn next_attempt_sql() -> String {
+///
+/// A booking call counts as `crash_delay` later still ([`Keys::with_crash_delay`](super::Keys)),
+/// unless it waits for approval: its worker has then seen the booking.
+pub(super) fn next_attempt_sql(crash_delay: Option<&str>) -> String {
+    let sent_ms = match crash_delay {
+        Some(delay) => format!(
+            "lease_until_ms + CASE WHEN operation = 'createReservation' AND {} IS NULL \
+             THEN {delay} ELSE 0 END",
+            waiting_key_column("since_ms")
+        ),
+        None => "lease_until_ms".into(),
+    };
     format!(
         "attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE \
          WHEN {UNSENT} THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE \
          WHEN {UNSENT} THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL \
          AND lease_until_ms IS NOT NULL AND (maybe_sent_until_ms IS NULL \
-         OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END"
+         OR maybe_sent_until_ms < {sent_ms}) THEN {sent_ms} ELSE maybe_sent_until_ms END"
     )
 }
 

@@ -17,10 +17,10 @@ statement!(
     Event::EndLease.state_filter()
 );
 
-statement!(
-    TAKE_OVER as Sql,
-    lease_first_keys(Event::TakeOver, &format!("{INDEXED_SENT} AND {STALE}"), "lease_until_ms")
-);
+statement!(TAKE_OVER as Sql, {
+    let due = format!("{INDEXED_SENT} AND {STALE}");
+    lease_first_keys(Event::TakeOver, &due, "lease_until_ms", Some("$4"))
+});
 
 pub(super) const STALE: &str = "lease_until_ms <= {now}";
 
@@ -37,19 +37,29 @@ fn recheck_sql(is_slow: &str) -> Sql {
          AND parked_at_ms IS NULL AND ({} <= {{now}}) {is_slow}",
         waiting_key_column("slow_from_ms")
     );
-    lease_first_keys(Event::Recheck, &due, "next_look_at_ms")
+    lease_first_keys(Event::Recheck, &due, "next_look_at_ms", Some("$4"))
 }
 
 /// Builds [`lease_due_keys_sql`] for an index that has the `order`.
-pub(super) fn lease_first_keys(event: Event, due: &str, order: &str) -> Sql {
-    Sql::new(event.as_str(), &lease_due_keys_sql(event, due, order)).in_index_order()
+pub(super) fn lease_first_keys(
+    event: Event,
+    due: &str,
+    order: &str,
+    crash_delay: Option<&str>,
+) -> Sql {
+    Sql::new(event.as_str(), &lease_due_keys_sql(event, due, order, crash_delay)).in_index_order()
 }
 
 /// Leases the keys that are due, longest due first.
-pub(super) fn lease_due_keys_sql(event: Event, due: &str, order: &str) -> String {
+pub(super) fn lease_due_keys_sql(
+    event: Event,
+    due: &str,
+    order: &str,
+    crash_delay: Option<&str>,
+) -> String {
     let state = event.state_filter();
     let still_due = guard(due);
-    let new_attempt = next_attempt_sql();
+    let new_attempt = next_attempt_sql(crash_delay);
     // MATERIALIZED: PostgreSQL may run a plain subquery once per row and so exceed the LIMIT. State
     // and deadline are compared again.
     format!(
@@ -112,7 +122,8 @@ impl Keys {
         lease_ms: i64,
         limit: u64,
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        self.lease_keys(&TAKE_OVER, LeaseOrigin::TakeOver, token, lease_ms, limit, Vec::new()).await
+        let delay = vec![self.crash_delay_ms.into()];
+        self.lease_keys(&TAKE_OVER, LeaseOrigin::TakeOver, token, lease_ms, limit, delay).await
     }
 
     /// Leases at most `limit` unknown keys whose next recheck is due. Their state and their
@@ -127,7 +138,8 @@ impl Keys {
         lease_ms: i64,
         limit: u64,
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        self.lease_keys(&RECHECK, LeaseOrigin::Recheck, token, lease_ms, limit, Vec::new()).await
+        let delay = vec![self.crash_delay_ms.into()];
+        self.lease_keys(&RECHECK, LeaseOrigin::Recheck, token, lease_ms, limit, delay).await
     }
 
     /// Leases one due key that has long waited for approval. [`Keys::take_for_recheck`] skips such
@@ -137,8 +149,9 @@ impl Keys {
         token: &str,
         lease_ms: i64,
     ) -> Result<Option<LeasedKey>, StoreError> {
+        let delay = vec![self.crash_delay_ms.into()];
         Ok(self
-            .lease_keys(&RECHECK_WAITING, LeaseOrigin::Recheck, token, lease_ms, 1, Vec::new())
+            .lease_keys(&RECHECK_WAITING, LeaseOrigin::Recheck, token, lease_ms, 1, delay)
             .await?
             .pop())
     }

@@ -70,6 +70,7 @@ pub struct Keys {
     finds: GroupCommit<read::KeyRead>,
     marks: GroupCommit<unsent::UnsentMarkWrite>,
     accepts: GroupCommit<accepted::AcceptWrite>,
+    crash_delay_ms: i64,
 }
 
 impl Keys {
@@ -79,8 +80,16 @@ impl Keys {
             finds: GroupCommit::new(4),
             marks: GroupCommit::new(1),
             accepts: GroupCommit::new(1),
+            crash_delay_ms: 0,
             db,
         }
+    }
+
+    /// Returns a clone whose takeovers count the booking call of a crashed worker as having begun
+    /// this long after the end of its lease.
+    #[must_use]
+    pub fn with_crash_delay(self, crash_delay_ms: i64) -> Self {
+        Self { crash_delay_ms, ..self }
     }
 
     /// The database that holds the keys.

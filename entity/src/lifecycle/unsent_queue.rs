@@ -35,7 +35,7 @@ fn is_due_sql(rejected: &str, skipped_items: &str) -> String {
 statement!(TAKE_OLDEST as Sql, {
     let [postgres, sqlite] = list_sql("$4").map(|skipped| {
         let due = format!("{INDEXED_UNSENT} AND {}", is_due_sql("$5", &skipped));
-        lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms")
+        lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms", None)
     });
     Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite).in_index_order()
 });
@@ -57,7 +57,7 @@ statement!(TAKE_LISTED as Sql, {
     let lists = [format!("= ANY (ARRAY({postgres}))"), format!("IN ({sqlite})")];
     let [postgres, sqlite] = lists.map(|in_list| {
         let due = format!("reference{{by_bytes}} {in_list} AND {is_stale_and_unsent}");
-        lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms")
+        lease_due_keys_sql(Event::TakeOver, &due, "created_at_ms", None)
     });
     Sql::per_backend(Event::TakeOver.as_str(), &postgres, &sqlite)
 });
@@ -68,7 +68,7 @@ statement!(TAKE_OF_NEXT_ITEM as Sql, {
          AND unsent_item{{by_bytes}} > $4 AND {STALE}"
     );
     let order = "unsent_item{by_bytes}, lease_until_ms";
-    lease_first_keys(Event::TakeOver, &due, order)
+    lease_first_keys(Event::TakeOver, &due, order, None)
 });
 
 statement!(TAKE_FROM_POSITION as Sql, {
@@ -81,7 +81,7 @@ statement!(TAKE_FROM_POSITION as Sql, {
     let from = format!("{oldest} + ({newest} - {oldest}) * $4 / {}", u16::MAX);
     let due =
         format!("{INDEXED_UNSENT} AND {REJECTED} = $5 AND created_at_ms >= {from} AND {STALE}");
-    lease_first_keys(Event::TakeOver, &due, "created_at_ms")
+    lease_first_keys(Event::TakeOver, &due, "created_at_ms", None)
 });
 
 // No key is accepted before its claim, so the time of the claim limits the search.
@@ -91,17 +91,17 @@ statement!(TAKE_PAST_SETTING as Sql, {
          AND coalesce(accepted_at_ms, created_at_ms) <= {{now}} - $4"
     );
     let order = format!("{REJECTED}, created_at_ms");
-    lease_first_keys(Event::TakeOver, &due, &order)
+    lease_first_keys(Event::TakeOver, &due, &order, None)
 });
 
 statement!(TAKE_LONGEST_REJECTED as Sql, {
     let due = format!("{INDEXED_UNSENT} AND unsent_rejections IS NOT NULL AND {STALE}");
-    lease_first_keys(Event::TakeOver, &due, "lease_until_ms")
+    lease_first_keys(Event::TakeOver, &due, "lease_until_ms", None)
 });
 
 statement!(TAKE_PAST_OWN_LIMIT as Sql, {
     let due = format!("{INDEXED_UNSENT} AND {PAST_OWN_LIMIT} AND {STALE}");
-    lease_first_keys(Event::TakeOver, &due, "retry_until_ms")
+    lease_first_keys(Event::TakeOver, &due, "retry_until_ms", None)
 });
 
 /// Which of the stale keys that were not sent a worker takes.

@@ -40,7 +40,7 @@ statement!(
     "UPDATE idempotency_key SET {}, lease_token = $3, lease_until_ms = {{now}} + $4 \
      WHERE {SAME_ATTEMPT} AND {UNSETTLED} AND parked_at_ms IS NULL \
      AND (lease_until_ms IS NULL OR lease_until_ms <= {{now}}) RETURNING {}",
-    next_attempt_sql(),
+    next_attempt_sql(Some("$5")),
     *COLUMNS
 );
 
@@ -170,7 +170,8 @@ impl Keys {
     ) -> Result<Option<LeasedKey>, StoreError> {
         let reference = seen.reference.clone().into();
         let attempt = seen.attempt.into();
-        let values = vec![reference, attempt, token.clone().into(), lease_ms.into()];
+        let delay = self.crash_delay_ms.into();
+        let values = vec![reference, attempt, token.clone().into(), lease_ms.into(), delay];
         let Some(row) = self.db.write(&TAKE_NOW, values).await?.pop() else { return Ok(None) };
         let record = Arc::new(Record::read(&row)?);
         let origin = match record.key_state() {

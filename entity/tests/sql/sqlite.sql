@@ -95,7 +95,13 @@ UPDATE idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4, expires_at_ms = NULL, next_look_at_ms = NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $11 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $11 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4, expires_at_ms = NULL, next_look_at_ms = NULL
   WHERE reference = $1
   AND attempt = $2
   AND (state IN ('in_progress')) IS TRUE
@@ -454,7 +460,13 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
   WHERE digest IN (SELECT * FROM due)
   AND (state IN ('outcome_unknown')) IS TRUE
   AND (next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
@@ -478,7 +490,13 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
   WHERE digest IN (SELECT * FROM due)
   AND (state IN ('outcome_unknown')) IS TRUE
   AND (next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
@@ -499,7 +517,13 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
   WHERE digest IN (SELECT * FROM due)
   AND (state IN ('in_progress')) IS TRUE
   AND ((unsent_attempt = attempt) IS NOT TRUE
@@ -1146,7 +1170,13 @@ UPDATE idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $5 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $5 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4
   WHERE reference = $1
   AND attempt = $2
   AND state IN ('in_progress', 'outcome_unknown')

@@ -127,7 +127,7 @@ async fn a_delayed_change_cannot_undo_the_next_one(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
     let service = case
         .api(&upstream)
-        .set("ABSENT_AFTER", "4s")
+        .set("ABSENT_AFTER", "2s")
         .set("LEASE", "20s")
         .set("ANSWER_WITHIN", "15s")
         .start()
@@ -146,7 +146,7 @@ async fn a_delayed_change_cannot_undo_the_next_one(case: &Case) {
     prolong(100).await;
     let busy = service.patch(&first.id(), &key, &two.etag(), &change).await;
     busy.expect_problem(409, "reservation-busy");
-    assert!((60..=105).contains(&busy.retry_after()), "{busy:?}");
+    assert!((60..=116).contains(&busy.retry_after()), "{busy:?}");
     service.delete(&first.id()).await.expect_problem(409, "reservation-busy");
     prolong(-100).await;
     let three = service.patch(&first.id(), &key, &two.etag(), &change).until_final().await;

@@ -1,4 +1,4 @@
-//! A booking call that times out is probably still running, so it gets four in-flight windows.
+//! A call without a response is probably still running, so it gets four in-flight windows.
 
 use super::other_origin::{RELEASE, count_keys, run};
 use crate::support::prelude::*;
@@ -8,6 +8,9 @@ tests!(both [
     only_a_timeout_without_deduplication_gets_four_windows,
     a_crash_after_the_timeout_and_parking_keep_the_later_time,
     a_key_that_only_waits_calls_no_person,
+    a_call_that_is_lost_in_a_crash_gets_four_windows,
+    the_next_change_waits_four_windows_after_a_call_without_a_response,
+    the_next_change_waits_also_if_the_repetition_is_refused,
 ] sqlite [
     a_commit_in_the_fourth_window_books_once,
     retry_after_stays_within_one_window,
@@ -98,6 +101,99 @@ async fn a_crash_after_the_timeout_and_parking_keep_the_later_time(case: &Case) 
     assert_eq!(windows_added(case).await, 3);
     run(case.jobs(&upstream), "keys park --reason restore").await.expect_success();
     assert_eq!(windows_added(case).await, 3);
+}
+
+/// Kills the server while the booking system holds the call back, and lets the lease end.
+async fn crash_during_call(
+    case: &Case,
+    upstream: &Upstream,
+    lock: &'static str,
+) -> (String, Value) {
+    let setup = case.api(upstream).set("SCHEDULER", "off");
+    let (service, key, body) = (setup.start().await, case.key(), case.body());
+    upstream.on_post(&body, [vec![Barrier(lock), Book], vec![Answer]]);
+    let _caller = service.post(&key, &body).send().await.unwrap();
+    upstream.wait_for_post(&body).await;
+    service.kill_9();
+    let end =
+        "UPDATE idempotency_key SET lease_until_ms = created_at_ms WHERE state = 'in_progress'";
+    case.database.execute(end).await;
+    (key, body)
+}
+
+async fn a_call_that_is_lost_in_a_crash_gets_four_windows(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    for (lock, is_found_by_a_retry) in [("job", false), ("retry", true)] {
+        let (key, body) = crash_during_call(case, &upstream, lock).await;
+        let service = with_long_window(case.api(&upstream)).start().await;
+        if is_found_by_a_retry {
+            assert_ne!(service.post(&key, &body).await.status, 201);
+        }
+        release(case, &upstream).await;
+        // The lease of 60 s is a part of the three further windows.
+        let added = "SELECT maybe_sent_until_ms - created_at_ms AS n FROM idempotency_key \
+             WHERE state <> 'completed'";
+        assert_eq!(case.database.number(added).await, 240_000);
+        let_pass(case, 250).await;
+        release(case, &upstream).await;
+        service.post(&key, &body).await.expect_problem(409, "outcome-unknown");
+        upstream.open_barrier(lock);
+        upstream.wait_for_booking(&body).await;
+        let_pass(case, 0).await;
+        release(case, &upstream).await;
+        service.post(&key, &body).await.expect_reserved();
+        assert_eq!(upstream.posts(&body).len(), 1);
+    }
+}
+
+/// The first call could otherwise commit after the next change, and undo it.
+async fn the_next_change_waits_four_windows_after_a_call_without_a_response(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let setup = case.api(&upstream).set("ABSENT_AFTER", "80s").set("SCHEDULER", "off");
+    let service = setup.start().await;
+    for (step, is_inherited, windows) in
+        [(Status(500), false, 1), (Page(504), false, 4), (Status(500), true, 4)]
+    {
+        let created = service.post(&case.key(), &case.body()).await;
+        let (id, key, change) = (created.id(), case.key(), json!({"quantity": 2}));
+        if is_inherited {
+            upstream.on_change([vec![Silence], vec![Answer]]);
+            let doomed = case.api(&upstream).set("SCHEDULER", "off").start().await;
+            let calls = upstream.requests("PATCH").len();
+            let _caller = doomed.patch(&id, &key, &created.etag(), &change).send().await.unwrap();
+            eventually("the call hangs", async || upstream.requests("PATCH").get(calls).map(drop))
+                .await;
+            doomed.kill_9();
+            let end = "UPDATE idempotency_key SET lease_until_ms = created_at_ms \
+                 WHERE state = 'in_progress'";
+            case.database.execute(end).await;
+        } else {
+            upstream.on_change([vec![step.clone()], vec![Answer]]);
+        }
+        assert_eq!(service.patch(&id, &key, &created.etag(), &change).await.status, 200);
+        let busy = format!(
+            "SELECT (busy_until_ms - updated_at_ms + 1000) / 100000 AS n FROM reservation \
+             WHERE id = '{id}'"
+        );
+        assert_eq!(case.database.number(&busy).await, windows, "{step:?} {is_inherited}");
+    }
+}
+
+/// A system may refuse the repetition because the first call still holds a lock.
+async fn the_next_change_waits_also_if_the_repetition_is_refused(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let service = with_long_window(case.api(&upstream)).set("ANSWER_WITHIN", "5s").start().await;
+    let created = service.post(&case.key(), &case.body()).until_final().await;
+    let (id, etag, key, change) =
+        (created.id(), created.etag(), case.key(), json!({"quantity": 2}));
+    upstream.on_change([vec![Page(504)], vec![Status(409)]]);
+    assert_eq!(service.patch(&id, &key, &etag, &change).await.status, 503);
+    case.wait_for_workers().await;
+    let_pass(case, 101).await;
+    let refused = service.patch(&id, &key, &etag, &change).until_final().await;
+    refused.expect_problem(422, "booking-rejected");
+    let next = service.patch(&id, &case.key(), &etag, &json!({"quantity": 3})).await;
+    assert!(next.expect_problem(409, "reservation-busy").retry_after() > 200, "{next:?}");
 }
 
 async fn retry_after_stays_within_one_window(case: &Case) {

@@ -53,16 +53,17 @@ impl Attempt<'_> {
     pub(super) async fn reject(&mut self, refusal: &Refusal) -> Outcome {
         let response =
             representation::rejected_for_key(&self.record, &self.settings().public_base, refusal);
-        self.finalize_refusal(response, refusal).await
+        self.finalize_refusal(response, ReservationEffect::Refused, refusal).await
     }
 
     /// Stores the response, and then the words for operators. A crash in between loses only those.
     pub(super) async fn finalize_refusal(
         &mut self,
         response: Arc<StoredResponse>,
+        effect: ReservationEffect,
         refusal: &Refusal,
     ) -> Outcome {
-        let outcome = self.finalize(response, ReservationEffect::Refused).await;
+        let outcome = self.finalize(response, effect).await;
         if let (Outcome::Completed(_), Some(words)) = (&outcome, &refusal.words)
             // Box this future, so that it does not enlarge the future of every booking.
             && let Err(error) = Box::pin(self.settler.keys().store_refusal_words(&self.lease, words)).await
