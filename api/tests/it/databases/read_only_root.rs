@@ -21,10 +21,13 @@ async fn every_program_works_without_a_temporary_folder(case: &Case) {
     let confined = |setup: Setup| setup.set("DATABASE_URL", &url).wrapped_by(READ_ONLY);
     confined(case.program("migration")).arguments(["up"]).run().await.expect_success();
     let service = confined(case.api(&upstream)).start().await;
-    // SQLite keeps the journal of a statement in memory up to 64 KiB.
-    for _ in 0..100 {
+    // SQLite keeps the journal of a statement in memory up to 512 KiB (`.cargo/config.toml`).
+    let book = async || {
         let body = changed(&case.body(), json!({"note": "n".repeat(900)}));
         service.post(&case.key(), &body).await.expect_created();
+    };
+    for _ in 0..100 {
+        together((0..8).map(|_| book())).await;
     }
     service.kill_9();
     let backup = volume.join("backup.db").display().to_string();
