@@ -28,7 +28,8 @@ pub(crate) struct Sql {
     sqlite: String,
 }
 
-const POSTGRES_NOW: &str = "(extract(epoch FROM statement_timestamp()) * 1000)::bigint";
+/// `extract` would compute with `numeric`, which is slower.
+const POSTGRES_NOW: &str = "(date_part('epoch', statement_timestamp()) * 1000)::bigint";
 const SQLITE_NOW: &str = "CAST(round(unixepoch('subsec') * 1000) AS INTEGER)";
 
 /// The database's clock as an expression for sea-orm's query builder.

@@ -4,7 +4,6 @@ use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::lifecycle::Lease;
 use crate::tables::audit_word::AuditWord;
-use crate::tables::operator_action;
 use crate::tables::reservation::Details;
 
 /// The fields that a `PATCH` can change. Each has the bit of its position in the column
@@ -81,15 +80,16 @@ statement!(
     READ = "read past",
     "SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), {{now}}, \
      updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms \
-     FROM idempotency_key WHERE reference{{by_bytes}} = $1), 0) \
-     FROM reservation WHERE id{{by_bytes}} = $1"
+     FROM idempotency_key WHERE reference{{by_bytes}} = $1), 0), \
+     (SELECT count(*) FROM operator_action WHERE reference = $1 AND said = '{}') \
+     FROM reservation WHERE id{{by_bytes}} = $1",
+    AuditWord::Adopted.as_str()
 );
 
 pub async fn of(db: &Database, reservation_id: &str) -> Result<ChangeHistory, StoreError> {
     let Some(row) = db.read(&READ, vec![reservation_id.into()]).await?.pop() else {
         return Ok(ChangeHistory::default());
     };
-    let actions = operator_action::of_reference(db, reservation_id).await?;
     let number = |index| row.try_get_by_index::<i64>(index);
     Ok(ChangeHistory {
         noted_changes: number(0)?,
@@ -97,7 +97,7 @@ pub async fn of(db: &Database, reservation_id: &str) -> Result<ChangeHistory, St
         now_ms: number(2)?,
         changed_at_ms: number(4)?,
         stored_at_ms: number(3)?.max(number(4)?).max(number(5)?),
-        is_adopted: actions.iter().any(|action| AuditWord::Adopted.matches(&action.said)),
+        is_adopted: number(6)? > 0,
     })
 }
 
