@@ -194,7 +194,7 @@ impl Keys {
         let sql = if event == Event::TakeOver { &TAKE_LAPSED } else { &TAKE_RELEASED };
         let token = new.lease_token.clone();
         let [order_digest, other_order_digest] = new.order_digests();
-        let values = vec![
+        let mut values = vec![
             seen.reference.clone().into(),
             seen.attempt.into(),
             token.into(),
@@ -205,8 +205,8 @@ impl Keys {
             seen.digest.into(),
             order_digest.into(),
             other_order_digest.into(),
-            self.crash_delay_ms.into(),
         ];
+        values.extend(self.crash_delay.values());
         self.commit_claim(sql, values, decision).await
     }
 
@@ -279,7 +279,7 @@ fn claim_existing_sql(event: Event, deadline: &str) -> String {
         "UPDATE idempotency_key SET state = 'in_progress', {}, lease_token = $3, \
          lease_until_ms = {{now}} + $4, expires_at_ms = NULL, next_look_at_ms = NULL{cleared_marks} \
          WHERE {SAME_ATTEMPT} AND {} AND {deadline} AND {} RETURNING {}",
-        next_attempt_sql((event == Event::TakeOver).then_some("$11")),
+        next_attempt_sql((event == Event::TakeOver).then_some(11)),
         event.state_filter(),
         has_no_reservation_sql("idempotency_key.account", ["$5", "$6"]),
         *COLUMNS

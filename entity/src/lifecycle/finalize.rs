@@ -53,13 +53,6 @@ pub enum ReservationEffect {
     },
 }
 
-impl ReservationEffect {
-    /// The reservation stays as it is, and its next change waits if `busy_for_ms` is set.
-    pub fn of_refused_change(id: &str, busy_for_ms: Option<i64>) -> Self {
-        busy_for_ms.map_or(Self::Refused, |busy_for_ms| Self::Delay { id: id.into(), busy_for_ms })
-    }
-}
-
 /// Identifies the key to finalize.
 pub(super) enum KeyToFinalize<'a> {
     Lease(&'a Lease),

@@ -1,5 +1,7 @@
 //! Parts of SQL that several transitions share.
 
+use super::late_calls::late_call_time_sql;
+
 /// Matches an `outcome_unknown` key as the operator saw it, unless the release job is working on
 /// it: that worker may be about to send something. The state is a
 /// [`guard`](crate::database::sql::guard).
@@ -28,15 +30,11 @@ pub(crate) const INDEXED_SENT: &str =
 /// the end of that lease. There are two exceptions. A key that is marked as not sent passes the
 /// mark on to the new attempt. A worker that ended its own lease has stored the time already.
 ///
-/// A booking call counts as `crash_delay` later still ([`Keys::with_crash_delay`](super::Keys)),
-/// unless it waits for approval: its worker has then seen the booking.
-pub(super) fn next_attempt_sql(crash_delay: Option<&str>) -> String {
+/// `crash_delay` is the number of the first parameter of [`late_call_time_sql`], which makes that
+/// time later still.
+pub(super) fn next_attempt_sql(crash_delay: Option<usize>) -> String {
     let sent_ms = match crash_delay {
-        Some(delay) => format!(
-            "lease_until_ms + CASE WHEN operation = 'createReservation' AND {} IS NULL \
-             THEN {delay} ELSE 0 END",
-            waiting_key_column("since_ms")
-        ),
+        Some(first) => late_call_time_sql("lease_until_ms", first),
         None => "lease_until_ms".into(),
     };
     format!(

@@ -19,7 +19,7 @@ statement!(
 
 statement!(TAKE_OVER as Sql, {
     let due = format!("{INDEXED_SENT} AND {STALE}");
-    lease_first_keys(Event::TakeOver, &due, "lease_until_ms", Some("$4"))
+    lease_first_keys(Event::TakeOver, &due, "lease_until_ms", Some(4))
 });
 
 pub(super) const STALE: &str = "lease_until_ms <= {now}";
@@ -37,7 +37,7 @@ fn recheck_sql(is_slow: &str) -> Sql {
          AND parked_at_ms IS NULL AND ({} <= {{now}}) {is_slow}",
         waiting_key_column("slow_from_ms")
     );
-    lease_first_keys(Event::Recheck, &due, "next_look_at_ms", Some("$4"))
+    lease_first_keys(Event::Recheck, &due, "next_look_at_ms", Some(4))
 }
 
 /// Builds [`lease_due_keys_sql`] for an index that has the `order`.
@@ -45,7 +45,7 @@ pub(super) fn lease_first_keys(
     event: Event,
     due: &str,
     order: &str,
-    crash_delay: Option<&str>,
+    crash_delay: Option<usize>,
 ) -> Sql {
     Sql::new(event.as_str(), &lease_due_keys_sql(event, due, order, crash_delay)).in_index_order()
 }
@@ -55,7 +55,7 @@ pub(super) fn lease_due_keys_sql(
     event: Event,
     due: &str,
     order: &str,
-    crash_delay: Option<&str>,
+    crash_delay: Option<usize>,
 ) -> String {
     let state = event.state_filter();
     let still_due = guard(due);
@@ -122,7 +122,7 @@ impl Keys {
         lease_ms: i64,
         limit: u64,
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        let delay = vec![self.crash_delay_ms.into()];
+        let delay = self.crash_delay.values();
         self.lease_keys(&TAKE_OVER, LeaseOrigin::TakeOver, token, lease_ms, limit, delay).await
     }
 
@@ -138,7 +138,7 @@ impl Keys {
         lease_ms: i64,
         limit: u64,
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        let delay = vec![self.crash_delay_ms.into()];
+        let delay = self.crash_delay.values();
         self.lease_keys(&RECHECK, LeaseOrigin::Recheck, token, lease_ms, limit, delay).await
     }
 
@@ -149,7 +149,7 @@ impl Keys {
         token: &str,
         lease_ms: i64,
     ) -> Result<Option<LeasedKey>, StoreError> {
-        let delay = vec![self.crash_delay_ms.into()];
+        let delay = self.crash_delay.values();
         Ok(self
             .lease_keys(&RECHECK_WAITING, LeaseOrigin::Recheck, token, lease_ms, 1, delay)
             .await?

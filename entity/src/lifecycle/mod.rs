@@ -17,6 +17,7 @@ mod expire;
 mod final_check;
 mod finalize;
 mod fragments;
+mod late_calls;
 mod lease;
 mod meaning;
 mod new_key;
@@ -45,6 +46,7 @@ pub use erase::{ERASED_NAME, ErasureCounts, Person};
 pub use erase_ended::ErasureByAgeCounts;
 pub use finalize::ReservationEffect;
 pub(crate) use fragments::{INDEXED_SENT, INDEXED_UNSENT};
+pub use late_calls::LateCallDelay;
 pub use meaning::KeyDisposition;
 pub use new_key::{CommitDecision, NewKey, Precondition};
 pub use order::is_replaceable;
@@ -70,7 +72,7 @@ pub struct Keys {
     finds: GroupCommit<read::KeyRead>,
     marks: GroupCommit<unsent::UnsentMarkWrite>,
     accepts: GroupCommit<accepted::AcceptWrite>,
-    crash_delay_ms: i64,
+    crash_delay: LateCallDelay,
 }
 
 impl Keys {
@@ -80,16 +82,16 @@ impl Keys {
             finds: GroupCommit::new(4),
             marks: GroupCommit::new(1),
             accepts: GroupCommit::new(1),
-            crash_delay_ms: 0,
+            crash_delay: LateCallDelay::default(),
             db,
         }
     }
 
-    /// Returns a clone whose takeovers count the booking call of a crashed worker as having begun
-    /// this long after the end of its lease.
+    /// Returns a clone whose takeovers count the call of a crashed worker as having begun after the
+    /// end of its lease.
     #[must_use]
-    pub fn with_crash_delay(self, crash_delay_ms: i64) -> Self {
-        Self { crash_delay_ms, ..self }
+    pub fn with_crash_delay(self, crash_delay: LateCallDelay) -> Self {
+        Self { crash_delay, ..self }
     }
 
     /// The database that holds the keys.

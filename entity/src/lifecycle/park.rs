@@ -5,8 +5,9 @@
 //! A parked key is `outcome_unknown` with no scheduled recheck, so no version of the service sends
 //! or releases it.
 
-use super::Keys;
-use super::fragments::{SAME_ATTEMPT, later_time_sql, waiting_key_column};
+use super::fragments::{SAME_ATTEMPT, waiting_key_column};
+use super::late_calls::late_call_time_sql;
+use super::{Keys, LateCallDelay};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{COLUMNS, Record, RecoveryObstacle};
@@ -43,10 +44,11 @@ statement!(
     "UPDATE idempotency_key SET state = 'outcome_unknown', attempt = attempt + 1, \
      lease_token = NULL, lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, \
      accepted_at_ms = CASE WHEN state <> 'released' THEN accepted_at_ms END, \
-     maybe_sent_until_ms = {}, parked_at_ms = {{now}} WHERE {} RETURNING {}",
-    later_time_sql("maybe_sent_until_ms", "0"),
+     maybe_sent_until_ms = CASE WHEN maybe_sent_until_ms > {sent_ms} THEN maybe_sent_until_ms \
+     ELSE {sent_ms} END, parked_at_ms = {{now}} WHERE {} RETURNING {}",
     may_be_parked(),
-    *COLUMNS
+    *COLUMNS,
+    sent_ms = late_call_time_sql("{now}", 1)
 );
 
 statement!(
@@ -59,11 +61,18 @@ impl Keys {
     /// skips creations that wait for approval, because recovery never sends or releases those.
     /// Returns the parked keys. Without an `action`, this is a dry run.
     ///
+    /// A key does not know its last call after a restore, so that call counts as beginning now, and
+    /// as having got no response.
+    ///
     /// # Errors
     /// [`StoreError`]: all or none are parked. Parking them again is harmless.
-    pub async fn park(&self, action: Option<&OperatorAction>) -> Result<Vec<Record>, StoreError> {
+    pub async fn park(
+        &self,
+        delay: LateCallDelay,
+        action: Option<&OperatorAction>,
+    ) -> Result<Vec<Record>, StoreError> {
         let tx = self.db.begin().await?;
-        let parked = Record::read_all(&tx.query(&PARK, Vec::new()).await?);
+        let parked = Record::read_all(&tx.query(&PARK, delay.values()).await?);
         match action {
             Some(action) => {
                 action

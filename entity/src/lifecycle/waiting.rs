@@ -40,7 +40,7 @@ statement!(
     "UPDATE idempotency_key SET {}, lease_token = $3, lease_until_ms = {{now}} + $4 \
      WHERE {SAME_ATTEMPT} AND {UNSETTLED} AND parked_at_ms IS NULL \
      AND (lease_until_ms IS NULL OR lease_until_ms <= {{now}}) RETURNING {}",
-    next_attempt_sql(Some("$5")),
+    next_attempt_sql(Some(5)),
     *COLUMNS
 );
 
@@ -170,8 +170,8 @@ impl Keys {
     ) -> Result<Option<LeasedKey>, StoreError> {
         let reference = seen.reference.clone().into();
         let attempt = seen.attempt.into();
-        let delay = self.crash_delay_ms.into();
-        let values = vec![reference, attempt, token.clone().into(), lease_ms.into(), delay];
+        let mut values = vec![reference, attempt, token.clone().into(), lease_ms.into()];
+        values.extend(self.crash_delay.values());
         let Some(row) = self.db.write(&TAKE_NOW, values).await?.pop() else { return Ok(None) };
         let record = Arc::new(Record::read(&row)?);
         let origin = match record.key_state() {

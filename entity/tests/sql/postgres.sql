@@ -10,16 +10,16 @@ SELECT id FROM reservation
 
 -- entity::lifecycle::accepted::ACCEPT
 WITH batch(leased_digest, leased_token, retry_for_ms, ends_at_ms) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bigint[]) AS item) UPDATE idempotency_key
-  SET accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND (ends_at_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms END FROM batch
+  SET accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND (ends_at_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms END FROM batch
   WHERE digest = ANY (ARRAY[leased_digest])
   AND lease_token = leased_token
   AND state <> 'released'
   RETURNING digest, lease_token, accepted_at_ms, retry_until_ms;
 -- for one row
 WITH batch(leased_digest, leased_token, retry_for_ms, ends_at_ms) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bigint) UPDATE idempotency_key
-  SET accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND (ends_at_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms END FROM set_config('lock_timeout', '1s', true), batch
+  SET accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND (ends_at_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms END FROM set_config('lock_timeout', '1s', true), batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND state <> 'released'
@@ -33,7 +33,7 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::accepted::NOTE_FAILURE
 UPDATE idempotency_key
-  SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), unsent_cause = coalesce($3, unsent_cause)
+  SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), unsent_cause = coalesce($3, unsent_cause)
   WHERE digest = $1
   AND lease_token = $2;
 
@@ -50,7 +50,7 @@ WITH waiting AS (SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms AS 
   AND looks <= 1
   AND obstacle IS NULL
   AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
-  AND maybe_sent_until_ms + $1 * 3 / 2 > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE UNION ALL
+  AND maybe_sent_until_ms + $1 * 3 / 2 > (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS NOT TRUE UNION ALL
   SELECT unsent_failed_at_ms, unsent_cause, next_look_at_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND operation = 'createReservation'
@@ -60,8 +60,8 @@ WITH waiting AS (SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms AS 
   AND looks <= 1
   AND obstacle IS NULL
   AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
-  AND maybe_sent_until_ms + $1 * 3 / 2 > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE)
-  SELECT count(*) AS count, min(unsent_failed_at_ms) AS failing_since_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT unsent_cause FROM waiting
+  AND maybe_sent_until_ms + $1 * 3 / 2 > (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS NOT TRUE)
+  SELECT count(*) AS count, min(unsent_failed_at_ms) AS failing_since_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT unsent_cause FROM waiting
   WHERE unsent_cause <> '' ORDER BY tried_at_ms DESC NULLS LAST LIMIT 1) AS cause FROM waiting;
 
 -- entity::lifecycle::adopt::CORRECT
@@ -72,27 +72,27 @@ UPDATE reservation
 
 -- entity::lifecycle::claim::INSERT_CANCELLATION
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
-  SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $10, $11, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $13 FROM (SELECT id FROM reservation
+  SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, (date_part('epoch', statement_timestamp()) * 1000)::bigint + $10, $11, 'in_progress', 1, (date_part('epoch', statement_timestamp()) * 1000)::bigint, $13 FROM (SELECT id FROM reservation
   WHERE id COLLATE "C" = $7
   AND account = $2
   AND status = 'confirmed'
-  AND (busy_until_ms IS NULL OR busy_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  AND (busy_until_ms IS NULL OR busy_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint)
   AND ($12 IS NULL OR version = $12) FOR UPDATE) AS reservation
   WHERE CASE WHEN $14 IS NULL THEN true ELSE key_is_free($1, $14) END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::INSERT_CHANGE
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
-  SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $10, $11, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $13 FROM (SELECT id FROM reservation
+  SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, (date_part('epoch', statement_timestamp()) * 1000)::bigint + $10, $11, 'in_progress', 1, (date_part('epoch', statement_timestamp()) * 1000)::bigint, $13 FROM (SELECT id FROM reservation
   WHERE id COLLATE "C" = $7
   AND account = $2
   AND status = 'confirmed'
-  AND (busy_until_ms IS NULL OR busy_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  AND (busy_until_ms IS NULL OR busy_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint)
   AND version = $12 FOR UPDATE) AS reservation
   WHERE CASE WHEN $14 IS NULL THEN true ELSE key_is_free($1, $14) END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_LAPSED
 UPDATE idempotency_key
@@ -100,17 +100,21 @@ UPDATE idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $12 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $13)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $11 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $11 ELSE 0 END) THEN lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $12 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $13)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $11 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = NULL, next_look_at_ms = NULL
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $11 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = NULL, next_look_at_ms = NULL
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND (state IN ('in_progress')) IS TRUE
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND (SELECT 1 FROM reservation
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $5
@@ -119,7 +123,7 @@ UPDATE idempotency_key
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $6
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_RELEASED
 UPDATE idempotency_key
@@ -127,17 +131,17 @@ UPDATE idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = NULL, unsent_failed_at_ms = NULL, parked_at_ms = NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = NULL, unsent_failed_at_ms = NULL, parked_at_ms = NULL
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND (state IN ('released')) IS TRUE
-  AND (expires_at_ms IS NULL OR expires_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  AND (expires_at_ms IS NULL OR expires_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint)
   AND CASE WHEN $9 IS NULL THEN true ELSE order_is_open($9)
   AND (SELECT 1 FROM closed_order
   WHERE closed_order.digest = $10) IS NULL END
   AND CASE WHEN $7 IS NULL THEN true ELSE (SELECT count(CASE WHEN spelling.digest = $7
   AND spelling.state <> 'released'
-  AND (spelling.expires_at_ms IS NULL OR spelling.expires_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) THEN 1 END) FROM (SELECT digest, state, expires_at_ms FROM idempotency_key
+  AND (spelling.expires_at_ms IS NULL OR spelling.expires_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint) THEN 1 END) FROM (SELECT digest, state, expires_at_ms FROM idempotency_key
   WHERE digest IN ($8, $7) ORDER BY digest FOR UPDATE) AS spelling) = 0 END
   AND (SELECT 1 FROM reservation
   WHERE reservation.account COLLATE "C" = idempotency_key.account
@@ -147,15 +151,15 @@ UPDATE idempotency_key
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $6
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::closed_order::CLOSE
 INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_check_at_ms)
-  SELECT spelled_digest, $1, number, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2 FROM (SELECT $3 AS spelled_digest, $4 AS number UNION ALL
+  SELECT spelled_digest, $1, number, (date_part('epoch', statement_timestamp()) * 1000)::bigint, (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2 FROM (SELECT $3 AS spelled_digest, $4 AS number UNION ALL
   SELECT $5, $6) AS spelling
   WHERE CASE WHEN number IS NULL THEN false ELSE order_is_locked(spelled_digest) END
   ON CONFLICT (digest) DO UPDATE
-  SET closings = closed_order.closings + 1, last_closed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, next_check_at_ms = coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms)
+  SET closings = closed_order.closings + 1, last_closed_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, next_check_at_ms = coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms)
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::END_CHECKS
@@ -166,36 +170,36 @@ UPDATE closed_order
 
 -- entity::lifecycle::closed_order::SHORTEN_PAUSE
 UPDATE closed_order
-  SET next_check_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + 60000
+  SET next_check_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + 60000
   WHERE digest = $1
-  AND (next_check_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint + 60000) IS TRUE;
+  AND (next_check_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint + 60000) IS TRUE;
 
 -- entity::lifecycle::closed_order::TAKE
 WITH due AS MATERIALIZED (SELECT digest FROM closed_order
-  WHERE next_check_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  WHERE next_check_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND (SELECT 1 FROM idempotency_key
   WHERE idempotency_key.digest = closed_order.digest
   AND expires_at_ms IS NULL
   AND (state = 'in_progress'
   AND unsent_attempt = attempt) IS NOT TRUE) IS NULL ORDER BY next_check_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) UPDATE closed_order
-  SET next_check_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $1 + CASE WHEN (SELECT 1 FROM reservation
+  SET next_check_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $1 + CASE WHEN (SELECT 1 FROM reservation
   WHERE reservation.account COLLATE "C" = closed_order.account
   AND reservation.client_reference COLLATE "C" = closed_order.client_reference
   AND reservation.client_reference <> ''
   AND status = 'confirmed'
   AND (SELECT is_refused FROM standing_booking
-  WHERE reservation_id = reservation.id) = 0 LIMIT 1) IS NOT NULL THEN CASE WHEN ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 < 300000 THEN ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 ELSE 300000 END ELSE CASE WHEN ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 < 60000 THEN ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 ELSE 60000 END END
+  WHERE reservation_id = reservation.id) = 0 LIMIT 1) IS NOT NULL THEN CASE WHEN ((date_part('epoch', statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 < 300000 THEN ((date_part('epoch', statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 ELSE 300000 END ELSE CASE WHEN ((date_part('epoch', statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 < 60000 THEN ((date_part('epoch', statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 ELSE 60000 END END
   WHERE digest = ANY (ARRAY(SELECT * FROM due))
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::UNSETTLED
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND (operation = 'createReservation') IS TRUE
@@ -203,7 +207,7 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND (operation = 'createReservation') IS TRUE
@@ -211,12 +215,12 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL
   AND account = $1
@@ -225,7 +229,7 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
 
 -- entity::lifecycle::doubt::CALL_TIME
 UPDATE idempotency_key
-  SET maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END
+  SET maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3 END
   WHERE digest = $1
   AND lease_token = $2;
 
@@ -330,7 +334,7 @@ SELECT reservation_id FROM idempotency_key
 -- entity::lifecycle::expire::ANY_EXPIRED
 SELECT 1 FROM idempotency_key
   WHERE (state IN ('completed', 'released')) IS TRUE
-  AND expires_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY expires_at_ms LIMIT 1;
+  AND expires_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY expires_at_ms LIMIT 1;
 
 -- entity::lifecycle::expire::END_REFUSAL
 UPDATE idempotency_key
@@ -343,20 +347,20 @@ UPDATE idempotency_key
 DELETE FROM idempotency_key
   WHERE ctid = ANY (ARRAY(SELECT ctid FROM idempotency_key
   WHERE (state IN ('completed', 'released')) IS TRUE
-  AND expires_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY expires_at_ms LIMIT $1 FOR UPDATE SKIP LOCKED))
+  AND expires_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY expires_at_ms LIMIT $1 FOR UPDATE SKIP LOCKED))
   AND ((state IN ('completed', 'released')) IS TRUE
-  AND expires_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
+  AND expires_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
   AND (SELECT set_config('synchronous_commit', 'off', true)) = 'off';
 
 -- entity::lifecycle::expire::EXPIRE_ONE
 DELETE FROM idempotency_key
   WHERE digest = $1
   AND (state IN ('completed', 'released')) IS TRUE
-  AND (expires_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE;
+  AND (expires_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE;
 
 -- entity::lifecycle::final_check::CONFIRM_ABSENCE
 UPDATE idempotency_key
-  SET next_look_at_ms = NULL, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3
+  SET next_look_at_ms = NULL, expires_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $3
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND (state IN ('released')) IS TRUE
@@ -364,7 +368,7 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::final_check::POSTPONE
 UPDATE idempotency_key
-  SET next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3, looks = looks + 1
+  SET next_look_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $3, looks = looks + 1
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND (state IN ('released')) IS TRUE
@@ -373,12 +377,12 @@ UPDATE idempotency_key
 -- entity::lifecycle::final_check::TAKE
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE (state IN ('released')) IS TRUE
-  AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_look_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
-  SET next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $1
+  AND next_look_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY next_look_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET next_look_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $1
   WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('released')) IS TRUE
-  AND (next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND (next_look_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::finalize::CANCEL
 UPDATE reservation
@@ -388,37 +392,37 @@ UPDATE reservation
 
 -- entity::lifecycle::finalize::CHANGE
 UPDATE reservation
-  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, booking_id = $9, changed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, note_changed_at_ms = CASE WHEN note IS DISTINCT FROM $5 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint ELSE note_changed_at_ms END, noted_changes = coalesce(noted_changes, 0) + 1, changed_members = (coalesce(changed_members, 0) & 47) | coalesce(nullif( CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END, 0), 16), earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END, differences = $10, differences_version = $6, busy_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
+  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, booking_id = $9, changed_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, note_changed_at_ms = CASE WHEN note IS DISTINCT FROM $5 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint ELSE note_changed_at_ms END, noted_changes = coalesce(noted_changes, 0) + 1, changed_members = (coalesce(changed_members, 0) & 47) | coalesce(nullif( CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END, 0), 16), earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END, differences = $10, differences_version = $6, busy_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $8
   WHERE id COLLATE "C" = $1
   AND version = $6 - 1
   AND status = 'confirmed';
 
 -- entity::lifecycle::finalize::COMPLETE_LATE
 UPDATE idempotency_key
-  SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
+  SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, completed_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, expires_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $8
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND (state IN ('released')) IS TRUE;
 
 -- entity::lifecycle::finalize::COMPLETE_LEASED
 UPDATE idempotency_key
-  SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
+  SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, completed_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, expires_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $8
   WHERE digest = $1
   AND lease_token = $2
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE;
 
 -- entity::lifecycle::finalize::COMPLETE_RESOLVED
 UPDATE idempotency_key
-  SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
+  SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, completed_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, expires_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $8
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND (state = 'outcome_unknown') IS TRUE
-  AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  AND (lease_until_ms IS NULL OR lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint)
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE;
 
 -- entity::lifecycle::finalize::COMPLETE_UNSENT
 UPDATE idempotency_key
-  SET lease_token = NULL, state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
+  SET lease_token = NULL, state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, completed_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, expires_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $8
   WHERE digest = $1
   AND reference COLLATE "C" = $2
   AND (state = 'in_progress'
@@ -427,7 +431,7 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::finalize::DELAY
 UPDATE reservation
-  SET busy_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  SET busy_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
   WHERE id COLLATE "C" = $1;
 
 -- entity::lifecycle::finalize::DROP_EVENTS
@@ -443,7 +447,7 @@ DELETE FROM webhook_event
 
 -- entity::lifecycle::lease::END_LEASE
 UPDATE idempotency_key
-  SET lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, lease_ended_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END
+  SET lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $4, lease_ended_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3 END
   WHERE digest = $1
   AND lease_token = $2
   AND (state IN ('in_progress')) IS TRUE;
@@ -451,86 +455,98 @@ UPDATE idempotency_key
 -- entity::lifecycle::lease::RECHECK
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE (state IN ('outcome_unknown')) IS TRUE
-  AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  AND next_look_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND (lease_until_ms IS NULL OR lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint)
   AND parked_at_ms IS NULL
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE ORDER BY next_look_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  AND waiting_key.reference = idempotency_key.reference) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS NOT TRUE ORDER BY next_look_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $5 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $6)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $5 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $6)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
   WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('outcome_unknown')) IS TRUE
-  AND (next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  AND (next_look_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND (lease_until_ms IS NULL OR lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint)
   AND parked_at_ms IS NULL
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND waiting_key.reference = idempotency_key.reference) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS NOT TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::lease::RECHECK_WAITING
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE (state IN ('outcome_unknown')) IS TRUE
-  AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  AND next_look_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND (lease_until_ms IS NULL OR lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint)
   AND parked_at_ms IS NULL
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE ORDER BY next_look_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  AND waiting_key.reference = idempotency_key.reference) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE ORDER BY next_look_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $5 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $6)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $5 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $6)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
   WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('outcome_unknown')) IS TRUE
-  AND (next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  AND (next_look_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND (lease_until_ms IS NULL OR lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint)
   AND parked_at_ms IS NULL
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND waiting_key.reference = idempotency_key.reference) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $5 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $6)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $5 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $6)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
   WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND ((unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::order::GIVE_WAY
 DELETE FROM idempotency_key
@@ -553,24 +569,24 @@ SELECT coalesce(max(id), 0) FROM webhook_event;
 
 -- entity::lifecycle::outcomes::MARK_UNKNOWN
 UPDATE idempotency_key
-  SET state = 'outcome_unknown', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = looks + $5, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END
+  SET state = 'outcome_unknown', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = looks + $5, next_look_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $4, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3 END
   WHERE digest = $1
   AND lease_token = $2
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE;
 
 -- entity::lifecycle::outcomes::RELEASE
 UPDATE idempotency_key
-  SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = 0, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $5, unsent_cause = coalesce(unsent_cause, CASE WHEN state = 'in_progress'
+  SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = 0, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3 END, next_look_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $5, unsent_cause = coalesce(unsent_cause, CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN '' END)
   WHERE digest = $1
   AND lease_token = $2
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   AND ($6 OR accepted_at_ms IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::outcomes::TELL_NOT_BOOKED
 UPDATE idempotency_key
-  SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, next_look_at_ms = NULL
+  SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, expires_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, next_look_at_ms = NULL
   WHERE digest = $1
   AND lease_token = $2
   AND (state IN ('in_progress')) IS TRUE
@@ -629,14 +645,24 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::park::PARK
 UPDATE idempotency_key
-  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = CASE WHEN state <> 'released' THEN accepted_at_ms END, maybe_sent_until_ms = CASE WHEN 0 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 0 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 0 END, parked_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = CASE WHEN state <> 'released' THEN accepted_at_ms END, maybe_sent_until_ms = CASE WHEN maybe_sent_until_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint + CASE WHEN (operation = 'createReservation'
+  AND (date_part('epoch', statement_timestamp()) * 1000)::bigint - created_at_ms >= $2 OR operation = 'changeReservation'
+  AND (date_part('epoch', statement_timestamp()) * 1000)::bigint - created_at_ms >= $3)
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $1 ELSE 0 END THEN maybe_sent_until_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint + CASE WHEN (operation = 'createReservation'
+  AND (date_part('epoch', statement_timestamp()) * 1000)::bigint - created_at_ms >= $2 OR operation = 'changeReservation'
+  AND (date_part('epoch', statement_timestamp()) * 1000)::bigint - created_at_ms >= $3)
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $1 ELSE 0 END END, parked_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint
   WHERE operation <> 'cancelReservation'
   AND (state = 'in_progress' OR state = 'outcome_unknown' OR (state = 'released'
   AND next_look_at_ms IS NOT NULL))
   AND (operation <> 'createReservation' OR state = 'released' OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::read::BACKLOG
 SELECT (SELECT count(*) FROM idempotency_key
@@ -646,47 +672,47 @@ SELECT (SELECT count(*) FROM idempotency_key
   AND (state = 'in_progress') IS TRUE) AS in_progress, (SELECT count(*) FROM (SELECT lease_until_ms FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint UNION ALL
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint UNION ALL
   SELECT lease_until_ms FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND unsent_failed_at_ms IS NULL) AS stale) AS lapsed, (SELECT count(*) FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) IS NULL)) AS outcome_unknown, (SELECT count(*) FROM idempotency_key
   WHERE state = 'released'
-  AND next_look_at_ms IS NOT NULL) AS released, (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(lease_until_ms) FROM (SELECT lease_until_ms FROM idempotency_key
+  AND next_look_at_ms IS NOT NULL) AS released, (SELECT (date_part('epoch', statement_timestamp()) * 1000)::bigint - min(lease_until_ms) FROM (SELECT lease_until_ms FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint UNION ALL
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint UNION ALL
   SELECT lease_until_ms FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND unsent_failed_at_ms IS NULL) AS stale) AS oldest_lapsed_ms, (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(created_at_ms) FROM idempotency_key
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND unsent_failed_at_ms IS NULL) AS stale) AS oldest_lapsed_ms, (SELECT (date_part('epoch', statement_timestamp()) * 1000)::bigint - min(created_at_ms) FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL)) AS oldest_unknown_ms, (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(expires_at_ms) FROM idempotency_key
-  WHERE expires_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) AS oldest_expired_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND waiting_key.reference = idempotency_key.reference) IS NULL)) AS oldest_unknown_ms, (SELECT (date_part('epoch', statement_timestamp()) * 1000)::bigint - min(expires_at_ms) FROM idempotency_key
+  WHERE expires_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) AS oldest_expired_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::read::FIND
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = $1;
 
 -- entity::lifecycle::read::FIND_MANY
 WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[]) AS item)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT wanted FROM batch));
 -- for one row
 WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::bytea)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT wanted FROM set_config('lock_timeout', '1s', true), batch);
 
 -- entity::lifecycle::read::FOR_A_PERSON
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
@@ -696,20 +722,20 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND looks <= 1
   AND obstacle IS NULL
   AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
-  AND maybe_sent_until_ms + $3 * 3 / 2 > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE THEN created_at_ms + $2 END) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  AND maybe_sent_until_ms + $3 * 3 / 2 > (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS NOT TRUE THEN created_at_ms + $2 END) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND obstacle IS NOT NULL UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND obstacle IS NOT NULL UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'released'
@@ -717,7 +743,7 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND obstacle IS NOT NULL ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::read::OF_RESERVATION
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE reference COLLATE "C" = ANY (ARRAY(SELECT reference COLLATE "C" FROM idempotency_key
   WHERE reference COLLATE "C" >= $1
   AND reference COLLATE "C" < $2 EXCEPT
@@ -728,7 +754,7 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND reservation_id = $3;
 
 -- entity::lifecycle::read::OLDEST_UNKNOWN
-SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(created_at_ms) FROM idempotency_key
+SELECT (date_part('epoch', statement_timestamp()) * 1000)::bigint - min(created_at_ms) FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
@@ -737,16 +763,16 @@ SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(created_
   AND looks <= 1
   AND obstacle IS NULL
   AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
-  AND maybe_sent_until_ms + $1 * 3 / 2 > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE;
+  AND maybe_sent_until_ms + $1 * 3 / 2 > (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS NOT TRUE;
 
 -- entity::lifecycle::read::UNCOMPLETED
 WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::text[]) AS item)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reference COLLATE "C" = ANY (ARRAY(SELECT wanted FROM batch))
   AND state <> 'completed' UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reservation_id COLLATE "C" = ANY (ARRAY(SELECT wanted FROM batch))
@@ -754,12 +780,12 @@ WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true)
   AND state IN ('in_progress', 'outcome_unknown');
 -- for one row
 WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::text)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reference COLLATE "C" IN (SELECT wanted FROM set_config('lock_timeout', '1s', true), batch)
   AND state <> 'completed' UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reservation_id COLLATE "C" IN (SELECT wanted FROM batch)
@@ -768,19 +794,19 @@ WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::text)
 
 -- entity::lifecycle::refresh::CANCEL
 UPDATE reservation
-  SET status = 'cancelled', version = version + 1, updated_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END
+  SET status = 'cancelled', version = version + 1, updated_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END
   WHERE id COLLATE "C" = $1
   AND version = $2
   AND status = 'confirmed'
-  AND (busy_until_ms IS NULL OR busy_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint);
+  AND (busy_until_ms IS NULL OR busy_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint);
 
 -- entity::lifecycle::refresh::CHANGE
 UPDATE reservation
-  SET quantity = $3, starts_at_us = $4, ends_at_us = $5, booking_id = $6, differences = $7, differences_version = version + 1, version = version + 1, updated_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END
+  SET quantity = $3, starts_at_us = $4, ends_at_us = $5, booking_id = $6, differences = $7, differences_version = version + 1, version = version + 1, updated_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END
   WHERE id COLLATE "C" = $1
   AND version = $2
   AND status = 'confirmed'
-  AND (busy_until_ms IS NULL OR busy_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint);
+  AND (busy_until_ms IS NULL OR busy_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint);
 
 -- entity::lifecycle::refresh::END_DIFFERENCES
 UPDATE reservation
@@ -809,8 +835,8 @@ SELECT id FROM reservation
   WHERE id COLLATE "C" >= $1
   AND id COLLATE "C" < $2
   AND (status = 'cancelled') IS TRUE
-  AND updated_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3
-  AND (coalesce(ends_at_us, starts_at_us + 86400000000) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint * 1000) IS NOT TRUE;
+  AND updated_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3
+  AND (coalesce(ends_at_us, starts_at_us + 86400000000) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint * 1000) IS NOT TRUE;
 
 -- entity::lifecycle::reported_gone::REFUSED
 SELECT reference, answer_body FROM idempotency_key
@@ -823,7 +849,7 @@ SELECT reference, answer_body FROM idempotency_key
   AND id <> '' ORDER BY id COLLATE "C" DESC LIMIT 2000) AS made ORDER BY 1 DESC))
   AND (answer_status = 422
   AND operation = 'createReservation'
-  AND expires_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE;
+  AND expires_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE;
 
 -- entity::lifecycle::reported_gone::RELEASED
 SELECT reference FROM idempotency_key
@@ -836,46 +862,46 @@ SELECT reference FROM idempotency_key
   AND id <> '' ORDER BY id COLLATE "C" DESC LIMIT 2000) AS made ORDER BY 1 DESC))
   AND (state = 'released'
   AND operation = 'createReservation'
-  AND expires_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE;
+  AND expires_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE;
 
 -- entity::lifecycle::resolve::LOOK_AGAIN
 UPDATE idempotency_key
-  SET next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  SET next_look_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND (state = 'outcome_unknown') IS TRUE
-  AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint);
+  AND (lease_until_ms IS NULL OR lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint);
 
 -- entity::lifecycle::resolve::RELEASE
 UPDATE idempotency_key
-  SET state = 'released', lease_until_ms = NULL, looks = 0, parked_at_ms = NULL, unchecked_refusal = NULL, unsent_cause = NULL, doubted_reference = NULLIF(doubted_reference, 'created'), maybe_sent_until_ms = NULL, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4
+  SET state = 'released', lease_until_ms = NULL, looks = 0, parked_at_ms = NULL, unchecked_refusal = NULL, unsent_cause = NULL, doubted_reference = NULLIF(doubted_reference, 'created'), maybe_sent_until_ms = NULL, next_look_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $3, expires_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $4
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND (state = 'outcome_unknown') IS TRUE
-  AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  AND (lease_until_ms IS NULL OR lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint)
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::shared_write::completion::COMPLETE_BATCH
 WITH batch(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::text[], $7::bytea[], $8::bigint[], $9::text[], $10::text[], $11::bigint[], $12::text[], $13::bigint[], $14::bigint[], $15::text[], $16::text[], $17::text[], $18::text[]) AS item), completed AS (UPDATE idempotency_key
-  SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = status, answer_content_type = content_type, answer_location = location, answer_etag = etag, answer_body = body, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retention_ms FROM batch
+  SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = status, answer_content_type = content_type, answer_location = location, answer_etag = etag, answer_body = body, completed_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, expires_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + retention_ms FROM batch
   WHERE digest = ANY (ARRAY[leased_digest])
   AND lease_token = leased_token
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   RETURNING leased_digest, leased_token, reservation_id, account, created_at_ms, attempt), booked AS (INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, confirmed_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences)
-  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, CASE WHEN attempt > 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences FROM completed JOIN batch USING (leased_digest, leased_token)
+  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, CASE WHEN attempt > 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint END, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences FROM completed JOIN batch USING (leased_digest, leased_token)
   WHERE true
   AND booking_id IS NOT NULL
   ON CONFLICT DO NOTHING)
   SELECT leased_digest, leased_token FROM completed;
 -- for one row
 WITH batch(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::text, $5::text, $6::text, $7::bytea, $8::bigint, $9::text, $10::text, $11::bigint, $12::text, $13::bigint, $14::bigint, $15::text, $16::text, $17::text, $18::text), completed AS (UPDATE idempotency_key
-  SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = status, answer_content_type = content_type, answer_location = location, answer_etag = etag, answer_body = body, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retention_ms FROM set_config('lock_timeout', '1s', true), batch
+  SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = status, answer_content_type = content_type, answer_location = location, answer_etag = etag, answer_body = body, completed_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, expires_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + retention_ms FROM set_config('lock_timeout', '1s', true), batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   RETURNING leased_digest, leased_token, reservation_id, account, created_at_ms, attempt), booked AS (INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, confirmed_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences)
-  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, CASE WHEN attempt > 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences FROM completed JOIN batch USING (leased_digest, leased_token)
+  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, CASE WHEN attempt > 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint END, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences FROM completed JOIN batch USING (leased_digest, leased_token)
   WHERE true
   AND booking_id IS NOT NULL
   ON CONFLICT DO NOTHING)
@@ -883,53 +909,53 @@ WITH batch(leased_digest, leased_token, status, content_type, location, etag, bo
 
 -- entity::lifecycle::shared_write::insert::INSERT_CREATIONS
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[], $10::text[], $11::bytea[], $12::text[], $13::bytea[], $14::bytea[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
-  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM batch
+  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (date_part('epoch', statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (date_part('epoch', statement_timestamp()) * 1000)::bigint, new_trace FROM batch
   WHERE true
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text, $13::bytea, $14::bytea), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
-  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
+  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (date_part('epoch', statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (date_part('epoch', statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
   WHERE true
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 
 -- entity::lifecycle::shared_write::insert::INSERT_NUMBERED
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[], $10::text[], $11::bytea[], $12::text[], $13::bytea[], $14::bytea[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
-  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM batch
+  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (date_part('epoch', statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (date_part('epoch', statement_timestamp()) * 1000)::bigint, new_trace FROM batch
   WHERE CASE WHEN order_digest IS NULL THEN true ELSE order_is_open(order_digest)
   AND (SELECT 1 FROM closed_order
   WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text, $13::bytea, $14::bytea), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
-  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
+  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (date_part('epoch', statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (date_part('epoch', statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
   WHERE CASE WHEN order_digest IS NULL THEN true ELSE order_is_open(order_digest)
   AND (SELECT 1 FROM closed_order
   WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[], $10::text[], $11::bytea[], $12::text[], $13::bytea[], $14::bytea[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
-  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM batch
+  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (date_part('epoch', statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (date_part('epoch', statement_timestamp()) * 1000)::bigint, new_trace FROM batch
   WHERE (SELECT 1 FROM reservation
   WHERE reservation.account COLLATE "C" = batch.account
   AND reservation.client_reference COLLATE "C" = new_order
@@ -947,13 +973,13 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text, $13::bytea, $14::bytea), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
-  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
+  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (date_part('epoch', statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (date_part('epoch', statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
   WHERE (SELECT 1 FROM reservation
   WHERE reservation.account COLLATE "C" = batch.account
   AND reservation.client_reference COLLATE "C" = new_order
@@ -971,14 +997,14 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 
 -- entity::lifecycle::shared_write::renewal::RENEW
 WITH batch(leased_digest, leased_token, lease_ms) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[]) AS item) UPDATE idempotency_key
-  SET lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms FROM batch
+  SET lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + lease_ms FROM batch
   WHERE digest = ANY (ARRAY[leased_digest])
   AND lease_token = leased_token
   AND lease_until_ms IS NOT NULL
@@ -987,7 +1013,7 @@ WITH batch(leased_digest, leased_token, lease_ms) AS (SELECT item.* FROM set_con
   RETURNING digest, lease_token;
 -- for one row
 WITH batch(leased_digest, leased_token, lease_ms) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint) UPDATE idempotency_key
-  SET lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms FROM set_config('lock_timeout', '1s', true), batch
+  SET lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + lease_ms FROM set_config('lock_timeout', '1s', true), batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND lease_until_ms IS NOT NULL
@@ -997,8 +1023,8 @@ WITH batch(leased_digest, leased_token, lease_ms) AS NOT MATERIALIZED (SELECT $1
 
 -- entity::lifecycle::unsent::WRITE
 WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms, new_item, new_order, new_cause, new_rejections, retry_for_ms, ends_at_ms) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bigint[], $7::text[], $8::bytea[], $9::text[], $10::bigint[], $11::bigint[], $12::bigint[]) AS item) UPDATE idempotency_key
-  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_rejections = coalesce(nullif(new_rejections, 0), unsent_rejections), unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND (ends_at_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms END, lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM batch
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_rejections = coalesce(nullif(new_rejections, 0), unsent_rejections), unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND (ends_at_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms END, lease_until_ms = coalesce((date_part('epoch', statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint END FROM batch
   WHERE digest = ANY (ARRAY[leased_digest])
   AND lease_token = leased_token
   AND (state IN ('in_progress')) IS TRUE
@@ -1008,8 +1034,8 @@ WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leav
   RETURNING digest, lease_token, accepted_at_ms, retry_until_ms, unsent_version;
 -- for one row
 WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms, new_item, new_order, new_cause, new_rejections, retry_for_ms, ends_at_ms) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bigint, $5::bigint, $6::bigint, $7::text, $8::bytea, $9::text, $10::bigint, $11::bigint, $12::bigint) UPDATE idempotency_key
-  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_rejections = coalesce(nullif(new_rejections, 0), unsent_rejections), unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND (ends_at_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retry_for_ms END, lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM set_config('lock_timeout', '1s', true), batch
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_rejections = coalesce(nullif(new_rejections, 0), unsent_rejections), unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND (ends_at_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms END, lease_until_ms = coalesce((date_part('epoch', statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint END FROM set_config('lock_timeout', '1s', true), batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND (state IN ('in_progress')) IS TRUE
@@ -1023,9 +1049,9 @@ SELECT reference FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND coalesce(unsent_rejections, 0) = 0
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND (unsent_item IN (SELECT json_array_elements_text($2::text::json))) IS NOT TRUE
-  AND (retry_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND retry_until_ms > accepted_at_ms) IS NOT TRUE ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::unsent_queue::TAKE_FROM_POSITION
@@ -1044,12 +1070,12 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND coalesce(unsent_rejections, 0) = $5 ORDER BY created_at_ms ASC LIMIT 1)) * $4 / 65535
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
   WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
@@ -1065,28 +1091,28 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND coalesce(unsent_rejections, 0) = $5 ORDER BY created_at_ms ASC LIMIT 1)) * $4 / 65535
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::unsent_queue::TAKE_LISTED
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE (state IN ('in_progress')) IS TRUE
   AND reference COLLATE "C" = ANY (ARRAY(SELECT json_array_elements_text($4::text::json)))
-  AND (lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND state = 'in_progress'
   AND unsent_attempt = attempt) IS TRUE ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
   WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND (reference COLLATE "C" = ANY (ARRAY(SELECT json_array_elements_text($4::text::json)))
-  AND (lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND state = 'in_progress'
   AND unsent_attempt = attempt) IS TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::unsent_queue::TAKE_LONGEST_REJECTED
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -1094,19 +1120,19 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND unsent_rejections IS NOT NULL
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
   WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND unsent_rejections IS NOT NULL
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::unsent_queue::TAKE_OF_NEXT_ITEM
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -1116,12 +1142,12 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND (unsent_rejections IS NULL) = $5
   AND unsent_item IS NOT NULL
   AND unsent_item COLLATE "C" > $4
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY unsent_item COLLATE "C", lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY unsent_item COLLATE "C", lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
   WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
@@ -1129,8 +1155,8 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND (unsent_rejections IS NULL) = $5
   AND unsent_item IS NOT NULL
   AND unsent_item COLLATE "C" > $4
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::unsent_queue::TAKE_OLDEST
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -1138,47 +1164,47 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND coalesce(unsent_rejections, 0) = $5
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE
-  AND (retry_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND retry_until_ms > accepted_at_ms) IS NOT TRUE ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
   WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND coalesce(unsent_rejections, 0) = $5
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE
-  AND (retry_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND retry_until_ms > accepted_at_ms) IS NOT TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::unsent_queue::TAKE_PAST_OWN_LIMIT
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE (state IN ('in_progress')) IS TRUE
   AND unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
-  AND retry_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND retry_until_ms > accepted_at_ms
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY retry_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY retry_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
   WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
-  AND retry_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND retry_until_ms > accepted_at_ms
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::unsent_queue::TAKE_PAST_SETTING
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -1186,23 +1212,23 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND coalesce(unsent_rejections, 0) IN (0, 1, 2)
-  AND created_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $4
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND coalesce(accepted_at_ms, created_at_ms) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $4 ORDER BY coalesce(unsent_rejections, 0), created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  AND created_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $4
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND coalesce(accepted_at_ms, created_at_ms) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $4 ORDER BY coalesce(unsent_rejections, 0), created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
   WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('in_progress')) IS TRUE
   AND (unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND coalesce(unsent_rejections, 0) IN (0, 1, 2)
-  AND created_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $4
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND coalesce(accepted_at_ms, created_at_ms) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $4) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND created_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $4
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND coalesce(accepted_at_ms, created_at_ms) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $4) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::waiting::ANY_ENDED
 SELECT 1 FROM waiting_key
@@ -1233,8 +1259,8 @@ DELETE FROM waiting_key
 
 -- entity::lifecycle::waiting::NOTE_SEND
 UPDATE idempotency_key
-  SET maybe_sent_until_ms = CASE WHEN maybe_sent_until_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND $3 IS NOT NULL THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 ELSE CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END END, unsent_attempt = NULL, unsent_failed_at_ms = NULL
+  SET maybe_sent_until_ms = CASE WHEN maybe_sent_until_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND $3 IS NOT NULL THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3 ELSE CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3 END END, unsent_attempt = NULL, unsent_failed_at_ms = NULL
   WHERE digest = $1
   AND lease_token = $2
   AND state IN ('in_progress', 'outcome_unknown')
@@ -1248,7 +1274,7 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::waiting::REOPEN
 UPDATE idempotency_key
-  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, accepted_at_ms = NULL, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, accepted_at_ms = NULL, next_look_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND state = 'released'
@@ -1260,24 +1286,28 @@ UPDATE idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $6 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $7)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $5 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $5 ELSE 0 END) THEN lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $6 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $7)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $5 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $5 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $4
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND state IN ('in_progress', 'outcome_unknown')
   AND parked_at_ms IS NULL
-  AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND (lease_until_ms IS NULL OR lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::write_check::COMPLETE
 UPDATE idempotency_key
   SET account = coalesce((SELECT min(account) FROM webhook
-  WHERE disabled_at_ms IS NULL), account), state = 'completed', lease_until_ms = NULL, answer_status = 204, answer_body = digest, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  WHERE disabled_at_ms IS NULL), account), state = 'completed', lease_until_ms = NULL, answer_status = 204, answer_body = digest, completed_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, expires_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint
   WHERE digest = $1;
 
 -- entity::lifecycle::write_check::DELETE
@@ -1289,10 +1319,10 @@ DELETE FROM reservation
   WHERE id COLLATE "C" = $1;
 
 -- entity::lifecycle::write_check::INSERT
-INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms) VALUES ($1, 'write-check', 'createReservation', 0, $1, $2, $3, $3, $3, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint);
+INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms) VALUES ($1, 'write-check', 'createReservation', 0, $1, $2, $3, $3, $3, (date_part('epoch', statement_timestamp()) * 1000)::bigint, 'in_progress', 1, (date_part('epoch', statement_timestamp()) * 1000)::bigint);
 
 -- entity::lifecycle::write_check::INSERT_RESERVATION
-INSERT INTO reservation (id, account, client_reference, status, item_code, quantity, reserved_by, note, booking_id, created_at_ms, updated_at_ms) VALUES ($1, 'write-check', NULL, 'confirmed', 'write-check', 1, 'write-check', $2, $1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, (extract(epoch FROM statement_timestamp()) * 1000)::bigint);
+INSERT INTO reservation (id, account, client_reference, status, item_code, quantity, reserved_by, note, booking_id, created_at_ms, updated_at_ms) VALUES ($1, 'write-check', NULL, 'confirmed', 'write-check', 1, 'write-check', $2, $1, (date_part('epoch', statement_timestamp()) * 1000)::bigint, (date_part('epoch', statement_timestamp()) * 1000)::bigint);
 
 -- entity::lifecycle::write_check::SAVE
 SAVEPOINT claimed;
@@ -1341,10 +1371,10 @@ SELECT string_agg(id || $3 || coalesce(client_reference, '') || $3 || replace(bo
 
 -- entity::tables::attempt_journal::WRITE
 WITH batch(tie, reference, attempt, what, result, status, duration_ms, ended_ms_ago, worker, request, unclaimed_digest) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::bigint[], $7::bigint[], $8::bigint[], $9::text[], $10::text[], $11::bytea[]) AS item) INSERT INTO attempt_journal (id, reference, attempt, what, result, status, duration_ms, at_ms, worker, request_id, unclaimed) OVERRIDING SYSTEM VALUE
-  SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint * 1000000 + tie, reference, attempt, what, result, status, duration_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint - ended_ms_ago, worker, request, unclaimed_digest FROM batch;
+  SELECT (date_part('epoch', statement_timestamp()) * 1000)::bigint * 1000000 + tie, reference, attempt, what, result, status, duration_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint - ended_ms_ago, worker, request, unclaimed_digest FROM batch;
 -- for one row
 WITH batch(tie, reference, attempt, what, result, status, duration_ms, ended_ms_ago, worker, request, unclaimed_digest) AS NOT MATERIALIZED (SELECT $1::bigint, $2::text, $3::bigint, $4::text, $5::text, $6::bigint, $7::bigint, $8::bigint, $9::text, $10::text, $11::bytea) INSERT INTO attempt_journal (id, reference, attempt, what, result, status, duration_ms, at_ms, worker, request_id, unclaimed) OVERRIDING SYSTEM VALUE
-  SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint * 1000000 + tie, reference, attempt, what, result, status, duration_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint - ended_ms_ago, worker, request, unclaimed_digest FROM set_config('lock_timeout', '1s', true), batch;
+  SELECT (date_part('epoch', statement_timestamp()) * 1000)::bigint * 1000000 + tie, reference, attempt, what, result, status, duration_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint - ended_ms_ago, worker, request, unclaimed_digest FROM set_config('lock_timeout', '1s', true), batch;
 
 -- entity::tables::booking_reference::DELETE
 DELETE FROM booking_reference
@@ -1357,26 +1387,26 @@ DELETE FROM booking_reference
 
 -- entity::tables::booking_reference::NOTE
 INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) OVERRIDING SYSTEM VALUE
-  SELECT (SELECT coalesce(max(id), 0) + 1 FROM booking_reference), $1, $2, (extract(epoch FROM statement_timestamp()) * 1000)::bigint FROM idempotency_key
+  SELECT (SELECT coalesce(max(id), 0) + 1 FROM booking_reference), $1, $2, (date_part('epoch', statement_timestamp()) * 1000)::bigint FROM idempotency_key
   WHERE digest = $3
   AND lease_token = $4
   AND lease_ended_at_ms IS NULL
-  AND lease_until_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint;
+  AND lease_until_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint;
 
 -- entity::tables::booking_reference::NOTE_ADOPTED
 INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) OVERRIDING SYSTEM VALUE
-  SELECT (SELECT coalesce(max(id), 0) + 1 FROM booking_reference), $1, $2, (extract(epoch FROM statement_timestamp()) * 1000)::bigint;
+  SELECT (SELECT coalesce(max(id), 0) + 1 FROM booking_reference), $1, $2, (date_part('epoch', statement_timestamp()) * 1000)::bigint;
 
 -- entity::tables::booking_reference::NOTE_RELEASED
 INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) OVERRIDING SYSTEM VALUE
-  SELECT (SELECT coalesce(max(id), 0) + 1 FROM booking_reference), $1, reservation_id, (extract(epoch FROM statement_timestamp()) * 1000)::bigint FROM idempotency_key
+  SELECT (SELECT coalesce(max(id), 0) + 1 FROM booking_reference), $1, reservation_id, (date_part('epoch', statement_timestamp()) * 1000)::bigint FROM idempotency_key
   WHERE reference COLLATE "C" = $2
   AND attempt = $3
   AND state = 'released' FOR UPDATE;
 
 -- entity::tables::booking_reference::ORPHANS
 SELECT id FROM booking_reference
-  WHERE created_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $1
+  WHERE created_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $1
   AND (SELECT 1 FROM reservation
   WHERE reservation.id COLLATE "C" = booking_reference.reservation_id) IS NULL
   AND (SELECT 1 FROM idempotency_key
@@ -1487,7 +1517,7 @@ DELETE FROM broken_promise
   AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL;
 
 -- entity::tables::broken_promise::NOTE
-INSERT INTO broken_promise (digest, account, operation, reference, attempt, reservation_id, item_code, client_reference, order_digest, claimed_at_ms, broken_at_ms) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+INSERT INTO broken_promise (digest, account, operation, reference, attempt, reservation_id, item_code, client_reference, order_digest, claimed_at_ms, broken_at_ms) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, (date_part('epoch', statement_timestamp()) * 1000)::bigint)
   ON CONFLICT (digest) DO UPDATE
   SET reference = $4, attempt = $5, reservation_id = $6, item_code = $7, client_reference = $8, order_digest = $9, claimed_at_ms = $10, broken_at_ms = excluded.broken_at_ms;
 
@@ -1516,7 +1546,7 @@ WITH candidate AS MATERIALIZED (SELECT DISTINCT reference FROM (SELECT reference
   SELECT reference FROM idempotency_key
   WHERE next_look_at_ms IS NOT NULL UNION ALL
   SELECT reference || '' FROM attempt_journal
-  WHERE at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $1) AS found)
+  WHERE at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $1) AS found)
   SELECT reference FROM candidate
   WHERE CASE WHEN (SELECT 1 FROM idempotency_key
   WHERE idempotency_key.reference COLLATE "C" = candidate.reference) IS NULL THEN false ELSE (SELECT 1 FROM attempt_journal
@@ -1525,7 +1555,7 @@ WITH candidate AS MATERIALIZED (SELECT DISTINCT reference FROM (SELECT reference
 -- entity::tables::call_log_cleanup::ORPHANS
 SELECT id, at_ms FROM attempt_journal
   WHERE at_ms >= $1
-  AND at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $2
+  AND at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $2
   AND (SELECT 1 FROM idempotency_key
   WHERE idempotency_key.reference COLLATE "C" = attempt_journal.reference) IS NULL ORDER BY at_ms LIMIT $3;
 
@@ -1555,8 +1585,10 @@ UPDATE reservation
   AND state <> 'completed');
 
 -- entity::tables::change_history::READ
-SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), (extract(epoch FROM statement_timestamp()) * 1000)::bigint, updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms FROM idempotency_key
-  WHERE reference COLLATE "C" = $1), 0) FROM reservation
+SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), (date_part('epoch', statement_timestamp()) * 1000)::bigint, updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms FROM idempotency_key
+  WHERE reference COLLATE "C" = $1), 0), (SELECT count(*) FROM operator_action
+  WHERE reference = $1
+  AND said = 'adopted') FROM reservation
   WHERE id COLLATE "C" = $1;
 
 -- entity::tables::change_history::STORE_EDIT
@@ -1566,7 +1598,7 @@ UPDATE reservation
 
 -- entity::tables::change_history::STORE_UNDONE
 UPDATE reservation
-  SET changed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, changed_members = coalesce(changed_members, 0) | 16
+  SET changed_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, changed_members = coalesce(changed_members, 0) | 16
   WHERE id COLLATE "C" = $1;
 
 -- entity::tables::failed_cancellation::ERASE
@@ -1583,7 +1615,7 @@ DELETE FROM idempotency_key
 -- entity::tables::failed_cancellation::NOTE
 INSERT INTO failed_cancellation (reservation_id, after_action_ms, at_ms, cause, detail)
   SELECT id, coalesce((SELECT max(at_ms) FROM operator_action
-  WHERE reference = $1), 0), (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $2, CASE WHEN $2 = 'cancellation_refused'
+  WHERE reference = $1), 0), (date_part('epoch', statement_timestamp()) * 1000)::bigint, $2, CASE WHEN $2 = 'cancellation_refused'
   AND reserved_by = '(erased)' THEN NULL ELSE $3 END FROM (SELECT id, reserved_by FROM reservation
   WHERE id COLLATE "C" = $1
   AND status = 'confirmed' FOR UPDATE) AS reservation
@@ -1596,7 +1628,7 @@ SELECT reservation_id, after_action_ms, at_ms, cause, detail FROM failed_cancell
   WHERE reservation_id = $1 ORDER BY at_ms;
 
 -- entity::tables::job_run::SUCCEEDED
-INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $2)
+INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, (date_part('epoch', statement_timestamp()) * 1000)::bigint, $2)
   ON CONFLICT (job) DO UPDATE
   SET last_success_ms = excluded.last_success_ms, worker = excluded.worker;
 
@@ -1616,7 +1648,7 @@ WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::text)
   WHERE id COLLATE "C" = reference), '(erased)') = '(erased)';
 
 -- entity::tables::operator_action::WRITE
-INSERT INTO operator_action (id, at_ms, reference, account, attempt, said, reason, operator) OVERRIDING SYSTEM VALUE VALUES ((extract(epoch FROM statement_timestamp()) * 1000)::bigint * 1000000 + $1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $2, $3, $4, $5, $6, $7);
+INSERT INTO operator_action (id, at_ms, reference, account, attempt, said, reason, operator) OVERRIDING SYSTEM VALUE VALUES ((date_part('epoch', statement_timestamp()) * 1000)::bigint * 1000000 + $1, (date_part('epoch', statement_timestamp()) * 1000)::bigint, $2, $3, $4, $5, $6, $7);
 
 -- entity::tables::origin_period::KEEP_BEGINNING
 INSERT INTO origin_period (began_at_ms)
@@ -1685,7 +1717,7 @@ SELECT digest FROM closed_order
 
 -- entity::tables::standing_booking::COUNT
 SELECT count(*) FROM standing_booking
-  WHERE listed_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  WHERE listed_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND (SELECT status FROM reservation
   WHERE id COLLATE "C" = reservation_id) = 'confirmed';
 
@@ -1700,7 +1732,7 @@ WITH gone AS MATERIALIZED (SELECT reservation_id FROM standing_booking
 UPDATE standing_booking
   SET listed_at_ms = NULL
   WHERE reservation_id = $1
-  AND listed_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND listed_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND (SELECT status FROM reservation
   WHERE id COLLATE "C" = reservation_id) = 'confirmed'
   RETURNING is_refused;
@@ -1714,19 +1746,19 @@ SELECT reservation_id, listed_at_ms, is_refused, (SELECT account FROM reservatio
   AND (is_refused = 0 OR cause = 'cancellation_refused') ORDER BY at_ms DESC LIMIT 1) AS cause, (SELECT detail FROM failed_cancellation AS failed
   WHERE failed.reservation_id = standing_booking.reservation_id
   AND (is_refused = 0 OR cause = 'cancellation_refused') ORDER BY at_ms DESC LIMIT 1) AS detail FROM standing_booking
-  WHERE listed_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  WHERE listed_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND (SELECT status FROM reservation
   WHERE id COLLATE "C" = reservation_id) = 'confirmed' ORDER BY is_refused DESC, listed_at_ms, reservation_id LIMIT $1;
 
 -- entity::tables::standing_booking::NOTE
-INSERT INTO standing_booking (reservation_id, closings, is_refused, listed_at_ms) VALUES ($1, $2, $3, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4)
+INSERT INTO standing_booking (reservation_id, closings, is_refused, listed_at_ms) VALUES ($1, $2, $3, (date_part('epoch', statement_timestamp()) * 1000)::bigint + $4)
   ON CONFLICT (reservation_id) DO UPDATE
   SET closings = excluded.closings, is_refused = excluded.is_refused, listed_at_ms = CASE WHEN standing_booking.listed_at_ms < excluded.listed_at_ms THEN standing_booking.listed_at_ms WHEN standing_booking.listed_at_ms IS NOT NULL OR standing_booking.closings < excluded.closings THEN excluded.listed_at_ms END
   WHERE standing_booking.closings <= excluded.closings;
 
 -- entity::tables::standing_booking::NOTE_ORDER
 INSERT INTO standing_booking (reservation_id, closings, is_refused, listed_at_ms)
-  SELECT id, $3, 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint FROM reservation
+  SELECT id, $3, 1, (date_part('epoch', statement_timestamp()) * 1000)::bigint FROM reservation
   WHERE reservation.account COLLATE "C" = $1
   AND reservation.client_reference COLLATE "C" = $2
   AND reservation.client_reference <> ''
@@ -1763,12 +1795,12 @@ DELETE FROM webhook_event
   WHERE id = ANY (ARRAY(SELECT id FROM webhook_event
   WHERE id = ANY (ARRAY(SELECT json_array_elements_text($1::text::json)::bigint)) FOR UPDATE SKIP LOCKED))
   AND ((delivered_at_ms IS NOT NULL
-  AND created_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 604800000) OR webhook_id NOT IN (SELECT id FROM webhook)) IS TRUE;
+  AND created_at_ms < (date_part('epoch', statement_timestamp()) * 1000)::bigint - 604800000) OR webhook_id NOT IN (SELECT id FROM webhook)) IS TRUE;
 
 -- entity::tables::webhook::cleanup::FIND_EXPIRED
 SELECT id FROM webhook_event
   WHERE delivered_at_ms IS NOT NULL
-  AND created_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 604800000 ORDER BY created_at_ms LIMIT $1;
+  AND created_at_ms < (date_part('epoch', statement_timestamp()) * 1000)::bigint - 604800000 ORDER BY created_at_ms LIMIT $1;
 
 -- entity::tables::webhook::cleanup::FIND_GIVEN_UP_ORPHANS
 WITH RECURSIVE owner (id) AS (SELECT (SELECT webhook_id FROM webhook_event
@@ -1801,14 +1833,14 @@ WITH RECURSIVE owner (id) AS (SELECT (SELECT webhook_id FROM webhook_event
 
 -- entity::tables::webhook::delivery::ANSWERED
 WITH batch(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::text[], $5::bigint[], $6::bigint[]) AS item) UPDATE webhook_event
-  SET last_answer = coalesce(answer, last_answer), attempts = attempts - CASE WHEN answer IS NULL THEN 1 ELSE 0 END, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + pause_ms, delivered_at_ms = CASE WHEN is_delivered = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint ELSE delivered_at_ms END FROM batch
+  SET last_answer = coalesce(answer, last_answer), attempts = attempts - CASE WHEN answer IS NULL THEN 1 ELSE 0 END, next_attempt_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + pause_ms, delivered_at_ms = CASE WHEN is_delivered = 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint ELSE delivered_at_ms END FROM batch
   WHERE id = ANY (ARRAY[event_id])
   AND attempts = attempt
   AND (next_attempt_at_ms = held_until_ms OR (next_attempt_at_ms IS NULL
   AND is_delivered = 1));
 -- for one row
 WITH batch(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS NOT MATERIALIZED (SELECT $1::bigint, $2::bigint, $3::bigint, $4::text, $5::bigint, $6::bigint) UPDATE webhook_event
-  SET last_answer = coalesce(answer, last_answer), attempts = attempts - CASE WHEN answer IS NULL THEN 1 ELSE 0 END, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + pause_ms, delivered_at_ms = CASE WHEN is_delivered = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint ELSE delivered_at_ms END FROM set_config('lock_timeout', '1s', true), batch
+  SET last_answer = coalesce(answer, last_answer), attempts = attempts - CASE WHEN answer IS NULL THEN 1 ELSE 0 END, next_attempt_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + pause_ms, delivered_at_ms = CASE WHEN is_delivered = 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint ELSE delivered_at_ms END FROM set_config('lock_timeout', '1s', true), batch
   WHERE id = event_id
   AND attempts = attempt
   AND (next_attempt_at_ms = held_until_ms OR (next_attempt_at_ms IS NULL
@@ -1832,7 +1864,7 @@ SELECT id FROM (SELECT id FROM webhook_event
 
 -- entity::tables::webhook::delivery::MAKE_DUE
 UPDATE webhook_event
-  SET attempts = 0, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, delivered_at_ms = NULL
+  SET attempts = 0, next_attempt_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, delivered_at_ms = NULL
   WHERE id = ANY (ARRAY(SELECT id FROM webhook_event
   WHERE id = ANY (ARRAY(SELECT json_array_elements_text($1::text::json)::bigint)) ORDER BY id FOR UPDATE));
 
@@ -1852,7 +1884,7 @@ WITH oldest AS MATERIALIZED (SELECT id, reservation_id, client_reference, attemp
   AND due.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1 OFFSET 0)) AS first_ms FROM webhook_event AS due
   WHERE webhook_id = $1
   AND next_attempt_at_ms BETWEEN $4
-  AND (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_attempt_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED), behind AS MATERIALIZED (SELECT id AS event_id, CASE WHEN first_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2 THEN first_ms WHEN attempts = 0
+  AND (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY next_attempt_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED), behind AS MATERIALIZED (SELECT id AS event_id, CASE WHEN first_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2 THEN first_ms WHEN attempts = 0
   AND coalesce((SELECT next_attempt_at_ms FROM webhook_event
   WHERE webhook_id = $1
   AND id < due.id
@@ -1865,7 +1897,7 @@ WITH oldest AS MATERIALIZED (SELECT id, reservation_id, client_reference, attemp
   AND next_attempt_at_ms IS NOT NULL
   AND reservation_id IS NOT NULL
   AND reservation_id COLLATE "C" BETWEEN due.reservation_id
-  AND due.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1 OFFSET 1)) IS NOT NULL THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2 END AS until_ms FROM oldest AS due
+  AND due.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1 OFFSET 1)) IS NOT NULL THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2 END AS until_ms FROM oldest AS due
   WHERE first_ms IS NOT NULL) UPDATE webhook_event
   SET next_attempt_at_ms = until_ms FROM behind
   WHERE id = event_id
@@ -1874,7 +1906,7 @@ WITH oldest AS MATERIALIZED (SELECT id, reservation_id, client_reference, attemp
 
 -- entity::tables::webhook::delivery::RESUME
 WITH batch(done_id) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[]) AS item) UPDATE webhook_event
-  SET next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  SET next_attempt_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint
   WHERE id = ANY (ARRAY(SELECT (SELECT coalesce((SELECT id FROM webhook_event
   WHERE webhook_id = done.webhook_id
   AND id > done.id
@@ -1890,10 +1922,10 @@ WITH batch(done_id) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true
   AND done.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1 OFFSET 0)) FROM webhook_event AS done
   WHERE done.id = done_id) FROM batch))
   AND attempts = 0
-  AND coalesce(next_attempt_at_ms, 0) > (extract(epoch FROM statement_timestamp()) * 1000)::bigint;
+  AND coalesce(next_attempt_at_ms, 0) > (date_part('epoch', statement_timestamp()) * 1000)::bigint;
 -- for one row
 WITH batch(done_id) AS NOT MATERIALIZED (SELECT $1::bigint) UPDATE webhook_event
-  SET next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  SET next_attempt_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint
   WHERE id = ANY (ARRAY(SELECT (SELECT coalesce((SELECT id FROM webhook_event
   WHERE webhook_id = done.webhook_id
   AND id > done.id
@@ -1909,19 +1941,19 @@ WITH batch(done_id) AS NOT MATERIALIZED (SELECT $1::bigint) UPDATE webhook_event
   AND done.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1 OFFSET 0)) FROM webhook_event AS done
   WHERE done.id = done_id) FROM set_config('lock_timeout', '1s', true), batch))
   AND attempts = 0
-  AND coalesce(next_attempt_at_ms, 0) > (extract(epoch FROM statement_timestamp()) * 1000)::bigint;
+  AND coalesce(next_attempt_at_ms, 0) > (date_part('epoch', statement_timestamp()) * 1000)::bigint;
 
 -- entity::tables::webhook::delivery::TAKE
 UPDATE webhook_event
-  SET attempts = attempts + 1, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  SET attempts = attempts + 1, next_attempt_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
   WHERE id = ANY (ARRAY(SELECT id FROM webhook_event AS due
   WHERE webhook_id = $1
-  AND next_attempt_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND next_attempt_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND next_attempt_at_ms >= $4
   AND (SELECT 1 FROM webhook
   WHERE webhook.id = $1
   AND disabled_at_ms IS NULL
-  AND coalesce(paused_until_ms, 0) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT NULL
+  AND coalesce(paused_until_ms, 0) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS NOT NULL
   AND coalesce((SELECT id FROM webhook_event
   WHERE webhook_id = $1
   AND next_attempt_at_ms IS NOT NULL
@@ -1934,8 +1966,8 @@ UPDATE webhook_event
   AND client_reference IS NOT NULL
   AND client_reference COLLATE "C" BETWEEN due.client_reference
   AND due.client_reference ORDER BY client_reference COLLATE "C", id LIMIT 1), due.id) = due.id ORDER BY next_attempt_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED))
-  AND (next_attempt_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
-  RETURNING id, webhook_id, event_type, operation, reservation_id, key_id, client_reference, created_at_ms, attempts, next_attempt_at_ms, delivered_at_ms, last_answer, '' AS account, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND (next_attempt_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
+  RETURNING id, webhook_id, event_type, operation, reservation_id, key_id, client_reference, created_at_ms, attempts, next_attempt_at_ms, delivered_at_ms, last_answer, '' AS account, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::tables::webhook::event::COUNT_UNDELIVERED
 SELECT (SELECT count(*) FROM webhook_event
@@ -1947,7 +1979,7 @@ SELECT (SELECT count(*) FROM webhook_event
   WHERE id = $1;
 
 -- entity::tables::webhook::event::OLDEST_WAITING
-SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min((SELECT event.created_at_ms FROM webhook_event AS event
+SELECT (date_part('epoch', statement_timestamp()) * 1000)::bigint - min((SELECT event.created_at_ms FROM webhook_event AS event
   WHERE webhook_id = webhook.id
   AND next_attempt_at_ms IS NOT NULL ORDER BY event.created_at_ms LIMIT 1)) FROM webhook
   WHERE disabled_at_ms IS NULL;
@@ -1958,14 +1990,14 @@ DELETE FROM withdrawal
   AND wished_at_ms = $2;
 
 -- entity::tables::withdrawal::REQUEST
-INSERT INTO withdrawal (reservation_id, account, wished_at_ms, next_check_at_ms) VALUES ($1, $2, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3)
+INSERT INTO withdrawal (reservation_id, account, wished_at_ms, next_check_at_ms) VALUES ($1, $2, (date_part('epoch', statement_timestamp()) * 1000)::bigint, (date_part('epoch', statement_timestamp()) * 1000)::bigint + $3)
   ON CONFLICT (reservation_id) DO UPDATE
   SET wished_at_ms = excluded.wished_at_ms
   RETURNING reservation_id, account, wished_at_ms, next_check_at_ms;
 
 -- entity::tables::withdrawal::TAKE
 WITH due AS MATERIALIZED (SELECT reservation_id FROM withdrawal
-  WHERE next_check_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_check_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) UPDATE withdrawal
-  SET next_check_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $1 + CASE WHEN wished_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 600000 THEN 60000 ELSE ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - wished_at_ms) / 10 END
+  WHERE next_check_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY next_check_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) UPDATE withdrawal
+  SET next_check_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $1 + CASE WHEN wished_at_ms < (date_part('epoch', statement_timestamp()) * 1000)::bigint - 600000 THEN 60000 ELSE ((date_part('epoch', statement_timestamp()) * 1000)::bigint - wished_at_ms) / 10 END
   WHERE reservation_id = ANY (ARRAY(SELECT * FROM due))
   RETURNING reservation_id, account, wished_at_ms, next_check_at_ms;

@@ -95,10 +95,14 @@ UPDATE idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $12 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $13)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $11 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $11 ELSE 0 END) THEN lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $12 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $13)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $11 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4, expires_at_ms = NULL, next_look_at_ms = NULL
@@ -460,10 +464,14 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $5 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $6)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $5 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $6)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
@@ -490,10 +498,14 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $5 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $6)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $5 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $6)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
@@ -517,10 +529,14 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $5 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $6)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END) THEN lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $5 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $6)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $4 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
@@ -628,7 +644,17 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::park::PARK
 UPDATE idempotency_key
-  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = CASE WHEN state <> 'released' THEN accepted_at_ms END, maybe_sent_until_ms = CASE WHEN 0 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 0 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 0 END, parked_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = CASE WHEN state <> 'released' THEN accepted_at_ms END, maybe_sent_until_ms = CASE WHEN maybe_sent_until_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + CASE WHEN (operation = 'createReservation'
+  AND CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - created_at_ms >= $2 OR operation = 'changeReservation'
+  AND CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - created_at_ms >= $3)
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $1 ELSE 0 END THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + CASE WHEN (operation = 'createReservation'
+  AND CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - created_at_ms >= $2 OR operation = 'changeReservation'
+  AND CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - created_at_ms >= $3)
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $1 ELSE 0 END END, parked_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   WHERE operation <> 'cancelReservation'
   AND (state = 'in_progress' OR state = 'outcome_unknown' OR (state = 'released'
   AND next_look_at_ms IS NOT NULL))
@@ -1170,10 +1196,14 @@ UPDATE idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $6 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $7)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $5 ELSE 0 END) THEN lease_until_ms + CASE WHEN operation = 'createReservation'
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $5 ELSE 0 END) THEN lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $6 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $7)
   AND (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $5 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4
@@ -1461,7 +1491,9 @@ UPDATE reservation
 
 -- entity::tables::change_history::READ
 SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), CAST(round(unixepoch('subsec') * 1000) AS INTEGER), updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms FROM idempotency_key
-  WHERE reference = $1), 0) FROM reservation
+  WHERE reference = $1), 0), (SELECT count(*) FROM operator_action
+  WHERE reference = $1
+  AND said = 'adopted') FROM reservation
   WHERE id = $1;
 
 -- entity::tables::change_history::STORE_EDIT

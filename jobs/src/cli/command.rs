@@ -132,7 +132,9 @@ impl Command {
             // Keys are parked after a restore or before a move, when the other settings may be wrong.
             Self::Keys(command @ KeysCommand::Park(_)) => {
                 let keys = Keys::new(config::open_existing(database, stop).await?);
-                let settings = config::settle_settings(settings.booking, settings.keys);
+                let reader = ServerSettingsReader::new(settings.booking, settings.keys);
+                let followed = stop.unless("the database", reader.read(keys.db())).await?;
+                let settings = config::settle_settings(&followed.booking, &followed.keys);
                 let operator = Operator { keys, booking: None, settings };
                 (stop.unless("the database", keys::run(&operator, command)).await?, None)
             }

@@ -252,7 +252,7 @@ pub(crate) async fn run(
         }
         KeysCommand::Settle(settle) => many::settle(operator, settle).await,
         KeysCommand::Adopt(command) => adopt::run(operator, command).await,
-        KeysCommand::Park(command) => Ok(park::run(&operator.keys, command).await?),
+        KeysCommand::Park(command) => Ok(park::run(operator, command).await?),
         KeysCommand::Release { name, force, action } => {
             resolve(operator, name, &Finding::NotBooked, action, *force).await
         }

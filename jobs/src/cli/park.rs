@@ -5,11 +5,12 @@ use std::fmt::Write as _;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use entity::database::StoreError;
-use entity::lifecycle::Keys;
 use entity::tables::audit_word::AuditWord;
 use entity::tables::operator_action::OperatorAction;
 
 use super::operator_name;
+use crate::engine::settle::delay_after_parking;
+use crate::operator::Operator;
 
 /// After a restore, or before a move to another booking system: leave the unsettled creations and changes to a person, except bookings that wait for approval
 #[derive(Debug, Args)]
@@ -23,7 +24,10 @@ pub struct Park {
     dry_run: bool,
 }
 
-pub(super) async fn run(keys: &Keys, park: &Park) -> Result<String, StoreError> {
+pub(super) async fn run(
+    Operator { keys, settings, .. }: &Operator,
+    park: &Park,
+) -> Result<String, StoreError> {
     let reason = park.reason.clone();
     let operator = operator_name();
     let action = (!park.dry_run).then(|| OperatorAction {
@@ -31,7 +35,7 @@ pub(super) async fn run(keys: &Keys, park: &Park) -> Result<String, StoreError> 
         reason,
         operator,
     });
-    let parked = keys.park(action.as_ref()).await?;
+    let parked = keys.park(delay_after_parking(settings), action.as_ref()).await?;
     let mut text =
         if parked.is_empty() { String::new() } else { super::keys::format_key_table(&parked) };
     let are = if park.dry_run { "would be" } else { "are" };

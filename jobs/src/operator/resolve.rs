@@ -337,8 +337,7 @@ impl Operator {
         let situation = KeySituation::of(seen, 0, settings.capabilities, &settings.timing);
         let repeats =
             self.adapter().ok().is_none_or(|booking| booking.properties().repeats_changes);
-        let is_change = seen.operation == Operation::Change;
-        let busy_for_ms = situation.delays_next_change_ms(&settings.timing, repeats, is_change);
+        let busy_for_ms = situation.delays_next_change_ms(&settings.timing, repeats);
         let (response, effect) = match (seen.operation, finding) {
             (Operation::Create, Finding::NotBooked) => {
                 let final_check =
@@ -380,8 +379,12 @@ impl Operator {
                 (representation::cancelled(), effect)
             }
             (Operation::Change | Operation::Cancel, Finding::NotBooked) => {
-                let effect =
-                    ReservationEffect::of_refused_change(&seen.reservation_id, busy_for_ms);
+                let effect = match busy_for_ms {
+                    Some(busy_for_ms) => {
+                        ReservationEffect::Delay { id: seen.reservation_id.clone(), busy_for_ms }
+                    }
+                    None => ReservationEffect::Refused,
+                };
                 (
                     representation::rejected(
                         &settings.public_base,

@@ -10,9 +10,13 @@ tests!(both [
     a_key_that_only_waits_calls_no_person,
     a_call_that_is_lost_in_a_crash_gets_four_windows,
     the_next_change_waits_four_windows_after_a_call_without_a_response,
-    the_next_change_waits_also_if_the_repetition_is_refused,
+    a_change_is_not_refused_while_its_call_may_still_commit,
+    a_parked_key_gets_four_windows,
+    a_crash_in_a_recheck_gets_four_windows,
 ] sqlite [
+    a_crash_gets_one_window_only_while_the_system_deduplicates,
     a_commit_in_the_fourth_window_books_once,
+    a_refused_repetition_is_rechecked_when_the_fourth_window_ends,
     retry_after_stays_within_one_window,
     rechecks_go_on_while_lookups_fail,
 ]);
@@ -151,13 +155,14 @@ async fn the_next_change_waits_four_windows_after_a_call_without_a_response(case
     let upstream = case.upstream_with(false, true).await;
     let setup = case.api(&upstream).set("ABSENT_AFTER", "80s").set("SCHEDULER", "off");
     let service = setup.start().await;
-    for (step, is_inherited, windows) in
-        [(Status(500), false, 1), (Page(504), false, 4), (Status(500), true, 4)]
+    // After a crash, a lease of 60 s is a part of the three further windows.
+    for (step, crashes, seconds) in
+        [(Status(500), false, 100), (Page(504), false, 400), (Silence, true, 340)]
     {
         let created = service.post(&case.key(), &case.body()).await;
         let (id, key, change) = (created.id(), case.key(), json!({"quantity": 2}));
-        if is_inherited {
-            upstream.on_change([vec![Silence], vec![Answer]]);
+        upstream.on_change([vec![step.clone()], vec![Answer]]);
+        if crashes {
             let doomed = case.api(&upstream).set("SCHEDULER", "off").start().await;
             let calls = upstream.requests("PATCH").len();
             let _caller = doomed.patch(&id, &key, &created.etag(), &change).send().await.unwrap();
@@ -167,33 +172,106 @@ async fn the_next_change_waits_four_windows_after_a_call_without_a_response(case
             let end = "UPDATE idempotency_key SET lease_until_ms = created_at_ms \
                  WHERE state = 'in_progress'";
             case.database.execute(end).await;
-        } else {
-            upstream.on_change([vec![step.clone()], vec![Answer]]);
         }
         assert_eq!(service.patch(&id, &key, &created.etag(), &change).await.status, 200);
         let busy = format!(
-            "SELECT (busy_until_ms - updated_at_ms + 1000) / 100000 AS n FROM reservation \
+            "SELECT (busy_until_ms - updated_at_ms + 1000) / 20000 * 20 AS n FROM reservation \
              WHERE id = '{id}'"
         );
-        assert_eq!(case.database.number(&busy).await, windows, "{step:?} {is_inherited}");
+        assert_eq!(case.database.number(&busy).await, seconds, "{step:?}");
     }
 }
 
 /// A system may refuse the repetition because the first call still holds a lock.
-async fn the_next_change_waits_also_if_the_repetition_is_refused(case: &Case) {
+async fn a_change_is_not_refused_while_its_call_may_still_commit(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
-    let service = with_long_window(case.api(&upstream)).set("ANSWER_WITHIN", "5s").start().await;
+    let service = with_long_window(case.api(&upstream)).set("ANSWER_WITHIN", "3s").start().await;
+    for (step, unknown_for_s) in [(Page(504), 300), (Status(500), 0)] {
+        let created = service.post(&case.key(), &case.body()).until_final().await;
+        let (key, change) = (case.key(), json!({"quantity": 2}));
+        let patch = || service.patch(&created.id(), &key, &created.etag(), &change);
+        upstream.on_change([vec![step], vec![Status(409)]]);
+        for seconds in [unknown_for_s, 101] {
+            assert_eq!(patch().await.status, 503);
+            case.wait_for_workers().await;
+            let_pass(case, seconds).await;
+        }
+        patch().until_final().await.expect_problem(422, "booking-rejected");
+        upstream.on_change([vec![Answer]]);
+        let next = service.patch(&created.id(), &case.key(), &created.etag(), &change).await;
+        assert_eq!(next.status, 200);
+    }
+}
+
+async fn a_refused_repetition_is_rechecked_when_the_fourth_window_ends(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let service = with_long_window(case.api(&upstream)).set("ANSWER_WITHIN", "3s").start().await;
     let created = service.post(&case.key(), &case.body()).until_final().await;
-    let (id, etag, key, change) =
-        (created.id(), created.etag(), case.key(), json!({"quantity": 2}));
     upstream.on_change([vec![Page(504)], vec![Status(409)]]);
-    assert_eq!(service.patch(&id, &key, &etag, &change).await.status, 503);
+    service.patch(&created.id(), &case.key(), &created.etag(), &json!({"quantity": 2})).await;
     case.wait_for_workers().await;
-    let_pass(case, 101).await;
-    let refused = service.patch(&id, &key, &etag, &change).until_final().await;
-    refused.expect_problem(422, "booking-rejected");
-    let next = service.patch(&id, &case.key(), &etag, &json!({"quantity": 3})).await;
-    assert!(next.expect_problem(409, "reservation-busy").retry_after() > 200, "{next:?}");
+    let_pass(case, 300).await;
+    case.database.execute("UPDATE idempotency_key SET looks = 9").await;
+    release(case, &upstream).await;
+    let is_in_time = "state = 'outcome_unknown' AND next_look_at_ms < maybe_sent_until_ms + 130000";
+    assert_eq!(count_keys(case, is_in_time).await, 1);
+}
+
+async fn a_parked_key_gets_four_windows(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    crash_during_call(case, &upstream, "lock").await;
+    let jobs = || with_long_window(case.jobs(&upstream));
+    // The command takes the window from the settings of the last server.
+    drop(with_long_window(case.api(&upstream)).start().await);
+    run(case.jobs(&upstream), "keys park").await.expect_success();
+    assert_eq!(windows_added(case).await, 3);
+    let reference =
+        case.database.texts("SELECT reference AS name FROM idempotency_key").await.remove(0);
+    let release = format!("keys release {reference} --reason searched");
+    case.database
+        .execute("UPDATE idempotency_key SET maybe_sent_until_ms = maybe_sent_until_ms - 310000")
+        .await;
+    assert!(run(jobs(), &release).await.stderr.contains("may still reach"));
+    case.database
+        .execute("UPDATE idempotency_key SET maybe_sent_until_ms = maybe_sent_until_ms - 91000")
+        .await;
+    run(jobs(), &release).await.expect_success();
+}
+
+/// Returns how long after the end of its lease the call of the only key counts as having begun, once
+/// the release job has found this `state` of a crashed worker.
+async fn delay_after_crash_ms(case: &Case, upstream: &Upstream, state: &str) -> i64 {
+    let crashed = format!(
+        "UPDATE idempotency_key SET {state}, lease_ended_at_ms = NULL, maybe_sent_until_ms = NULL, \
+         lease_until_ms = {LEASE_END_MS}"
+    );
+    case.database.execute(&crashed).await;
+    release(case, upstream).await;
+    let delay = format!("SELECT maybe_sent_until_ms - {LEASE_END_MS} AS n FROM idempotency_key");
+    case.database.number(&delay).await
+}
+
+const LEASE_END_MS: i64 = 1_700_000_000_000;
+
+async fn a_crash_in_a_recheck_gets_four_windows(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    crash_during_call(case, &upstream, "lock").await;
+    upstream.on_lookup([vec![Status(500)]]);
+    let recheck = "state = 'outcome_unknown', next_look_at_ms = 1";
+    assert_eq!(delay_after_crash_ms(case, &upstream, recheck).await, 240_000);
+}
+
+async fn a_crash_gets_one_window_only_while_the_system_deduplicates(case: &Case) {
+    let upstream = case.upstream().await;
+    crash_during_call(case, &upstream, "lock").await;
+    upstream.on_lookup([vec![Status(500)]]);
+    for (age_ms, delay_ms) in [(60_000, 0), (100 * 86_400_000, 240_000)] {
+        let state = format!(
+            "state = 'in_progress', next_look_at_ms = NULL, created_at_ms = {}",
+            LEASE_END_MS - age_ms
+        );
+        assert_eq!(delay_after_crash_ms(case, &upstream, &state).await, delay_ms);
+    }
 }
 
 async fn retry_after_stays_within_one_window(case: &Case) {

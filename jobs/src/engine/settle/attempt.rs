@@ -123,8 +123,11 @@ impl<'a> Attempt<'a> {
     /// Like [`Attempt::last_sent_ms_ago`], once the system has shown the booking. A call that has
     /// timed out is then over, so its true time counts. Its later one would look like the time of a
     /// withdrawal with an unknown outcome, and that withdrawal would be repeated.
+    ///
+    /// A change keeps the later time, because the system may show its repetition.
     pub(super) fn shown_call_ms_ago(&self) -> Option<i64> {
         match self.situation().unknown_send_age_ms {
+            Some(age_ms @ ..0) if self.record.operation == Operation::Change => Some(age_ms),
             Some(age_ms @ ..0) => Some((age_ms + self.timing().delay_after_timeout_ms()).max(0)),
             Some(_) | None => self.last_sent_ms_ago(),
         }

@@ -11,7 +11,6 @@ use entity::lifecycle::LeaseOrigin;
 
 use crate::booking::adapter::WriteReply;
 use crate::booking::freshness::LookupStamp;
-use crate::process::boot_clock::millis;
 
 /// An operator who has raised `ABSENT_AFTER` has allowed for slow calls already.
 const MAX_DELAY_AFTER_TIMEOUT_MS: i64 = 300_000;
@@ -54,11 +53,10 @@ impl Timing {
         self.in_flight_window_ms().saturating_mul(3).min(MAX_DELAY_AFTER_TIMEOUT_MS)
     }
 
-    /// Returns how long after the end of its lease the booking call of a crashed worker counts as
-    /// having begun. Nobody has seen a response to it either. Its four windows count from the
-    /// lease's last renewal, so that recovery takes no longer than after a timeout.
-    pub(crate) fn delay_after_crash_ms(&self, lease: Duration) -> i64 {
-        (self.delay_after_timeout_ms() - millis(lease)).max(0)
+    /// Returns the age up to which a system that deduplicates remembers a reference long enough for
+    /// a new call.
+    pub(super) const fn deduplicates_for_ms(&self) -> i64 {
+        self.booking_key_retention_ms - self.in_flight_window_ms()
     }
 }
 
@@ -137,7 +135,8 @@ pub struct KeySituation {
     /// What the booking system can do for this key now.
     pub capabilities: Capabilities,
     /// Age of the last request that may have had an effect, counted from the latest time at which
-    /// it could have begun. It is negative soon after a timeout or a crash, and `None` if there was no request.
+    /// it could have begun. It is negative soon after a timeout or a crash, and `None` if there was no
+    /// request.
     pub unknown_send_age_ms: Option<i64>,
 }
 
@@ -150,8 +149,7 @@ impl KeySituation {
         reference_age_ms: i64,
         unknown_call_age_ms: Option<i64>,
     ) -> Self {
-        let remembered =
-            reference_age_ms < timing.booking_key_retention_ms - timing.in_flight_window_ms();
+        let remembered = reference_age_ms < timing.deduplicates_for_ms();
         let capabilities =
             Capabilities { idempotent: capabilities.idempotent && remembered, ..capabilities };
         Self { capabilities, unknown_send_age_ms: unknown_call_age_ms }
@@ -182,19 +180,17 @@ impl KeySituation {
 
     /// Returns how long the reservation's next change must wait, because a delayed call of this one
     /// could undo it. Deduplication makes the wait unnecessary, unless the system applies repeated
-    /// changes again (`repeats_changes`). A call that `may_hang` gets four in-flight windows.
+    /// changes again (`repeats_changes`).
     pub(crate) fn delays_next_change_ms(
         &self,
         timing: &Timing,
         repeats_changes: bool,
-        may_hang: bool,
     ) -> Option<i64> {
         if self.capabilities.idempotent && !repeats_changes {
             return None;
         }
         let age = self.unknown_send_age_ms?;
-        let further_ms = if may_hang { timing.delay_after_timeout_ms() } else { 0 };
-        Some(timing.in_flight_window_ms().saturating_add(further_ms) - age).filter(|ms| *ms > 0)
+        Some(timing.in_flight_window_ms() - age).filter(|ms| *ms > 0)
     }
 
     /// Whether an earlier request may still arrive at the booking system. Until then neither a
@@ -417,12 +413,6 @@ mod tests {
         assert!(seen(LOOKUP, Some(70)).absence_is_trusted(&TIMING));
         assert!(seen(BOTH, Some(0)).absence_is_trusted(&TIMING));
         assert!(seen(LOOKUP, None).absence_is_trusted(&TIMING));
-    }
-
-    #[test]
-    fn a_crash_gets_four_windows_from_the_last_renewal_and_one_from_the_end_of_the_lease() {
-        let delay_ms = |lease_ms| TIMING.delay_after_crash_ms(Duration::from_millis(lease_ms));
-        assert_eq!([30, 210, 999].map(delay_ms), [180, 0, 0]);
     }
 
     #[test]

@@ -53,17 +53,16 @@ impl Attempt<'_> {
     pub(super) async fn reject(&mut self, refusal: &Refusal) -> Outcome {
         let response =
             representation::rejected_for_key(&self.record, &self.settings().public_base, refusal);
-        self.finalize_refusal(response, ReservationEffect::Refused, refusal).await
+        self.finalize_refusal(response, refusal).await
     }
 
     /// Stores the response, and then the words for operators. A crash in between loses only those.
     pub(super) async fn finalize_refusal(
         &mut self,
         response: Arc<StoredResponse>,
-        effect: ReservationEffect,
         refusal: &Refusal,
     ) -> Outcome {
-        let outcome = self.finalize(response, effect).await;
+        let outcome = self.finalize(response, ReservationEffect::Refused).await;
         if let (Outcome::Completed(_), Some(words)) = (&outcome, &refusal.words)
             // Box this future, so that it does not enlarge the future of every booking.
             && let Err(error) = Box::pin(self.settler.keys().store_refusal_words(&self.lease, words)).await
@@ -130,7 +129,13 @@ impl Attempt<'_> {
             }
             // A change may always be sent again, so the release job always goes on.
             (None, Operation::Change | Operation::Cancel) => {
-                Some(policy::backoff_ms(self.record.recheck_count).max(least_pause_ms))
+                // The end of an earlier call's window lets the next refusal count.
+                let window_left_ms = situation
+                    .unknown_send_age_ms
+                    .map(|age_ms| self.timing().in_flight_window_ms() - age_ms)
+                    .filter(|ms| *ms > 0 && self.last_sent_ms_ago().is_none());
+                let pause_ms = policy::backoff_ms(self.record.recheck_count);
+                Some(pause_ms.min(window_left_ms.unwrap_or(pause_ms)).max(least_pause_ms))
             }
         };
         self.store_unknown(next_check.map(add_jitter_ms)).await
