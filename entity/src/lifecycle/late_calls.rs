@@ -3,7 +3,7 @@
 use sea_orm::Value;
 
 use super::fragments::waiting_key_column;
-use crate::key::Operation;
+use crate::key::{Operation, Record};
 
 /// The delay for a call whose end nobody has seen, because its worker has crashed or its key is
 /// parked. The default is no delay.
@@ -16,6 +16,21 @@ pub struct LateCallDelay {
 }
 
 impl LateCallDelay {
+    /// Returns the key with the call time that the takeover of its crashed recheck would store. An
+    /// operator may settle it before any takeover.
+    pub fn after_crashed_recheck(self, key: &Record) -> Record {
+        let from_age_ms = match key.operation {
+            Operation::Create => self.creation_from_age_ms,
+            Operation::Change => self.change_from_age_ms,
+            Operation::Cancel => i64::MAX,
+        };
+        let sent_ms = key
+            .recheck_until_ms
+            .filter(|end_ms| *end_ms <= key.now_ms && end_ms - key.created_at_ms >= from_age_ms)
+            .map(|end_ms| end_ms + self.delay_ms);
+        Record { maybe_sent_until_ms: key.maybe_sent_until_ms.max(sent_ms), ..key.clone() }
+    }
+
     /// The parameters of [`late_call_time_sql`].
     pub(super) fn values(self) -> Vec<Value> {
         [self.delay_ms, self.creation_from_age_ms, self.change_from_age_ms].map(Value::from).into()

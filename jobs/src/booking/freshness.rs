@@ -261,6 +261,9 @@ pub struct WriteHistory {
     pub changed_at_ms: Option<i64>,
     /// The latest possible start of the last call of this key that may have had an effect.
     pub called_at_ms: Option<i64>,
+    /// The part of `called_at_ms` that a timeout or a crash has added, while that time is in the
+    /// future. No cached copy could otherwise be from after the call.
+    pub call_delay_ms: i64,
     /// When the last response came. It is set only if every call of this key got a response that
     /// named the booking, because only then can none of them take effect later.
     pub answered_at_ms: Option<i64>,
@@ -297,7 +300,8 @@ impl WriteHistory {
 
     /// The time of the last write, of this key or an earlier one.
     pub(crate) fn last_write_ms(&self) -> i64 {
-        self.answered_at_ms.or(self.called_at_ms).or(self.stored_at_ms).unwrap_or(i64::MIN)
+        let sent_at_ms = self.called_at_ms.map(|at_ms| at_ms - self.call_delay_ms);
+        self.answered_at_ms.or(sent_at_ms).or(self.stored_at_ms).unwrap_or(i64::MIN)
     }
 
     /// Whether the result is too recent to be an earlier version that happened to have the

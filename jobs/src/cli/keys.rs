@@ -179,7 +179,7 @@ pub(crate) async fn run(
             };
             let history = operator.history(found.reference()).await?;
             let mut text = match &found {
-                KeyTrace::Key(key) => format_key(key),
+                KeyTrace::Key(key) => format_key(&operator.with_lost_call(key)),
                 KeyTrace::Reservation(_) | KeyTrace::Journal(_) => {
                     let state = history
                         .nothing_done()

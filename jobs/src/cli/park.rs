@@ -9,7 +9,7 @@ use entity::tables::audit_word::AuditWord;
 use entity::tables::operator_action::OperatorAction;
 
 use super::operator_name;
-use crate::engine::settle::delay_after_parking;
+use crate::engine::settle::late_call_delay_for_operators;
 use crate::operator::Operator;
 
 /// After a restore, or before a move to another booking system: leave the unsettled creations and changes to a person, except bookings that wait for approval
@@ -35,7 +35,7 @@ pub(super) async fn run(
         reason,
         operator,
     });
-    let parked = keys.park(delay_after_parking(settings), action.as_ref()).await?;
+    let parked = keys.park(late_call_delay_for_operators(settings), action.as_ref()).await?;
     let mut text =
         if parked.is_empty() { String::new() } else { super::keys::format_key_table(&parked) };
     let are = if park.dry_run { "would be" } else { "are" };

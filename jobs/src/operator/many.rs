@@ -216,8 +216,9 @@ impl Operator {
         keys: Vec<Record>,
         by: Option<(&str, &str)>,
     ) -> Vec<(Record, Result<Finding, Cause>)> {
+        let window_ms = self.settings.timing.in_flight_window_ms();
         let settle = |key: Record| async move {
-            let settled = match evidence.finding(&key, self.settings.timing.in_flight_window_ms()) {
+            let settled = match evidence.finding(&self.with_lost_call(&key), window_ms) {
                 // Many lists leave out what is not approved yet.
                 Ok(Finding::NotBooked) if self.keys.is_waiting(&key).await.unwrap_or(true) => {
                     Err(Cause::new(CauseCode::WaitsForApproval, "its booking waits for approval"))

@@ -20,7 +20,9 @@ use crate::booking::{Booking, Context, Refusal, Unknown, lookups};
 use crate::engine::representation;
 use crate::engine::settle::counts::{BOOKINGS, CANCELLATIONS, CHANGES, SETTLED};
 use crate::engine::settle::policy::KeySituation;
-use crate::engine::settle::{booking_response_and_effect, may_have_cancelled_hold};
+use crate::engine::settle::{
+    booking_response_and_effect, late_call_delay_for_operators, may_have_cancelled_hold,
+};
 use crate::process::boot_clock::millis;
 
 /// Whether the lookup timed out, got no slot, or got 429.
@@ -97,6 +99,11 @@ impl Operator {
         Ok(latest.unwrap_or_else(|| reservation_id.to_owned()))
     }
 
+    /// Returns the key with the later time of a call that a crashed recheck may have made.
+    pub(crate) fn with_lost_call(&self, key: &Record) -> Record {
+        late_call_delay_for_operators(&self.settings).after_crashed_recheck(key)
+    }
+
     /// Refuses while a call may arrive that would make the operator's finding untrue. A late
     /// request would book besides the caller's retry, and a late cancellation would remove the
     /// booking.
@@ -105,7 +112,8 @@ impl Operator {
         key: &Record,
         is_booked: bool,
     ) -> Result<(), OperatorError> {
-        let arrives_for_ms = key
+        let arrives_for_ms = self
+            .with_lost_call(key)
             .last_possible_send_ms()
             .map_or(0, |at| at + self.settings.timing.in_flight_window_ms() - key.now_ms);
         if arrives_for_ms > 0 && (!is_booked || self.may_be_cancelled(key).await?) {
@@ -334,7 +342,12 @@ impl Operator {
         let settings = &self.settings;
         let retention_ms = millis(settings.retention);
         // The last call may still arrive, whatever the operator found out.
-        let situation = KeySituation::of(seen, 0, settings.capabilities, &settings.timing);
+        let situation = KeySituation::of(
+            &self.with_lost_call(seen),
+            0,
+            settings.capabilities,
+            &settings.timing,
+        );
         let repeats =
             self.adapter().ok().is_none_or(|booking| booking.properties().repeats_changes);
         let busy_for_ms = situation.delays_next_change_ms(&settings.timing, repeats);

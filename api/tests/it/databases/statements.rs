@@ -57,20 +57,20 @@ async fn each_request_path_sends_the_documented_number_of_statements(case: &Case
     service.post(&key, &body).await.expect_replay_of(&first);
     assert_eq!(statements(&service).await - before - METRICS, 0, "a replay from memory");
 
-    // A change reads its reservation, claims its key, reads its history (two), and stores the
-    // reservation and the response. A cancellation also stores that its lookup found the booking.
+    // A change reads its reservation, claims its key, reads its history, and stores the reservation
+    // and the response. A cancellation also stores that its lookup found the booking.
     let before = statements(&service).await;
     let changed =
         service.patch(&first.id(), &case.key(), &first.etag(), &json!({"quantity": 2})).await;
     assert_eq!(
         (changed.status, statements(&service).await - before - METRICS),
-        (200, 6),
+        (200, 5),
         "a fresh change"
     );
 
     let before = statements(&service).await;
     service.delete(&first.id()).await.expect_no_content();
-    assert_eq!(statements(&service).await - before - METRICS, 7, "a fresh cancellation");
+    assert_eq!(statements(&service).await - before - METRICS, 6, "a fresh cancellation");
 
     // A process that does not know the key tries to claim it. On SQLite that does not return the
     // stored record.

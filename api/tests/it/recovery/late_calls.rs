@@ -2,6 +2,7 @@
 
 use super::other_origin::{RELEASE, count_keys, run};
 use crate::support::prelude::*;
+use crate::support::rooms::{Rooms, ScriptedAction};
 use crate::support::service::Setup;
 
 tests!(both [
@@ -14,6 +15,8 @@ tests!(both [
     a_parked_key_gets_four_windows,
     a_crash_in_a_recheck_gets_four_windows,
 ] sqlite [
+    an_operator_waits_four_windows_after_a_crashed_recheck,
+    a_timed_out_change_is_repeated_behind_a_proxy,
     a_crash_gets_one_window_only_while_the_system_deduplicates,
     a_commit_in_the_fourth_window_books_once,
     a_refused_repetition_is_rechecked_when_the_fourth_window_ends,
@@ -259,6 +262,49 @@ async fn a_crash_in_a_recheck_gets_four_windows(case: &Case) {
     upstream.on_lookup([vec![Status(500)]]);
     let recheck = "state = 'outcome_unknown', next_look_at_ms = 1";
     assert_eq!(delay_after_crash_ms(case, &upstream, recheck).await, 240_000);
+}
+
+/// The service may stay down, so that no takeover stores the later time.
+async fn an_operator_waits_four_windows_after_a_crashed_recheck(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let service = with_long_window(case.api(&upstream)).start().await;
+    let created = service.post(&case.key(), &case.body()).until_final().await;
+    upstream.on_change([vec![Silence]]);
+    let change =
+        service.patch(&created.id(), &case.key(), &created.etag(), &json!({"quantity": 2}));
+    let _caller = change.send().await.unwrap();
+    eventually("the call hangs", async || upstream.requests("PATCH").pop()).await;
+    service.kill_9();
+    crash_during_call(case, &upstream, "lock").await;
+    let crashed = "UPDATE idempotency_key SET state = 'outcome_unknown', maybe_sent_until_ms = NULL, \
+         lease_ended_at_ms = NULL, lease_until_ms = CAST(unixepoch('subsec') * 1000 AS INTEGER) - 150000 \
+         WHERE state = 'in_progress'";
+    case.database.execute(crashed).await;
+    let unknown =
+        "SELECT reference AS name FROM idempotency_key WHERE state = 'outcome_unknown' ORDER BY 1";
+    let references = case.database.texts(unknown).await;
+    let jobs = || with_long_window(case.jobs(&upstream));
+    for reference in &references {
+        let released = run(jobs(), &format!("keys release {reference} --reason searched")).await;
+        assert!(released.stderr.contains("may still reach"), "{released:?}");
+    }
+    let forced = format!("keys release {} --reason searched --force", references[0]);
+    run(jobs(), &forced).await.expect_success();
+    let busy = "SELECT count(*) AS n FROM reservation WHERE busy_until_ms > unixepoch('subsec') * 1000 + 200000";
+    assert_eq!(case.database.number(busy).await, 1);
+}
+
+/// No response with an `Age` could be from after a time in the future.
+async fn a_timed_out_change_is_repeated_behind_a_proxy(case: &Case) {
+    let rooms = Rooms::start().await;
+    rooms.state().age = 2;
+    let service = rooms.program(case, "api").start().await;
+    let body = changed(&case.body(), json!({"item_code": "ROOM"}));
+    let created = service.post(&case.key(), &body).until_final().await;
+    rooms.on("PATCH", ScriptedAction::Fail(504));
+    let change =
+        service.patch(&created.id(), &case.key(), &created.etag(), &json!({"quantity": 2}));
+    assert_eq!((change.until_final().await.status, rooms.calls("PATCH")), (200, 2));
 }
 
 async fn a_crash_gets_one_window_only_while_the_system_deduplicates(case: &Case) {

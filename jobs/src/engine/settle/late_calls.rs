@@ -61,9 +61,9 @@ impl LateCommits {
     }
 }
 
-/// Returns the delay for parked keys. `keys park` needs no booking system, so it cannot ask an
-/// adapter for its properties.
-pub(crate) fn delay_after_parking(settings: &SettleSettings) -> LateCallDelay {
+/// Returns the delay for an operator's commands. They may run without a booking system and without
+/// the server's `LEASE`, so they assume the worst of both.
+pub(crate) fn late_call_delay_for_operators(settings: &SettleSettings) -> LateCallDelay {
     LateCommits::ASSUME_THE_WORST.delay(settings, settings.timing.delay_after_timeout_ms())
 }
 
