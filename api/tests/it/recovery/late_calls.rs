@@ -300,8 +300,11 @@ async fn a_timed_out_change_is_repeated_behind_a_proxy(case: &Case) {
     rooms.state().age = 2;
     let service = rooms.program(case, "api").start().await;
     let body = changed(&case.body(), json!({"item_code": "ROOM"}));
+    let approve = || ScriptedAction::Set(json!({"state": "booked"}));
+    rooms.on("POST", approve());
     let created = service.post(&case.key(), &body).until_final().await;
     rooms.on("PATCH", ScriptedAction::Fail(504));
+    rooms.on("PATCH", approve());
     let change =
         service.patch(&created.id(), &case.key(), &created.etag(), &json!({"quantity": 2}));
     assert_eq!((change.until_final().await.status, rooms.calls("PATCH")), (200, 2));

@@ -44,7 +44,7 @@ impl Operator<'_> {
         let kept = tokens.lines().find(|line| line.ends_with(ACCOUNTS[0])).unwrap();
         self.terminal.run("token revoke", &[("FINGERPRINT", word(kept, 0))]).await;
         self.terminal.run("webhook list", &[]).await;
-        sleep_ms(IN_FLIGHT_WINDOW_MS).await;
+        sleep_ms(4 * IN_FLIGHT_WINDOW_MS).await;
         self.terminal.create_token(1).await
     }
 
