@@ -606,7 +606,8 @@ test("a booking and a change that wait for approval say so, and can be cancelled
         await page.route("**/attention", (route) => route.fulfill({ json: { items: [entry] } }));
         await page.getByRole("link", { name: "Show the request" }).click();
         await page.locator("#attention", { hasText: "The booking starts soon" }).waitFor();
-        await page.getByRole("button", { name: "Ask the booking system" }).click();
+        // The first worker polls for 25 s. The button appears after the release job has taken over.
+        await page.getByRole("button", { name: "Ask the booking system" }).click({ timeout: 90_000 });
         await page.getByText("The booking system says:").waitFor();
         await page.getByRole("button", { name: "日本語" }).click();
         await page.locator("#attention", { hasText: "承認を待っています" }).waitFor();
