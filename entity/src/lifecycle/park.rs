@@ -65,7 +65,7 @@ impl Keys {
     /// as having got no response.
     ///
     /// # Errors
-    /// [`StoreError`]: all or none are parked. Parking them again is harmless.
+    /// [`StoreError`]: all or none are parked. Parking them again only restarts their wait.
     pub async fn park(
         &self,
         delay: LateCallDelay,
