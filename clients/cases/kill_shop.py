@@ -6,6 +6,7 @@ At the end no order may be open. Each is booked once, or refused and not booked.
 """
 
 import argparse
+import http.client
 import os
 import random
 import re
@@ -24,7 +25,7 @@ from pathlib import Path
 import proxy as p
 from case import DAY
 from helpers import SHOPS, command
-from service import Service, free_port
+from service import Service, hold_port
 
 ITEMS = ["ROOM-101"] * 12 + ["SOLD-OUT"] * 3 + ["SLOW-1", "SLOW-2", "DROP", "ERROR", "GARBAGE"]
 FAULTS = [p.cut_before, p.cut_after, p.reset_after, p.half_after, p.text_502, p.text_502_after, p.html_200]
@@ -57,7 +58,8 @@ class Shop:
     """A running example shop, with its customers."""
 
     def __init__(self, program: list[str], server: str, folder: str, **environment: str) -> None:
-        self.port = free_port()
+        self._holder = hold_port()  # no other test takes the port between a kill and the next start
+        self.port: int = self._holder.getsockname()[1]
         self._arguments = [*program, str(self.port)]
         self._environment = os.environ | {"RESERVATION_URL": server, "SHOP_DATABASE": f"{folder}/shop.db"} | environment
         self._log = Path(folder, "shop.log")
@@ -85,9 +87,13 @@ class Shop:
     def errors(self) -> str:
         return self._log.read_text()[-2000:]
 
-    def stop(self) -> None:
+    def kill(self) -> None:
         self._process.kill()
         self._process.wait()
+
+    def stop(self) -> None:
+        self.kill()
+        self._holder.close()
 
     def order(self, number: str, item: str, after: float = 0) -> None:
         """A customer clicks until the shop accepts the order."""
@@ -98,7 +104,7 @@ class Shop:
                 self._open("orders", form)
                 return
             except OSError as error:
-                assert not isinstance(error, urllib.error.HTTPError), f"{error} {item}"
+                assert not isinstance(error, urllib.error.HTTPError), f"{error} {item}\n{self.errors()}"
                 time.sleep(0.2)
 
     def cancel(self, number: str) -> None:
@@ -109,8 +115,11 @@ class Shop:
         return found[1] if found else "missing"
 
     def _open(self, path: str, form: bytes | None = None) -> str:
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.port}/{path}", form, timeout=10) as response:
-            return str(response.read().decode())
+        try:
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.port}/{path}", form, timeout=10) as response:
+                return str(response.read().decode())
+        except http.client.IncompleteRead as error:
+            raise ConnectionResetError("the shop was killed between the head and the body of its page") from error
 
 
 class Trouble:
@@ -148,7 +157,7 @@ class Trouble:
         match kind:
             case "shop killed":
                 self._shop.signal(signal.SIGKILL)
-                self._shop.stop()
+                self._shop.kill()
                 self._shop.start()
             case "server killed":
                 self._service.kill(self._chance.uniform(0, 2))
@@ -183,9 +192,11 @@ def order_all(
     shop = Shop(command(language, "shop"), proxy.url, folder, **clocks[0].environment)
     try:
         trouble = Trouble(shop, service, proxy, clocks, chance)
-        with ThreadPoolExecutor(8) as customers:
-            list(customers.map(shop.order, wanted, wanted.values(), [chance.uniform(0, 8) for _ in wanted]))
-        trouble.stop()
+        try:
+            with ThreadPoolExecutor(8) as customers:
+                list(customers.map(shop.order, wanted, wanted.values(), [chance.uniform(0, 8) for _ in wanted]))
+        finally:
+            trouble.stop()
         states = settled(shop, list(wanted))
     finally:
         shop.stop()

@@ -35,20 +35,15 @@ def hold_port() -> socket.socket:
         return holder
 
 
-def free_port() -> int:
-    with hold_port() as holder:
-        return int(holder.getsockname()[1])
-
-
 class Service:
     """Runs `api` on SQLite in a temporary folder, with the sandbox as its booking system."""
 
     def __init__(self, **settings: str) -> None:
         self._folder = tempfile.TemporaryDirectory(prefix="clients.")
         self.folder = Path(self._folder.name)
-        self._holder = hold_port()
-        self.port: int = self._holder.getsockname()[1]
-        self.sandbox_port = free_port()
+        self._holders = hold_port(), hold_port()
+        self.port: int = self._holders[0].getsockname()[1]
+        self.sandbox_port: int = self._holders[1].getsockname()[1]
         self.url = f"http://127.0.0.1:{self.port}"
         self._environment = os.environ | {
             "DATABASE_URL": f"sqlite://{self.folder}/reservations.db?mode=rwc",
@@ -94,7 +89,8 @@ class Service:
             self._process.wait(25)
         except subprocess.TimeoutExpired:
             self._process.kill()
-        self._holder.close()
+        for holder in self._holders:
+            holder.close()
         self._folder.cleanup()
 
     def get(self, path: str) -> Any:
