@@ -137,7 +137,7 @@ pub(crate) fn next_lookup_in_ms(
     absent_for_ms: Option<i64>,
     timing: &Timing,
 ) -> i64 {
-    let wait_left_ms = situation.unknown_send_age_ms.map(|age| timing.in_flight_window_ms() - age);
+    let wait_left_ms = situation.window_left_ms(timing);
     let absence_left_ms = absent_for_ms.map(|ms| timing.absent_after_ms - ms);
     let pause = if is_quick { FAST_POLL_INTERVAL_MS } else { SLOW_POLL_INTERVAL_MS };
     wait_left_ms.into_iter().chain(absence_left_ms).filter(|ms| *ms > 0).fold(pause, i64::min)

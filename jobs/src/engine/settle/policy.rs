@@ -189,8 +189,12 @@ impl KeySituation {
         if self.capabilities.idempotent && !repeats_changes {
             return None;
         }
-        let age = self.unknown_send_age_ms?;
-        Some(timing.in_flight_window_ms() - age).filter(|ms| *ms > 0)
+        self.window_left_ms(timing)
+    }
+
+    /// Returns how much longer an earlier request may arrive at the booking system.
+    pub(crate) fn window_left_ms(&self, timing: &Timing) -> Option<i64> {
+        Some(timing.in_flight_window_ms() - self.unknown_send_age_ms?).filter(|ms| *ms > 0)
     }
 
     /// Whether an earlier request may still arrive at the booking system. Until then neither a
@@ -321,11 +325,10 @@ impl KeySituation {
             return None;
         }
         let pause = backoff_ms(recheck_count);
-        Some(match self.unknown_send_age_ms {
-            Some(age) if self.may_still_arrive(timing) => (timing.in_flight_window_ms() - age)
-                .max(1)
-                .max(if recheck_count == 0 { 0 } else { pause }),
-            Some(_) | None => pause,
+        Some(match self.window_left_ms(timing) {
+            Some(left_ms) if recheck_count == 0 => left_ms,
+            Some(left_ms) => left_ms.max(pause),
+            None => pause,
         })
     }
 }

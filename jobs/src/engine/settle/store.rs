@@ -131,9 +131,8 @@ impl Attempt<'_> {
             (None, Operation::Change | Operation::Cancel) => {
                 // The end of an earlier call's window lets the next refusal count.
                 let window_left_ms = situation
-                    .unknown_send_age_ms
-                    .map(|age_ms| self.timing().in_flight_window_ms() - age_ms)
-                    .filter(|ms| *ms > 0 && self.last_sent_ms_ago().is_none());
+                    .window_left_ms(self.timing())
+                    .filter(|_| self.last_sent_ms_ago().is_none());
                 let pause_ms = policy::backoff_ms(self.record.recheck_count);
                 Some(pause_ms.min(window_left_ms.unwrap_or(pause_ms)).max(least_pause_ms))
             }
