@@ -1,6 +1,7 @@
 //! `jobs` and `reservation-ctl` follow the settings that the server has recorded.
 
 use crate::support::prelude::*;
+use crate::support::rooms::{MAPPING, Rooms, ScriptedAction};
 use crate::support::service::Setup;
 
 tests!(both [
@@ -8,6 +9,7 @@ tests!(both [
     cron_retries_a_202_as_long_as_the_server_unless_it_has_a_longer_value,
 ] sqlite [
     cron_waits_as_long_as_the_server_and_warns_only_of_its_own_values,
+    other_programs_wait_as_long_as_the_mapping_of_the_server,
     cron_forgets_a_key_as_early_as_the_server,
     cron_trusts_deduplication_only_if_the_server_does_and_nobody_objects,
     a_scheduler_reads_the_note_before_each_run,
@@ -81,6 +83,31 @@ async fn cron_waits_as_long_as_the_server_and_warns_only_of_its_own_values(case:
     let warns =
         |line: &str| ["WARN", "ABSENT_AFTER", "10m", "11m"].iter().all(|it| line.contains(it));
     eventually("the server warns", async || other.log().lines().any(warns).then_some(())).await;
+}
+
+/// A terminal may have no mapping, and cron an older copy of it.
+async fn other_programs_wait_as_long_as_the_mapping_of_the_server(case: &Case) {
+    let rooms = Rooms::start().await;
+    let service = rooms.program(case, "api").set("SCHEDULER", "off").start().await;
+    rooms.on("POST", ScriptedAction::Fail(500));
+    let body = changed(&case.body(), json!({"item_code": "ROOM"}));
+    service.post(&case.key(), &body).await.expect_problem(503, "outcome-pending");
+    case.wait_for_workers().await;
+    service.kill_9();
+    case.expire_leases().await;
+    let earlier = "UPDATE idempotency_key SET maybe_sent_until_ms = maybe_sent_until_ms - 300000";
+    case.database.execute(earlier).await;
+
+    let older = case.folder().join("older.toml");
+    std::fs::write(&older, MAPPING.replace("10m", "1s")).unwrap();
+    let cron = rooms.program(case, "jobs").set("BOOKING_MAPPING", older.display());
+    cron.arguments(["--once", "--job", "release"]).run().await;
+    assert_eq!(state(case).await, "outcome_unknown");
+
+    let reference = case.database.texts("SELECT reference AS name FROM idempotency_key").await;
+    let release = ["keys", "release", &reference[0], "--reason", "searched"];
+    let run = case.program("reservation-ctl").arguments(release).run().await;
+    assert!(run.expect_refusal().stderr.contains("may still reach"), "{run:?}");
 }
 
 async fn cron_forgets_a_key_as_early_as_the_server(case: &Case) {
