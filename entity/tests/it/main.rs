@@ -8,6 +8,7 @@ mod choke_points;
 mod collations;
 mod failed_commits;
 mod guards;
+mod late_calls;
 mod letter_case;
 mod lifecycle;
 mod operators;

@@ -16,7 +16,8 @@ tests!(both [
     a_crash_in_a_recheck_gets_four_windows,
 ] sqlite [
     an_operator_waits_four_windows_after_a_crashed_recheck,
-    a_timed_out_change_is_repeated_behind_a_proxy,
+    a_timed_out_change_is_repeated_behind_a_proxy: "slow",
+    a_pending_repetition_keeps_the_later_time_of_a_change,
     a_crash_gets_one_window_only_while_the_system_deduplicates,
     a_commit_in_the_fourth_window_books_once,
     a_refused_repetition_is_rechecked_when_the_fourth_window_ends,
@@ -308,6 +309,23 @@ async fn a_timed_out_change_is_repeated_behind_a_proxy(case: &Case) {
     let change =
         service.patch(&created.id(), &case.key(), &created.etag(), &json!({"quantity": 2}));
     assert_eq!((change.until_final().await.status, rooms.calls("PATCH")), (200, 2));
+}
+
+/// The pending change may be the repetition, so the first call may still commit.
+async fn a_pending_repetition_keeps_the_later_time_of_a_change(case: &Case) {
+    let rooms = Rooms::start().await;
+    let service = rooms.program(case, "api").start().await;
+    let body = changed(&case.body(), json!({"item_code": "ROOM"}));
+    rooms.on("POST", ScriptedAction::Set(json!({"state": "booked"})));
+    let created = service.post(&case.key(), &body).until_final().await;
+    rooms.on("PATCH", ScriptedAction::Fail(504));
+    let period = json!({"starts_at": "2099-01-05T10:00:00Z", "ends_at": "2099-01-05T11:00:00Z"});
+    let change = service.patch(&created.id(), &case.key(), &created.etag(), &period);
+    assert_eq!(change.prefer("respond-async").await.status, 202);
+    let waits = "digest IN (SELECT digest FROM waiting_key)";
+    eventually("it waits", async || (count_keys(case, waits).await == 1).then_some(())).await;
+    let is_later = format!("{waits} AND maybe_sent_until_ms >= created_at_ms + 300000");
+    assert_eq!(count_keys(case, &is_later).await, 1);
 }
 
 async fn a_crash_gets_one_window_only_while_the_system_deduplicates(case: &Case) {
