@@ -117,8 +117,8 @@ impl LateIndex {
     }
 
     /// Drops the invalid index or builds the missing one, unless another process is at it: of two
-    /// builds at the same time, PostgreSQL would end one as a deadlock. Returns true if it finds
-    /// the index valid.
+    /// builds at the same time, PostgreSQL would end one as a deadlock. Returns true if the
+    /// index is then valid.
     async fn advance_build(&self, own: &mut PgConnection) -> Result<bool, sqlx::Error> {
         let Self { name, table, entries } = self;
         // One process at a time looks, and only after a pause in which the one before has begun its
@@ -139,8 +139,9 @@ impl LateIndex {
             None => format!("CREATE INDEX CONCURRENTLY IF NOT EXISTS {name} ON {table} {entries}")
                 .replace("{bytewise}", "COLLATE \"C\""),
         };
-        sqlx::raw_sql(AssertSqlSafe(step)).execute(own).await?;
-        Ok(false)
+        sqlx::raw_sql(AssertSqlSafe(step)).execute(&mut *own).await?;
+        let state = sqlx::raw_sql(AssertSqlSafe(self.is_valid_sql())).fetch_one(own).await?;
+        Ok(state.try_get::<Option<bool>, _>(0)? == Some(true))
     }
 }
 
