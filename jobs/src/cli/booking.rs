@@ -200,7 +200,7 @@ fn format_findings(
 ) -> String {
     let repetitions = match deduplicates {
         true => "how long the system recognises a repeated request",
-        false => "repeated requests: the settings claim no deduplication, so none was sent",
+        false => "a repeated booking: the settings claim no deduplication, so none was sent",
     };
     let mut open = vec![
         repetitions,
