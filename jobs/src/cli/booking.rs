@@ -210,7 +210,10 @@ fn format_findings(
         } else {
             "what the system has stored: there is no lookup"
         },
-        "refusals, such as sold out",
+        match findings.clash_refused_in_ms {
+            Some(_) => "other refusals",
+            None => "refusals, such as sold out",
+        },
         "other items",
     ];
     if deduplicates {
