@@ -20,7 +20,10 @@ pub(super) async fn describe_keys(
         .map(|key| key.reference.clone())
         .collect();
     let waiting = find_waiting(service, unsettled).await?;
-    let describe = |key: &Record| KeyBody::from(key).with_waiting(waiting.contains(&key.reference));
+    let describe = |key: &Record| {
+        KeyBody::from(&service.operator.with_lost_call(key))
+            .with_waiting(waiting.contains(&key.reference))
+    };
     Ok(keys.iter().map(describe).collect())
 }
 

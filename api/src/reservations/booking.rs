@@ -165,7 +165,7 @@ async fn fetch_booking(
     let system = service.settler.limited_adapter(Priority::New);
     let context = Context::of(reservation.reference(), None, Some(reservation));
     let window_ms = service.settler.settings().timing.in_flight_window_ms();
-    let lag_ms = millis(system.properties().lags_for);
+    let lag_ms = service.settler.settings().timing.lag_ms(&system.properties());
     let began = Instant::now();
     let deadline = began + service.answer_within;
     let read_at_ms = history.now_ms;

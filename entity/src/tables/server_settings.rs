@@ -29,6 +29,9 @@ pub struct Model {
     /// `RETRY_ACCEPTED_FOR`. It has its own column, because a start of 0.18.0 would otherwise shorten
     /// the deadline to that release's five minutes.
     pub deadline_after_202_ms: Option<i64>,
+    /// The `absent_after` of the server's mapping. A start of 0.18.0 would overwrite it in
+    /// `absent_after_ms`.
+    pub mapping_absent_after_ms: Option<i64>,
 }
 
 #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]

@@ -239,7 +239,8 @@ CREATE TABLE server_settings (
     retry_accepted_for_ms bigint,
     booking_partial_patch bigint,
     booking_statuses text,
-    deadline_after_202_ms bigint
+    deadline_after_202_ms bigint,
+    mapping_absent_after_ms bigint
 );
 CREATE UNIQUE INDEX server_settings_pkey ON server_settings USING btree (id);
 

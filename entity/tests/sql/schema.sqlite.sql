@@ -231,7 +231,7 @@ CREATE TABLE server_settings (
     absent_after_ms          integer NOT NULL,
     key_retention_ms         integer NOT NULL,
     booking_key_retention_ms integer NOT NULL
-, retry_accepted_for_ms integer, booking_partial_patch integer, booking_statuses text, deadline_after_202_ms integer) STRICT;
+, retry_accepted_for_ms integer, booking_partial_patch integer, booking_statuses text, deadline_after_202_ms integer, mapping_absent_after_ms integer) STRICT;
 
 CREATE TABLE standing_booking (
         reservation_id text  PRIMARY KEY NOT NULL,

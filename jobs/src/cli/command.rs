@@ -134,7 +134,10 @@ impl Command {
                 let keys = Keys::new(config::open_existing(database, stop).await?);
                 let reader = ServerSettingsReader::new(settings.booking, settings.keys);
                 let followed = stop.unless("the database", reader.read(keys.db())).await?;
-                let settings = config::settle_settings(&followed.booking, &followed.keys);
+                let mut settings = config::settle_settings(&followed.booking, &followed.keys);
+                // Another protocol or mapping may deduplicate where the keys' system did not.
+                settings.capabilities.idempotent &=
+                    followed.check_protocol().is_ok() && followed.booking.rest.mapping().is_none();
                 let operator = Operator { keys, booking: None, settings };
                 (stop.unless("the database", keys::run(&operator, command)).await?, None)
             }

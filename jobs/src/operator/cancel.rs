@@ -16,7 +16,6 @@ use crate::booking::freshness::LookupStamp;
 use crate::booking::{Context, Standing, lookups};
 use crate::engine::cancel::{CancelKey, CancellationOutcome, WithdrawnBy};
 use crate::engine::settle::Settler;
-use crate::process::boot_clock::millis;
 
 /// Why a reservation stays as it is.
 #[derive(Debug, thiserror::Error)]
@@ -117,7 +116,9 @@ impl Operator {
                 let text = "the booking system still has this booking, so cancel it there too";
                 return Err(Cause::new(CauseCode::BookingStands, text).into());
             }
-            if !stamp.may_cancel_locally(&history, millis(booking.properties().lags_for)) {
+            if !stamp
+                .may_cancel_locally(&history, self.settings.timing.lag_ms(&booking.properties()))
+            {
                 return Err(CancelError::busy());
             }
         }

@@ -68,7 +68,7 @@ impl Operator {
             None => false,
         };
         let (now_ms, called_at_ms) =
-            key.map_or((0, None), |key| (key.now_ms, key.last_possible_send_ms()));
+            key.map_or((0, None), |key| (key.now_ms, self.last_call_ms(&key)));
         let (found, stamp) = lookups::look_up(&*booking, &context, now_ms).await;
         let is_late =
             stamp.may_settle_call(called_at_ms, self.settings.timing.in_flight_window_ms());
@@ -100,8 +100,13 @@ impl Operator {
     }
 
     /// Returns the key with the later time of a call that a crashed recheck may have made.
-    pub(crate) fn with_lost_call(&self, key: &Record) -> Record {
+    pub fn with_lost_call(&self, key: &Record) -> Record {
         late_call_delay_for_operators(&self.settings).after_crashed_recheck(key)
+    }
+
+    /// Returns the latest time at which a call of this key counts as having begun.
+    pub(super) fn last_call_ms(&self, key: &Record) -> Option<i64> {
+        self.with_lost_call(key).last_possible_send_ms()
     }
 
     /// Refuses while a call may arrive that would make the operator's finding untrue. A late
@@ -113,8 +118,7 @@ impl Operator {
         is_booked: bool,
     ) -> Result<(), OperatorError> {
         let arrives_for_ms = self
-            .with_lost_call(key)
-            .last_possible_send_ms()
+            .last_call_ms(key)
             .map_or(0, |at| at + self.settings.timing.in_flight_window_ms() - key.now_ms);
         if arrives_for_ms > 0 && (!is_booked || self.may_be_cancelled(key).await?) {
             return Err(OperatorError::MayStillArrive { seconds: (arrives_for_ms + 999) / 1000 });
@@ -338,6 +342,10 @@ impl Operator {
         finding: &Finding,
         action: &OperatorAction,
     ) -> Result<Transition, OperatorError> {
+        // A recheck that was running may have ended since, with a call that `seen` does not show.
+        if seen.recheck_until_ms.is_some_and(|end_ms| end_ms > seen.now_ms) {
+            return Ok(Transition::NotApplied);
+        }
         let keys = &self.keys;
         let settings = &self.settings;
         let retention_ms = millis(settings.retention);

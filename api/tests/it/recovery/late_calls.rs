@@ -2,7 +2,7 @@
 
 use super::other_origin::{RELEASE, count_keys, run};
 use crate::support::prelude::*;
-use crate::support::rooms::{Rooms, ScriptedAction};
+use crate::support::rooms::{MAPPING, Rooms, ScriptedAction};
 use crate::support::service::Setup;
 
 tests!(both [
@@ -18,6 +18,7 @@ tests!(both [
     an_operator_waits_four_windows_after_a_crashed_recheck,
     a_timed_out_change_is_repeated_behind_a_proxy: "slow",
     a_pending_repetition_keeps_the_later_time_of_a_change,
+    parking_trusts_no_deduplication_of_another_system,
     a_crash_gets_one_window_only_while_the_system_deduplicates,
     a_commit_in_the_fourth_window_books_once,
     a_refused_repetition_is_rechecked_when_the_fourth_window_ends,
@@ -240,6 +241,30 @@ async fn a_parked_key_gets_four_windows(case: &Case) {
         .execute("UPDATE idempotency_key SET maybe_sent_until_ms = maybe_sent_until_ms - 91000")
         .await;
     run(jobs(), &release).await.expect_success();
+}
+
+/// Before a move, the shell may have the settings of the next system already.
+async fn parking_trusts_no_deduplication_of_another_system(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    crash_during_call(case, &upstream, "lock").await;
+    drop(with_long_window(case.api(&upstream)).start().await);
+    let file = case.folder().join("next.toml");
+    let mapping =
+        MAPPING.replace("10m", "98s").replace("deduplicates = false", "deduplicates = '1d'");
+    std::fs::write(&file, mapping).unwrap();
+    let next =
+        |protocol| case.program("jobs").unset("ABSENT_AFTER").set("BOOKING_PROTOCOL", protocol);
+    for (of_server, own) in
+        [("http", next("octo")), ("rest", next("rest").set("BOOKING_MAPPING", file.display()))]
+    {
+        let reset = format!(
+            "UPDATE server_settings SET booking_protocol = '{of_server}'; \
+             UPDATE idempotency_key SET maybe_sent_until_ms = NULL"
+        );
+        case.database.execute(&reset).await;
+        run(own, "keys park").await.expect_success();
+        assert_eq!(windows_added(case).await, 3, "{of_server}");
+    }
 }
 
 /// Returns how long after the end of its lease the call of the only key counts as having begun, once

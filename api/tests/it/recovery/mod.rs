@@ -3,6 +3,7 @@
 mod bare_404;
 mod crash;
 mod crash_points;
+mod crashed_rechecks;
 mod denials;
 mod early_rechecks;
 mod failed_move;

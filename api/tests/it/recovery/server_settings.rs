@@ -13,6 +13,8 @@ tests!(both [
     cron_forgets_a_key_as_early_as_the_server,
     cron_trusts_deduplication_only_if_the_server_does_and_nobody_objects,
     a_scheduler_reads_the_note_before_each_run,
+    a_running_scheduler_delays_a_crashed_call_as_a_new_server_would,
+    a_refresh_allows_for_the_lag_in_the_mapping_of_the_server,
     another_protocol_calls_no_booking_system_and_stops_no_other_job,
     without_a_note_the_release_job_warns_and_goes_on,
 ]);
@@ -85,6 +87,12 @@ async fn cron_waits_as_long_as_the_server_and_warns_only_of_its_own_values(case:
     eventually("the server warns", async || other.log().lines().any(warns).then_some(())).await;
 }
 
+fn with_older_mapping(case: &Case, rooms: &Rooms) -> Setup {
+    let older = case.folder().join("older.toml");
+    std::fs::write(&older, MAPPING.replace("10m", "0s")).unwrap();
+    rooms.program(case, "jobs").set("BOOKING_MAPPING", older.display())
+}
+
 /// A terminal may have no mapping, and cron an older copy of it.
 async fn other_programs_wait_as_long_as_the_mapping_of_the_server(case: &Case) {
     let rooms = Rooms::start().await;
@@ -98,10 +106,7 @@ async fn other_programs_wait_as_long_as_the_mapping_of_the_server(case: &Case) {
     let earlier = "UPDATE idempotency_key SET maybe_sent_until_ms = maybe_sent_until_ms - 300000";
     case.database.execute(earlier).await;
 
-    let older = case.folder().join("older.toml");
-    std::fs::write(&older, MAPPING.replace("10m", "1s")).unwrap();
-    let cron = rooms.program(case, "jobs").set("BOOKING_MAPPING", older.display());
-    cron.arguments(["--once", "--job", "release"]).run().await;
+    with_older_mapping(case, &rooms).arguments(["--once", "--job", "release"]).run().await;
     assert_eq!(state(case).await, "outcome_unknown");
 
     let reference = case.database.texts("SELECT reference AS name FROM idempotency_key").await;
@@ -157,6 +162,40 @@ async fn a_scheduler_reads_the_note_before_each_run(case: &Case) {
         scheduler.log().contains("BOOKING_PROTOCOL=octo").then_some(())
     })
     .await;
+}
+
+async fn a_running_scheduler_delays_a_crashed_call_as_a_new_server_would(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let scheduler = bare(case, &upstream, "jobs").spawn();
+    eventually("it runs", async || scheduler.output().contains("scheduler runs").then_some(()))
+        .await;
+    let server = case.api(&upstream).set("ABSENT_AFTER", "10m");
+    crash_during_a_send(case, &upstream, server, Delay(0)).await;
+    eventually("the job takes the key", async || {
+        (state(case).await != "in_progress").then_some(())
+    })
+    .await;
+    // The lease of 60 s is a part of the longest delay.
+    let delay = "SELECT maybe_sent_until_ms - created_at_ms AS n FROM idempotency_key";
+    assert_eq!(case.database.number(delay).await, 240_000);
+}
+
+async fn a_refresh_allows_for_the_lag_in_the_mapping_of_the_server(case: &Case) {
+    let rooms = Rooms::start().await;
+    let service = rooms.program(case, "api").start().await;
+    let approve = || ScriptedAction::Set(json!({"state": "booked"}));
+    rooms.on("POST", approve());
+    let body = changed(&case.body(), json!({"item_code": "ROOM"}));
+    let id = service.post(&case.key(), &body).until_final().await.id();
+    rooms.lag();
+    rooms.on("PATCH", approve());
+    let change = service.patch(&id, &case.key(), "*", &json!({"quantity": 2}));
+    assert_eq!(change.until_final().await.status, 200);
+    let earlier = "UPDATE reservation SET changed_at_ms = changed_at_ms - 70000";
+    case.database.execute(earlier).await;
+    let refresh = ["bookings", "refresh", "--follow-changes"];
+    with_older_mapping(case, &rooms).arguments(refresh).run().await.expect_success();
+    assert_eq!(service.reservation(&id).await.json()["quantity"], 2);
 }
 
 async fn another_protocol_calls_no_booking_system_and_stops_no_other_job(case: &Case) {

@@ -624,7 +624,7 @@ impl Adapter for RestBookingSystem {
             holds: false,
             asks_first: true,
             repeats_changes: true,
-            lags_for: self.mapping.absent_after,
+            lags: true,
             decides_later: self.mapping.has_find() && self.mapping.booking.may_be_pending,
             sets_end: self.mapping.change.iter().any(|(call, _)| call.sends.has("ends_at")),
         }

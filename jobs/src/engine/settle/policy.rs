@@ -9,7 +9,7 @@ use std::time::Duration;
 use entity::key::Record;
 use entity::lifecycle::LeaseOrigin;
 
-use crate::booking::adapter::WriteReply;
+use crate::booking::adapter::{AdapterProperties, WriteReply};
 use crate::booking::freshness::LookupStamp;
 
 /// An operator who has raised `ABSENT_AFTER` has allowed for slow calls already.
@@ -45,6 +45,11 @@ impl Timing {
     /// Returns the in-flight window: how long after its start a call can still take effect.
     pub const fn in_flight_window_ms(&self) -> i64 {
         self.booking_timeout_ms.saturating_add(self.absent_after_ms)
+    }
+
+    /// Returns how long a lookup may show the old values after a change.
+    pub const fn lag_ms(&self, system: &AdapterProperties) -> i64 {
+        if system.lags { self.absent_after_ms } else { 0 }
     }
 
     /// Returns how much later a booking call that has timed out counts as having begun. So it gets

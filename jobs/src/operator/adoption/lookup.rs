@@ -156,7 +156,9 @@ impl Adopter<'_> {
         key: Option<&Record>,
     ) -> Result<(), AdoptionError> {
         let cancelled_at_ms = match key {
-            Some(key) if self.operator.may_be_cancelled(key).await? => key.last_possible_send_ms(),
+            Some(key) if self.operator.may_be_cancelled(key).await? => {
+                self.operator.last_call_ms(key)
+            }
             Some(_) | None => None,
         };
         if !stamp.may_adopt(cancelled_at_ms, self.operator.settings.timing.in_flight_window_ms()) {
