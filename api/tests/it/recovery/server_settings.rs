@@ -191,11 +191,17 @@ async fn a_refresh_allows_for_the_lag_in_the_mapping_of_the_server(case: &Case) 
     rooms.on("PATCH", approve());
     let change = service.patch(&id, &case.key(), "*", &json!({"quantity": 2}));
     assert_eq!(change.until_final().await.status, 200);
-    let earlier = "UPDATE reservation SET changed_at_ms = changed_at_ms - 70000";
-    case.database.execute(earlier).await;
-    let refresh = ["bookings", "refresh", "--follow-changes"];
-    with_older_mapping(case, &rooms).arguments(refresh).run().await.expect_success();
-    assert_eq!(service.reservation(&id).await.json()["quantity"], 2);
+    for (passed_ms, quantity) in [(70_000, 2), (600_000, 1)] {
+        let earlier = format!(
+            "UPDATE reservation SET changed_at_ms = changed_at_ms - {passed_ms}, \
+             updated_at_ms = updated_at_ms - {passed_ms}; \
+             UPDATE idempotency_key SET completed_at_ms = completed_at_ms - {passed_ms}"
+        );
+        case.database.execute(&earlier).await;
+        let refresh = ["bookings", "refresh", "--follow-changes"];
+        with_older_mapping(case, &rooms).arguments(refresh).run().await.expect_success();
+        assert_eq!(service.reservation(&id).await.json()["quantity"], quantity);
+    }
 }
 
 async fn another_protocol_calls_no_booking_system_and_stops_no_other_job(case: &Case) {
