@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use entity::lifecycle::LeasedKey;
-use entity::lifecycle::NextRecheck;
+use entity::lifecycle::{LeasedKey, NextRecheck, OwnLimit};
 use entity::tables::operator_action::OperatorAction;
+use futures_util::FutureExt as _;
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{Outcome, Settler};
 use jobs::limiter::{CallKind, ConcurrencyLimiter, Lane, LimiterSettings, Priority, QueuePlace};
 use jobs::operator::{Finding, Operator};
-use jobs::process::boot_clock::skip_for_test;
+use jobs::process::boot_clock::{BootInstant, millis, skip_for_test};
 use sea_orm::ConnectionTrait as _;
 use tokio::task::JoinHandle;
 
@@ -59,6 +59,40 @@ async fn a_lease_that_ended_during_the_wait_sends_nothing() {
     let worker = start_after(WAIT, other, world.settler(LOOKUP), leased, Trigger::Request).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), [""; 0]);
+}
+
+/// The key is not marked as not sent, so the deadline's check in `begin_send` does not stop it.
+#[tokio::test]
+async fn nothing_is_sent_if_the_deadline_passes_during_a_lease_renewal() {
+    let mut world = World::new().await;
+    let leased = world.claim().await;
+    world.keys.accept(&leased.lease, OwnLimit::default()).await.unwrap();
+    // The lease outlasts the deadline, but is too short for a call until the worker has renewed it.
+    let limit = world.retry_accepted_for;
+    let leased = ends_in(world.take_over(&leased, None).await, millis(limit * 3));
+    let other = block_the_limiter(&mut world);
+    let settler = world.settler_with(NEITHER, |settings| {
+        (settings.connect_timeout, settings.lease) = (limit * 4, limit * 10);
+    });
+    let writer = world.connect().await;
+    writer.execute_unprepared("BEGIN IMMEDIATE").await.unwrap();
+    let metrics = settler.exposition();
+    // The test polls the worker itself, so that it knows how far the worker has come.
+    let mut worker = Box::pin(settler.run(leased, BootInstant::now(), JOB));
+    let lines_up = async {
+        while !metrics.text(|_| ()).await.contains("booking_gate_waiting 1\n") {
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::select! {
+        outcome = &mut worker => panic!("it did not line up: {outcome:?}"),
+        () = lines_up => {}
+    }
+    drop(other);
+    assert_eq!(worker.as_mut().now_or_never(), None, "it did not wait for the renewal");
+    skip_for_test(limit);
+    writer.execute_unprepared("COMMIT").await.unwrap();
+    assert_eq!((worker.await, world.booking.methods()), (Outcome::Released, vec![]));
 }
 
 /// Otherwise the next worker would trust "no such booking" while this call can still take effect.

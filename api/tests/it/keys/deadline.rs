@@ -14,6 +14,7 @@ tests!(both [
     a_call_that_has_gone_out_is_settled_but_not_repeated,
     a_call_is_repeated_late_if_nothing_else_reveals_its_outcome,
     the_lookup_at_the_deadline_finds_a_booking_behind_an_outdated_mark,
+    a_shutdown_leaves_the_lookup_at_the_deadline_to_the_next_process,
     a_key_that_is_given_up_keeps_its_reference,
     an_unsent_change_keeps_its_reservation_busy_until_it_is_refused,
     a_parked_key_waits_for_a_person,
@@ -247,6 +248,38 @@ async fn the_lookup_at_the_deadline_finds_a_booking_behind_an_outdated_mark(case
     let (service, key, _) = overdue_behind_an_outdated_mark(case, &upstream).await;
     release_once(case, &upstream).await;
     assert_eq!(service.key_state(&key).await.unwrap(), "completed");
+}
+
+/// A release without that lookup would tell the caller that nothing was booked.
+async fn a_shutdown_leaves_the_lookup_at_the_deadline_to_the_next_process(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let (service, first, _) = overdue_behind_an_outdated_mark(case, &upstream).await;
+    let (_, second, _) = overdue_behind_an_outdated_mark(case, &upstream).await;
+    case.expire_leases().await;
+    // The lookup of one key holds the only slot, and the other key waits for it.
+    upstream.on_lookup([vec![Barrier("go on"), Answer]]);
+    let setup = case.api(&upstream).set("BOOKING_CONCURRENCY", 1).set("ANSWER_WITHIN", "60s");
+    // No further call fits into this grace period, so the hand-over begins with the signal.
+    let stopping = setup.set("BOOKING_TIMEOUT", "60s").set("SHUTDOWN_GRACE", "60s").start().await;
+    eventually("a lookup waits for the slot", async || {
+        let waits = stopping.metrics().await.contains("reservation_api_booking_gate_waiting 1\n");
+        (waits && !upstream.requests("GET").is_empty()).then_some(())
+    })
+    .await;
+    stopping.terminate();
+    let leased = "SELECT count(*) AS n FROM idempotency_key \
+         WHERE lease_until_ms > created_at_ms AND lease_ended_at_ms IS NULL";
+    eventually("its worker leaves", async || {
+        (case.database.number(leased).await < 2).then_some(())
+    })
+    .await;
+    upstream.open_barrier("go on");
+    stopping.wait_for_exit().await;
+
+    release_once(case, &upstream).await;
+    for key in [first, second] {
+        assert_eq!(service.key_state(&key).await.unwrap(), "completed");
+    }
 }
 
 async fn a_key_that_is_given_up_keeps_its_reference(case: &Case) {

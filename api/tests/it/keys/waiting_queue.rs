@@ -11,6 +11,7 @@ tests!(both [
     operators_see_how_many_wait_and_why_after_two_minutes,
 ] sqlite [
     a_backlog_does_not_starve_a_caller_who_waits,
+    the_job_grows_to_64_workers_while_a_backlog_drains,
     each_overdue_request_is_looked_up_although_lookups_are_slow: "slow",
     a_wrong_token_after_an_outage_pauses_the_tries: "slow",
     a_lasting_rate_limit_keeps_no_request_in_memory: "slow",
@@ -185,4 +186,22 @@ async fn a_backlog_does_not_starve_a_caller_who_waits(case: &Case) {
     caller.await.unwrap().expect_created();
     let position = upstream.posts(&body).iter().position(|post| post.body["quantity"] == 2);
     assert!(position <= Some(2), "{position:?}");
+}
+
+/// The job gains one worker per outcome, so 70 bookings would allow more than 64.
+async fn the_job_grows_to_64_workers_while_a_backlog_drains(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let (service, body) = (case.api(&upstream).set("SCHEDULER", "off").start().await, case.body());
+    hand_over(case, &upstream, &service, &[&body; 140]).await;
+    upstream.on_post(&body, vec![vec![Answer]; 70].into_iter().chain([vec![Silence]]));
+    let job = case.jobs(&upstream).set("BOOKING_CONCURRENCY", "off").set("BOOKING_TIMEOUT", "60s");
+    let job = job.set("ANSWER_WITHIN", "60s").arguments(RELEASE).spawn();
+    eventually("64 calls wait for a response", async || {
+        (upstream.posts(&body).len() >= 70 + 64).then_some(())
+    })
+    .await;
+    let leased = "SELECT count(*) AS n FROM idempotency_key \
+         WHERE lease_until_ms IS NOT NULL AND lease_ended_at_ms IS NULL";
+    assert_eq!(case.database.number(leased).await, 64);
+    job.kill_9();
 }
