@@ -1,5 +1,7 @@
 //! SQLite where only the folder of the database is writable, as with `docker run --read-only`.
 
+use sea_orm::ConnectionTrait as _;
+
 use crate::support::prelude::*;
 use crate::support::service::Setup;
 
@@ -14,21 +16,23 @@ const READ_ONLY: &str = r#"exec unshare --map-root-user --mount sh -ec '
     cd /tmp
     exec "$@"' sh "$@""#;
 
+/// SQLite keeps a small journal of a statement in memory. This trigger makes each outcome of a key
+/// need a temporary file.
+const LARGE_JOURNALS: &str = "CREATE TABLE ballast AS SELECT randomblob(2000000) AS bytes; \
+     CREATE TRIGGER rewrite_ballast AFTER UPDATE OF state ON idempotency_key \
+     BEGIN UPDATE ballast SET bytes = randomblob(2000000); END";
+
 async fn every_program_works_without_a_temporary_folder(case: &Case) {
     let upstream = case.upstream().await;
     let volume = case.folder().join("owner's data");
     let url = format!("sqlite://{}/reservations.db?mode=rwc", volume.display());
     let confined = |setup: Setup| setup.set("DATABASE_URL", &url).wrapped_by(READ_ONLY);
     confined(case.program("migration")).arguments(["up"]).run().await.expect_success();
+    let database = sea_orm::Database::connect(&url).await.unwrap();
+    database.execute_unprepared(LARGE_JOURNALS).await.unwrap();
+    database.close().await.unwrap();
     let service = confined(case.api(&upstream)).start().await;
-    // SQLite keeps the journal of a statement in memory up to 512 KiB (`.cargo/config.toml`).
-    let book = async || {
-        let body = changed(&case.body(), json!({"note": "n".repeat(900)}));
-        service.post(&case.key(), &body).await.expect_created();
-    };
-    for _ in 0..100 {
-        together((0..8).map(|_| book())).await;
-    }
+    service.post(&case.key(), &case.body()).await.expect_created();
     service.kill_9();
     let backup = volume.join("backup.db").display().to_string();
     for words in [
