@@ -62,8 +62,9 @@ async fn cron_waits_as_long_as_the_server_and_warns_only_of_its_own_values(case:
     let upstream = case.upstream_with(false, true).await;
     let server = case.api(&upstream).set("ABSENT_AFTER", "10m").set("KEY_RETENTION", "30d");
     crash_during_a_send(case, &upstream, server, Delay(0)).await;
-    // Longer ago than cron's own times allow for, with either of the server's.
-    let age = "UPDATE idempotency_key SET lease_until_ms = lease_until_ms - 700000";
+    // A crashed call gets its in-flight window and four more minutes. That is 24 minutes with both
+    // of the server's times, and about 14 with only one of them.
+    let age = "UPDATE idempotency_key SET lease_until_ms = lease_until_ms - 18 * 60000";
     case.database.execute(age).await;
     case.database.execute("UPDATE server_settings SET booking_timeout_ms = 600000").await;
     let own = ["--once", "--job", "release", "--absent-after=1s"];
