@@ -333,6 +333,10 @@ impl Operator {
         if !force && !self.verify_finding(seen, finding).await? {
             owners.check(self.keys.db(), seen, finding).await?;
         }
+        // A recheck that was running may have ended since, with a call that `seen` does not show.
+        if seen.recheck_until_ms.is_some_and(|end_ms| end_ms > seen.now_ms) {
+            return Err(OperatorError::Changed);
+        }
         Ok(state)
     }
 
@@ -342,10 +346,6 @@ impl Operator {
         finding: &Finding,
         action: &OperatorAction,
     ) -> Result<Transition, OperatorError> {
-        // A recheck that was running may have ended since, with a call that `seen` does not show.
-        if seen.recheck_until_ms.is_some_and(|end_ms| end_ms > seen.now_ms) {
-            return Ok(Transition::NotApplied);
-        }
         let keys = &self.keys;
         let settings = &self.settings;
         let retention_ms = millis(settings.retention);

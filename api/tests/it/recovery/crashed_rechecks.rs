@@ -65,6 +65,8 @@ async fn a_key_that_was_read_during_a_recheck_is_not_resolved(case: &Case) {
     let finding = json!({"reason": "r", "attempt": 1, "booking_id": created.json()["booking_id"]});
     let target = format!("/operator/keys/{reference}/resolve");
     let resolve = || service.request("POST", &target).json(&finding).unchecked();
+    let preview = changed(&finding, json!({"dry_run": true}));
+    assert_eq!(service.request("POST", &target).json(&preview).unchecked().await.status, 400);
     upstream.on_lookup([vec![Barrier("slow"), Answer]]);
     let lookups = upstream.requests("GET").len();
     let early = resolve().in_flight();
