@@ -88,10 +88,10 @@ async fn cron_waits_as_long_as_the_server_and_warns_only_of_its_own_values(case:
     eventually("the server warns", async || other.log().lines().any(warns).then_some(())).await;
 }
 
-fn with_older_mapping(case: &Case, rooms: &Rooms) -> Setup {
+fn with_older_mapping(case: &Case, rooms: &Rooms, program: &'static str) -> Setup {
     let older = case.folder().join("older.toml");
     std::fs::write(&older, MAPPING.replace("10m", "0s")).unwrap();
-    rooms.program(case, "jobs").set("BOOKING_MAPPING", older.display())
+    rooms.program(case, program).set("BOOKING_MAPPING", older.display())
 }
 
 /// A terminal may have no mapping, and cron an older copy of it.
@@ -107,13 +107,17 @@ async fn other_programs_wait_as_long_as_the_mapping_of_the_server(case: &Case) {
     let earlier = "UPDATE idempotency_key SET maybe_sent_until_ms = maybe_sent_until_ms - 300000";
     case.database.execute(earlier).await;
 
-    with_older_mapping(case, &rooms).arguments(["--once", "--job", "release"]).run().await;
+    with_older_mapping(case, &rooms, "jobs").arguments(["--once", "--job", "release"]).run().await;
     assert_eq!(state(case).await, "outcome_unknown");
 
     let reference = case.database.texts("SELECT reference AS name FROM idempotency_key").await;
     let release = ["keys", "release", &reference[0], "--reason", "searched"];
     let run = case.program("reservation-ctl").arguments(release).run().await;
     assert!(run.expect_refusal().stderr.contains("may still reach"), "{run:?}");
+
+    let other = with_older_mapping(case, &rooms, "api").start().await;
+    let warns = |line: &str| ["WARN", "absent_after in", "10m"].iter().all(|it| line.contains(it));
+    eventually("the server warns", async || other.log().lines().any(warns).then_some(())).await;
 }
 
 async fn cron_forgets_a_key_as_early_as_the_server(case: &Case) {
@@ -200,7 +204,7 @@ async fn a_refresh_allows_for_the_lag_in_the_mapping_of_the_server(case: &Case) 
         );
         case.database.execute(&earlier).await;
         let refresh = ["bookings", "refresh", "--follow-changes"];
-        with_older_mapping(case, &rooms).arguments(refresh).run().await.expect_success();
+        with_older_mapping(case, &rooms, "jobs").arguments(refresh).run().await.expect_success();
         assert_eq!(service.reservation(&id).await.json()["quantity"], quantity);
     }
 }
