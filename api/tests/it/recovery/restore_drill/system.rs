@@ -133,7 +133,8 @@ impl System {
     pub fn configure(&self, setup: Setup, folder: &Path) -> Setup {
         let setup = setup.set("BOOKING_URL", format!("http://127.0.0.1:{}", self.1));
         let setup = setup.set("BOOKING_TIMEOUT", "5s").set("ABSENT_AFTER", "1s").set("LEASE", "8s");
-        let setup = setup.set("BOOKING_CONCURRENCY", 64).set("RECOVERY_CALLS", 32);
+        // The keys that always fail would open the item's circuit breaker, and could take all its probes.
+        let setup = setup.set("BOOKING_CONCURRENCY", "off").set("RECOVERY_CALLS", 32);
         let file = |text: &str| {
             std::fs::write(folder.join("system.toml"), text).unwrap();
             "system.toml"
