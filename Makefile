@@ -15,7 +15,7 @@ SHORT_CHAOS := CHAOS_SECONDS=10 CHAOS_SEED=1 CHAOS_FAULTS= CHAOS_MAX_FAULTS= car
 COMPUTING := runs:: limiter::simulation::
 
 SHORT_REQUESTS := cargo bench --profile dev -p api --bench requests -- --check --mapped
-SHORT_SUSTAINED := cargo bench --profile dev -p api --bench requests -- --check --sustained --webhook=only
+SHORT_SUSTAINED := cargo bench --profile dev -p api --bench requests -- --check --sustained --webhook
 SHORT_DESK := cargo bench --profile dev -p api --bench requests -- --check --desk --reservations
 SHORT_MOVE := cargo bench --profile dev -p api --bench requests -- --check --move --reservations --database sqlite
 SHORT_SPIKE := cargo bench --profile dev -p api --bench requests -- --check --rush --side-by-side

@@ -101,6 +101,9 @@ pub async fn run(arguments: &Arguments, length: Duration, servers: &Servers) -> 
             if arguments.check && (summary.cleanups.is_empty() || summary.logs.checked == 0) {
                 return Err("the benchmark saw no cleanup, or checked no call log".into());
             }
+            if summary.logs.checked > summary.latencies.len() as i64 {
+                return Err("the benchmark checked the call logs of an earlier run".into());
+            }
             cpu_us.push(summary.cpu_us());
         }
         if let [without, with] = cpu_us[..] {

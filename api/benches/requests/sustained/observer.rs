@@ -50,7 +50,8 @@ impl<'a> Observer<'a> {
             plan,
             began_ms,
             last_cleanup_ms: began_ms,
-            checked_until_ms: began_ms,
+            // An earlier run on this database has checked its own keys, which expire until then.
+            checked_until_ms: began_ms + millis(plan.retention - plan.log_deadline()),
         })
     }
 
