@@ -47,6 +47,8 @@ test("a list that is too large or has changed says so, and its result counts the
     assert.match(await refusal(), /too large.*reservation-ctl keys settle --bookings/);
     await writeFile(file, "reference,booking_id\n");
     await choose();
+    // Chromium notes the file's time in the background, and would miss a change before that.
+    await page.$eval("#by-list [name=list]", (input) => input.files[0].text());
     await writeFile(file, `reference,booking_id\n${["BK-2", "BK-3", "bk-01"].map((id, at) => `${keys[at].reference},${id}\n`).join("")}`);
     assert.match(await refusal(), /The file has changed.*Choose it again/);
 
