@@ -15,6 +15,8 @@ use crate::store::Store;
 const CALLERS: usize = 100;
 /// The benchmark fails if clearing takes longer.
 const LIMIT: Duration = Duration::from_secs(900);
+/// A call that times out or is lost in a crash gets four in-flight windows, and waiting is no work.
+const SHORT_WINDOW: (&str, &str) = ("ABSENT_AFTER", "1ms");
 
 pub const HEAD: &str = "| database | lapsed leases | cleared in s | per second | completed, \
      released | peak concurrent lookups (allowed) | live p50 ms: without, with | live p99 ms: \
@@ -80,8 +82,8 @@ pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
 
 /// Starts a server with an embedded scheduler, and a separate scheduler.
 async fn start_both(setup: &ProcessSetup<'_>) -> (Process, Process) {
-    let api = setup.api(&[]).await;
-    (api, setup.jobs(&[]))
+    let api = setup.api(&[SHORT_WINDOW]).await;
+    (api, setup.jobs(&[SHORT_WINDOW]))
 }
 
 /// Sends requests while the booking system is down and then kills the server. This leaves keys with
@@ -96,8 +98,7 @@ async fn create_backlog(setup: &ProcessSetup<'_>, booking: &System, leases: usiz
         ("BOOKING_TIMEOUT", "100ms"),
         ("BOOKING_CONNECT_TIMEOUT", "100ms"),
         ("ANSWER_WITHIN", "100ms"),
-        // A call that times out gets three more windows of this server, and those are no work.
-        ("ABSENT_AFTER", "1ms"),
+        SHORT_WINDOW,
     ];
     let api = setup.api(&short).await;
     let callers = (0..CALLERS).map(|caller| {
