@@ -9,7 +9,7 @@ import { startService, TOKEN } from "./service.mjs";
 
 /** The server allows "not booked" only after the in-flight window. */
 export const SHORT_WINDOW = { BOOKING_TIMEOUT: "1s", BOOKING_CONNECT_TIMEOUT: "900ms", ANSWER_WITHIN: "1s", ABSENT_AFTER: "1ms" };
-export const isPastWindow = (key) => Date.parse(key.maybe_sent_until) + 1100 < Date.now();
+export const isPastWindow = (key) => Date.parse(key.wait_ends_at) + 100 < Date.now();
 
 export async function eventually(ask) {
     for (let tries = 0; tries < 600; tries += 1) {

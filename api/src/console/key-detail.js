@@ -44,7 +44,7 @@ function facts(detail) {
         nothingDone: explain(detail.nothing_done_cause, detail.nothing_done ?? ""),
         operation: key && t(key.is_order ? "ensureReservation" : key.operation),
         account: key?.account,
-        maybeSent: key?.state !== "completed" && key?.maybe_sent_until && time(key.maybe_sent_until),
+        waitEnds: key?.wait_ends_at && time(key.wait_ends_at),
         ...Object.fromEntries(Object.entries(detail.request ?? {}).map(([name, value]) => [name, formatValue(name, value)])),
         reservationNow: t(detail.reservation_status ?? ""),
         booking: detail.booking_id,

@@ -12,7 +12,7 @@ import { element, t } from "./page.js";
  * @property {number} attempt
  * @property {string} created_at
  * @property {string | null} next_at
- * @property {string | null} maybe_sent_until
+ * @property {string | null} wait_ends_at
  * @property {number} [response_status]
  * @property {string} [completed_at]
  * @property {string} [expires_at]

@@ -41,7 +41,7 @@ export const TEXTS = {
   answers: ["Write requests per second", "書き込みリクエスト / 秒"],
   failures: ["Errors per second", "エラー / 秒"], calls: ["Booking calls per second", "予約システムの呼び出し / 秒"], latency: ["Booking call, average ms", "呼び出しの平均時間 (ms)"],
   needReason: ["Enter a reason. The audit log keeps it.", "理由を入力してください。記録に残ります。"], needBooking: ["Enter the booking id.", "予約システムの ID を入力してください。"],
-  away: ["The server does not answer.", "サーバーから応答がありません。"], maybeSent: ["May have been sent until", "送信された可能性のある最終時刻"],
+  away: ["The server does not answer.", "サーバーから応答がありません。"], waitEnds: ["The wait ends", "待機の終了時刻"],
   isNow: ["Done. The key is now: {state}. {advice}", "完了しました。キーの状態: {state}。{advice}"], askLook: ["Let the release job look this key up again now?", "解放ジョブに、このキーを今すぐ再照会させますか？"],
   willLook: ["The release job will look it up on its next run.", "解放ジョブが次の実行時に照会します。"], says: ["The booking system says: ", "予約システムの回答: "],
   item: ["Item", "商品"], then_in_progress: ["A worker holds the lease", "ワーカーがリースを保持"],

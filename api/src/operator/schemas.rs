@@ -123,9 +123,9 @@ pub(crate) struct KeyBody {
     created_at: String,
     /// When the release job takes the key next; absent if it does not.
     next_at: Option<String>,
-    /// The last moment at which a request for it may have been sent to the booking system; absent if none was.
-    /// After a timeout or a crash, a call counts as sent later, because it may still be running.
-    maybe_sent_until: Option<String>,
+    /// Until this time, a call with an unknown outcome may still take effect in the booking system.
+    /// Absent without such a call, while a worker has the key, and once the key is completed.
+    wait_ends_at: Option<String>,
     /// The HTTP status of the stored response, if the key is completed.
     #[oai(skip_serializing_if_is_none)]
     response_status: Option<i64>,
@@ -155,13 +155,7 @@ pub(crate) struct KeyBody {
 }
 
 impl KeyBody {
-    pub(super) fn with_waiting(self, is_waiting: bool) -> Self {
-        Self { waits_for_approval: Some(is_waiting), ..self }
-    }
-}
-
-impl From<&Record> for KeyBody {
-    fn from(key: &Record) -> Self {
+    pub(super) fn new(key: &Record, is_waiting: bool, wait_ends_at_ms: Option<i64>) -> Self {
         let next_at = match &key.state {
             State::InProgress { lease_until_ms, .. } => Some(*lease_until_ms),
             State::Released { next_check_at_ms, .. }
@@ -188,7 +182,7 @@ impl From<&Record> for KeyBody {
             item_code: requested("item_code"),
             client_reference: requested("client_reference"),
             is_order: Some(key.digest.order(&key.account, &key.request).is_some()),
-            waits_for_approval: None,
+            waits_for_approval: Some(is_waiting),
             stale_lease: key.lease_left_ms().map(|left| left == 0),
             refusal: StoredRefusal::of(key),
             read_at: Some(format_time(key.now_ms)),
@@ -196,7 +190,7 @@ impl From<&Record> for KeyBody {
             attempt: key.attempt,
             created_at: format_time(key.created_at_ms),
             next_at: next_at.map(format_time),
-            maybe_sent_until: key.last_possible_send_ms().map(format_time),
+            wait_ends_at: wait_ends_at_ms.map(format_time),
         }
     }
 }

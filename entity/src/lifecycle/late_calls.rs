@@ -1,4 +1,4 @@
-//! A call without a response is probably still running, so it counts as having begun later.
+//! A call whose end nobody has seen may still be running, so it counts as having begun later.
 
 use sea_orm::Value;
 

@@ -261,7 +261,7 @@ pub struct WriteHistory {
     pub changed_at_ms: Option<i64>,
     /// The latest possible start of the last call of this key that may have had an effect.
     pub called_at_ms: Option<i64>,
-    /// The part of `called_at_ms` that a timeout or a crash has added, while that time is in the
+    /// The part of `called_at_ms` that the wait for a late commit has added, while that time is in the
     /// future. No cached copy could otherwise be from after the call.
     pub call_delay_ms: i64,
     /// When the last response came. It is set only if every call of this key got a response that

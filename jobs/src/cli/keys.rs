@@ -179,7 +179,7 @@ pub(crate) async fn run(
             };
             let history = operator.history(found.reference()).await?;
             let mut text = match &found {
-                KeyTrace::Key(key) => format_key(&operator.with_lost_call(key)),
+                KeyTrace::Key(key) => format_key(key, operator.wait_ends_at_ms(key)),
                 KeyTrace::Reservation(_) | KeyTrace::Journal(_) => {
                     let state = history
                         .nothing_done()
@@ -319,12 +319,12 @@ pub(super) fn format_key_table(keys: &[Record]) -> String {
     text
 }
 
-fn format_key(key: &Record) -> String {
+fn format_key(key: &Record, wait_ends_at_ms: Option<i64>) -> String {
     let at = |ms: i64| Timestamp::from_millis(ms).to_string();
     let or_none = |ms: Option<i64>| ms.map_or_else(|| "-".into(), at);
     let mut text = format!(
         "reference         {}\noperation         {}\naccount           {}\nstate             {}\nattempt           {}\n\
-         reservation       {}\ncreated           {}\nmaybe sent until  {}\nrechecks          {}\n",
+         reservation       {}\ncreated           {}\nwait ends         {}\nrechecks          {}\n",
         key.reference,
         key.operation.as_str(),
         printable(&key.account),
@@ -332,7 +332,7 @@ fn format_key(key: &Record) -> String {
         key.attempt,
         key.reservation_id,
         at(key.created_at_ms),
-        or_none(key.last_possible_send_ms()),
+        or_none(wait_ends_at_ms),
         key.recheck_count,
     );
     text.push_str(&match &key.state {

@@ -7,12 +7,13 @@ use entity::database::StoreError;
 use entity::key::{KeyState, Operation, Record, State};
 
 use super::{Cause, CauseCode, Operator};
-use crate::engine::settle::policy::backoff_ms;
+use crate::engine::settle::late_calls::LateCommits;
+use crate::engine::settle::policy::{KeySituation, repetition_pause_ms};
 
 /// A pause helps only if it leaves a person this long to check the booking system and release.
 const TIME_TO_ACT_MS: i64 = 30_000;
 
-/// When the in-flight window of a repeated request ends before its next repetition.
+/// When the wait of a repeated request ends before its next repetition.
 #[derive(Debug, PartialEq, Eq)]
 enum ChanceToRelease {
     InThisPause,
@@ -25,16 +26,17 @@ enum ChanceToRelease {
 }
 
 impl ChanceToRelease {
-    fn of(window_ms: i64, window_left_ms: i64, repeats_in_ms: i64, recheck_count: i64) -> Self {
-        if window_left_ms + TIME_TO_ACT_MS <= repeats_in_ms {
+    fn of(wait_ms: i64, wait_left_ms: i64, repeats_in_ms: i64, recheck_count: i64) -> Self {
+        if wait_left_ms + TIME_TO_ACT_MS <= repeats_in_ms {
             return Self::InThisPause;
         }
-        let is_too_short = |pause_ms: &i64| *pause_ms < window_ms + TIME_TO_ACT_MS;
-        if is_too_short(&backoff_ms(i64::MAX)) {
+        let is_too_short = |pause_ms: &i64| *pause_ms < wait_ms + TIME_TO_ACT_MS;
+        if is_too_short(&repetition_pause_ms(i64::MAX)) {
             return Self::OnlyWithoutJob;
         }
-        let short_pauses_ms: i64 = (recheck_count..).map(backoff_ms).take_while(is_too_short).sum();
-        Self::InLaterPause { in_ms: repeats_in_ms + short_pauses_ms + window_ms }
+        let short_pauses_ms: i64 =
+            (recheck_count..).map(repetition_pause_ms).take_while(is_too_short).sum();
+        Self::InLaterPause { in_ms: repeats_in_ms + short_pauses_ms + wait_ms }
     }
 }
 
@@ -67,12 +69,22 @@ impl Operator {
         Ok(if blocks { busy.blocked_by_change(&key.reference) } else { busy })
     }
 
-    /// Replaces the advice to wait for the end of the in-flight window, if the release job repeats
-    /// this key and so restarts that window. Returns `None` otherwise.
+    /// Returns the wait that each failed repetition of this key starts.
+    fn wait_after_repetition_ms(&self, key: &Record) -> i64 {
+        let timing = &self.settings.timing;
+        let system = self.booking.as_ref().map(|system| LateCommits::of(&system.properties()));
+        let system = system.unwrap_or(LateCommits::WITHOUT_ADAPTER);
+        let situation = KeySituation::of(key, 0, self.settings.capabilities, timing);
+        let call = system.last_call_of(key.operation);
+        timing.in_flight_window_ms() + system.delay_ms(call, situation.capabilities, timing)
+    }
+
+    /// Replaces the advice to come back when the wait ends, if the release job repeats this key and
+    /// so restarts the wait. Returns `None` otherwise.
     pub(super) async fn advise_on_repetition(
         &self,
         key: &Record,
-        window_left_s: i64,
+        wait_left_s: i64,
     ) -> Result<Option<Cause>, StoreError> {
         let what = match key.operation {
             Operation::Create => return Ok(None),
@@ -85,16 +97,16 @@ impl Operator {
         if self.keys.is_waiting(key).await? {
             return Ok(None);
         }
-        let window_ms = self.settings.timing.in_flight_window_ms();
+        let wait_ms = self.wait_after_repetition_ms(key);
         let repeats_in_ms = (repeats_at_ms - key.now_ms).max(0);
         let chance =
-            ChanceToRelease::of(window_ms, window_left_s * 1000, repeats_in_ms, key.recheck_count);
+            ChanceToRelease::of(wait_ms, wait_left_s * 1000, repeats_in_ms, key.recheck_count);
         let (subcode, wait_s, advice) = match chance {
             ChanceToRelease::InThisPause => (
                 CauseCode::RepeatedReleaseSoon,
-                window_left_s,
+                wait_left_s,
                 format!(
-                    "a release can succeed in {window_left_s} s, until the next repetition in {} s; \
+                    "a release can succeed in {wait_left_s} s, until the next repetition in {} s; \
                      wait that long, check the booking system again, and then release the key",
                     repeats_in_ms / 1000
                 ),
@@ -110,19 +122,19 @@ impl Operator {
             ),
             ChanceToRelease::OnlyWithoutJob => (
                 CauseCode::RepeatedStopJob,
-                window_ms / 1000,
+                wait_ms / 1000,
                 format!(
                     "no pause of the job is long enough for a release, so first stop the release \
                      job everywhere (SCHEDULER=off for `api`, and no `jobs` or cron); wait {} s, \
                      check the booking system again, release the key, and start the job again",
-                    window_ms / 1000
+                    wait_ms / 1000
                 ),
             ),
         };
         let text = format!(
             "the release job repeats this {what}, and each call may still reach the booking system \
              for {} s; {advice}",
-            window_ms / 1000
+            wait_ms / 1000
         );
         let cause = Cause::with_value(CauseCode::MayStillArrive, &wait_s, text);
         Ok(Some(cause.with_subcode(subcode)))
@@ -134,12 +146,12 @@ mod tests {
     use super::ChanceToRelease::{InLaterPause, InThisPause, OnlyWithoutJob};
     use super::*;
 
-    const DEFAULT_WINDOW_MS: i64 = 70_000;
+    const SHORT_WAIT_MS: i64 = 70_000;
 
     #[test]
     fn a_release_needs_a_pause_that_leaves_time_to_act() {
         let chance = |repeats_in_ms, recheck_count| {
-            ChanceToRelease::of(DEFAULT_WINDOW_MS, 60_000, repeats_in_ms, recheck_count)
+            ChanceToRelease::of(SHORT_WAIT_MS, 60_000, repeats_in_ms, recheck_count)
         };
         assert_eq!(chance(90_000, 8), InThisPause);
         assert_eq!(chance(89_000, 8), InLaterPause { in_ms: 89_000 + 70_000 });
@@ -147,8 +159,8 @@ mod tests {
     }
 
     #[test]
-    fn a_window_that_outlasts_every_pause_needs_a_stopped_job() {
-        assert_eq!(ChanceToRelease::of(270_000, 270_000, 0, 30), InLaterPause { in_ms: 270_000 });
-        assert_eq!(ChanceToRelease::of(271_000, 271_000, 300_000, 30), OnlyWithoutJob);
+    fn only_a_wait_that_outlasts_every_pause_needs_a_stopped_job() {
+        assert_eq!(ChanceToRelease::of(280_000, 280_000, 0, 30), InLaterPause { in_ms: 280_000 });
+        assert_eq!(ChanceToRelease::of(331_000, 331_000, 360_000, 30), OnlyWithoutJob);
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use entity::database::StoreError;
-use entity::key::{KeyState, Operation, Record};
+use entity::key::{KeyState, Operation, Record, State};
 use entity::lifecycle::{ReservationEffect, Transition};
 use entity::tables::booking_reference;
 use entity::tables::daily_count;
@@ -100,13 +100,24 @@ impl Operator {
     }
 
     /// Returns the key with the later time of a call that a crashed recheck may have made.
-    pub fn with_lost_call(&self, key: &Record) -> Record {
+    pub(super) fn with_lost_call(&self, key: &Record) -> Record {
         late_call_delay_for_operators(&self.settings).after_crashed_recheck(key)
     }
 
     /// Returns the latest time at which a call of this key counts as having begun.
     pub(super) fn last_call_ms(&self, key: &Record) -> Option<i64> {
         self.with_lost_call(key).last_possible_send_ms()
+    }
+
+    /// Returns when the last call of this key can take effect no more. A key in progress has no such
+    /// time until its worker or a takeover has stored that call.
+    pub fn wait_ends_at_ms(&self, key: &Record) -> Option<i64> {
+        match key.state {
+            State::Completed { .. } | State::InProgress { ended_by_worker: false, .. } => None,
+            State::InProgress { .. } | State::Released { .. } | State::OutcomeUnknown { .. } => {
+                Some(self.last_call_ms(key)? + self.settings.timing.in_flight_window_ms())
+            }
+        }
     }
 
     /// Refuses while a call may arrive that would make the operator's finding untrue. A late

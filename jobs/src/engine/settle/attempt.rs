@@ -115,20 +115,20 @@ impl<'a> Attempt<'a> {
         self.last_sent.take();
     }
 
-    /// It is negative soon after a timeout, because that call counts as having begun later.
+    /// It is negative while that call counts as beginning in the future (`late_calls.rs`).
     pub(super) fn last_sent_ms_ago(&self) -> Option<i64> {
         self.last_sent.map(|sent| sent.elapsed_ms() - millis(sent.left()))
     }
 
-    /// Like [`Attempt::last_sent_ms_ago`], once the system has shown the booking. A call that has
-    /// timed out is then over, so its true time counts. Its later one would look like the time of a
+    /// Like [`Attempt::last_sent_ms_ago`], once the system has shown the booking. The call is
+    /// then over, so its true time counts. Its later one would look like the time of a
     /// withdrawal with an unknown outcome, and that withdrawal would be repeated.
     ///
     /// A change keeps the later time, because the system may show its repetition.
     pub(super) fn shown_call_ms_ago(&self) -> Option<i64> {
         match self.situation().unknown_send_age_ms {
             Some(age_ms @ ..0) if self.record.operation == Operation::Change => Some(age_ms),
-            Some(age_ms @ ..0) => Some((age_ms + self.timing().delay_after_timeout_ms()).max(0)),
+            Some(age_ms @ ..0) => Some((age_ms + self.timing().late_call_delay_ms()).max(0)),
             Some(_) | None => self.last_sent_ms_ago(),
         }
     }

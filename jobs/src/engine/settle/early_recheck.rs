@@ -65,7 +65,7 @@ fn pause_ms(call_age_ms: i64, min_ms: i64, timing: &Timing) -> Option<i64> {
 /// up its retries.
 pub fn retry_after_ms(record: &Record, timing: &Timing) -> Option<i64> {
     let last_call_ms = record.maybe_sent_until_ms.filter(|_| record.recheck_count == 0)?;
-    // A call that has timed out counts as beginning in the future, but its booking may come sooner.
+    // A call may count as beginning in the future (`late_calls.rs`), but its booking may come sooner.
     // Until then, the caller returns after every half window.
     let age_ms = match record.now_ms - last_call_ms {
         age_ms @ ..0 => age_ms.rem_euclid((timing.in_flight_window_ms() / 2).max(1)),

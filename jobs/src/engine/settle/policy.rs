@@ -13,7 +13,7 @@ use crate::booking::adapter::{AdapterProperties, WriteReply};
 use crate::booking::freshness::LookupStamp;
 
 /// An operator who has raised `ABSENT_AFTER` has allowed for slow calls already.
-const MAX_DELAY_AFTER_TIMEOUT_MS: i64 = 300_000;
+const MAX_LATE_CALL_DELAY_MS: i64 = 300_000;
 
 /// What the booking system can do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -52,10 +52,10 @@ impl Timing {
         if system.lags { self.absent_after_ms } else { 0 }
     }
 
-    /// Returns how much later a booking call that has timed out counts as having begun. So it gets
-    /// four in-flight windows in all, and every reader of its time waits that long, also 0.18.0.
-    pub(crate) fn delay_after_timeout_ms(&self) -> i64 {
-        self.in_flight_window_ms().saturating_mul(3).min(MAX_DELAY_AFTER_TIMEOUT_MS)
+    /// Returns how much later a call counts as having begun if its late commit would do harm
+    /// (`late_calls.rs`). With the default settings, that gives a wait of 280 s.
+    pub fn late_call_delay_ms(&self) -> i64 {
+        self.in_flight_window_ms().saturating_mul(3).min(MAX_LATE_CALL_DELAY_MS)
     }
 
     /// Returns the age up to which a system that deduplicates remembers a reference long enough for
@@ -140,8 +140,8 @@ pub struct KeySituation {
     /// What the booking system can do for this key now.
     pub capabilities: Capabilities,
     /// Age of the last request that may have had an effect, counted from the latest time at which
-    /// it could have begun. It is negative soon after a timeout or a crash, and `None` if there was no
-    /// request.
+    /// it could have begun. It is negative while `late_calls.rs` delays that time, and `None` if there
+    /// was no request.
     pub unknown_send_age_ms: Option<i64>,
 }
 
@@ -353,8 +353,14 @@ pub(crate) fn pause_before_takeover(attempt: i64) -> Duration {
 
 /// Returns the pause before a recheck: 1 s, 2 s, 4 s, and so on up to 5 min.
 pub fn backoff_ms(recheck_count: i64) -> i64 {
+    repetition_pause_ms(recheck_count).min(300_000)
+}
+
+/// Returns the pause before a change or a cancellation is repeated. The longest one outlasts the
+/// default wait, or an operator could never release a change that always fails.
+pub(crate) fn repetition_pause_ms(recheck_count: i64) -> i64 {
     let doublings = u32::try_from(recheck_count.clamp(0, 9)).unwrap_or(9);
-    (1000_i64 << doublings).min(300_000)
+    (1000_i64 << doublings).min(360_000)
 }
 
 #[cfg(test)]
@@ -424,10 +430,9 @@ mod tests {
     }
 
     #[test]
-    fn a_timeout_gets_four_windows_but_at_most_five_minutes_more_than_one() {
+    fn a_late_call_is_delayed_by_three_windows_but_at_most_five_minutes() {
         let delay_ms = |absent_after_ms| {
-            Timing { booking_timeout_ms: 10_000, absent_after_ms, ..TIMING }
-                .delay_after_timeout_ms()
+            Timing { booking_timeout_ms: 10_000, absent_after_ms, ..TIMING }.late_call_delay_ms()
         };
         assert_eq!([60_000, 90_000, 91_000].map(delay_ms), [210_000, 300_000, 300_000]);
     }

@@ -203,7 +203,7 @@ impl Attempt<'_> {
         write: &FinishedWrite,
     ) -> Unsettled {
         if write.before.no_call_in_doubt() {
-            self.record_call_in_doubt(write.latest_start);
+            self.record_unknown_outcome(write);
         }
         if *found == Lookup::Unknown(Fault::Outdated) {
             refusal::store_for_next_attempt(self, refusal, write).await;

@@ -133,7 +133,7 @@ impl Attempt<'_> {
                 let window_left_ms = situation
                     .window_left_ms(self.timing())
                     .filter(|_| self.last_sent_ms_ago().is_none());
-                let pause_ms = policy::backoff_ms(self.record.recheck_count);
+                let pause_ms = policy::repetition_pause_ms(self.record.recheck_count);
                 Some(pause_ms.min(window_left_ms.unwrap_or(pause_ms)).max(least_pause_ms))
             }
         };
