@@ -129,7 +129,7 @@ impl World {
             retention: RETENTION,
             answer_within: Duration::from_secs(30),
             public_base: "http://localhost".into(),
-            partial_patch: false,
+            partial_patch: true,
             rebook: false,
             retry_accepted_for: self.retry_accepted_for,
         };

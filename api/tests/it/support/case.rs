@@ -175,6 +175,7 @@ impl Case {
             .set("BOOKING_URL", upstream.url())
             .set("BOOKING_IDEMPOTENT", upstream.deduplicates())
             .set("BOOKING_LOOKUP", upstream.looks_up())
+            .set("BOOKING_PARTIAL_PATCH", true)
     }
 
     /// Any of our programs, with the database but without a booking system.
