@@ -65,6 +65,10 @@ export const CAUSES = {
   ],
   cancellation_refused: ["the booking system refused the cancellation", "キャンセルを拒否されました"],
   refused_because: ["the booking system refused: “{value}”", "予約システムが拒否しました:「{value}」"],
+  booking_denied: [
+    "the booking system does not show this booking, so it may still be active. Check BOOKING_URL and the token, and cancel again. If the booking is gone, or you have cancelled it in another system, choose “Cancel here only”",
+    "予約システムにこの予約が見つからないため、まだ有効な可能性があります。BOOKING_URL とトークンを確認してから、もう一度キャンセルしてください。予約がすでに存在しない場合や、別のシステムでキャンセル済みの場合は、「このシステムの記録だけをキャンセル」を選んでください",
+  ],
   not_dismissible: ["the list has no entry for this reservation that can be dismissed", "この予約には、一覧から外せる項目がありません"],
   no_entry_of_kind: ["the entry has changed, or is no longer on the list", "この項目は内容が変わったか、すでに一覧にありません"],
 
@@ -76,10 +80,6 @@ export const CAUSES = {
   reported_created: [
     "a successful response may have reported a booking for this key, so “not found” proves nothing; search the booking system by the guest and the item, because each call may have booked, and a wrong release can book twice",
     "予約システムは成功と応答しましたが、確定した予約は確認できませんでした。このキーの予約が作成されている可能性があります。照会で見つからなくても、予約がないとは限りません。誤って解放すると二重予約になるおそれがあります。予約システムで予約者と商品から探してください。呼び出しのたびに予約されている可能性もあります",
-  ],
-  cancellation_may_miss: [
-    "if the booking system does not find this booking by our reference, a cancellation reports success while the booking stays; until “booking check --book ITEM” passes, also make any cancellation there, and cancel this booking there now if its order is cancelled already",
-    "予約システムがこの予約を参照番号で見つけられない場合、キャンセルが成功と表示されても予約は残ります。booking check --book ITEM が通るまでは、キャンセルは予約システムでも行ってください。注文がすでにキャンセルされている場合は、今すぐ予約システムでこの予約をキャンセルしてください",
   ],
 
   // Something needs a person.

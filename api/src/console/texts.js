@@ -137,7 +137,7 @@ export const TEXTS = {
     "There are more, including {n} given-up requests. They appear when these are resolved.",
     "打ち切られたリクエスト {n} 件を含め、ほかにもあります。これらが片付くと表示されます。",
   ],
-  needs_not_cancelled: ["The order is closed, but its booking is still active.", "注文はキャンセルされましたが、予約が残っています。"],
+  needs_not_cancelled: ["The cancellation has failed, so the booking may still be active.", "キャンセルできなかったため、予約が残っている可能性があります。"],
   needs_cancellation_failing: [
     "The cancellation has not succeeded yet. The service keeps trying.",
     "キャンセルがまだ完了していません。サービスが再試行を続けます。",

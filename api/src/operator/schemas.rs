@@ -38,7 +38,7 @@ impl From<&Cause> for CauseBody {
 #[derive(Debug, Object)]
 #[oai(rename = "ReleaseWarning")]
 pub(crate) struct WarningBody {
-    /// `parked_before_move`, or `parked` if no move is recorded. `reported_created` if a successful response may have reported a booking, and `cancellation_may_miss` if you resolve that key as booked. Show `text` for any other code.
+    /// `parked_before_move`, or `parked` if no move is recorded. `reported_created` if a successful response may have reported a booking. Show `text` for any other code.
     code: String,
     text: String,
 }

@@ -28,6 +28,15 @@ statement!(
     Operation::Create.as_str()
 );
 
+// A cancellation has no reference to lose, and repeating it does no harm.
+statement!(
+    UNCLAIM_CANCELLATION = Event::Unclaim.as_str(),
+    "DELETE FROM idempotency_key WHERE digest = $1 AND lease_token = $2 AND {} \
+     AND operation = '{}'",
+    Event::Finalize.state_filter(),
+    Operation::Cancel.as_str()
+);
+
 // Marks a creation as released, only to make the trigger write its `not_booked` event. Nobody sees
 // this state, because the same transaction deletes the key.
 statement!(
@@ -127,6 +136,15 @@ impl Keys {
             tx.execute(&DELETE_TOLD, vec![lease.digest.into()]).await?;
         }
         told.commit_if_applied(tx).await
+    }
+
+    /// Deletes the key of a cancellation whose booking the system denies, also during a recheck.
+    ///
+    /// # Errors
+    /// [`StoreError`]: the key may or may not be gone.
+    pub async fn unclaim_cancellation(&self, lease: &Lease) -> Result<Transition, StoreError> {
+        let values = vec![lease.digest.into(), lease.token.clone().into()];
+        Ok(Transition::from_rows(self.db.execute(&UNCLAIM_CANCELLATION, values).await?))
     }
 
     /// Marks the key `released`: there is no such booking, and the same request may run again.

@@ -35,6 +35,8 @@ impl ActiveModelBehavior for ActiveModel {}
 /// The cause of a refusal. Its detail has the words of the booking system, which may name the
 /// guest.
 pub const REFUSED: &str = "cancellation_refused";
+/// The cause of a "no such booking" that the service does not believe.
+pub const DENIED: &str = "booking_denied";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CancellationFailure {

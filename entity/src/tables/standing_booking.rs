@@ -1,12 +1,12 @@
 //! The table `standing_booking`: the bookings that closed orders and withdrawn reservations still
-//! have.
+//! have, and those that a cancellation could not find.
 //!
 //! A row counts only while its reservation is confirmed. So an entry goes in the commit that
 //! cancels the reservation, whoever makes it, and the cleanup job deletes the row later.
 
 use sea_orm::entity::prelude::*;
 
-use super::failed_cancellation::{CancellationFailure, REFUSED};
+use super::failed_cancellation::{CancellationFailure, DENIED, REFUSED};
 use super::operator_action::{AuditSubject, OperatorAction};
 use super::reservation::Reservation;
 use crate::database::sql::{Sql, statement};
@@ -42,7 +42,7 @@ pub struct UncancelledBooking {
     pub listed_at_ms: i64,
     /// Asking the booking system again would not help.
     pub is_refused: bool,
-    /// Once it `is_refused`, the last refusal: release 0.5.0 notes none, and an operator's later
+    /// Once it `is_refused`, the last refusal or denial: release 0.5.0 notes none, and an operator's later
     /// request may have failed otherwise.
     pub last_failure: Option<CancellationFailure>,
 }
@@ -135,7 +135,8 @@ statement!(LIST as Sql, {
     let of_failure = ["cause", "detail"].map(|column| {
         format!(
             "(SELECT {column} FROM failed_cancellation AS failed WHERE failed.reservation_id = \
-             standing_booking.reservation_id AND (is_refused = 0 OR cause = '{REFUSED}') \
+             standing_booking.reservation_id \
+             AND (is_refused = 0 OR cause IN ('{REFUSED}', '{DENIED}')) \
              ORDER BY at_ms DESC LIMIT 1) AS {column}"
         )
     });
@@ -186,13 +187,14 @@ fn limit_value(limit: u64) -> sea_orm::Value {
 /// Why a booking that should be cancelled is still active.
 #[derive(Debug, Clone, Copy)]
 pub enum NotCancelledReason {
-    /// The booking system has refused. The booking is listed for an operator immediately.
+    /// The booking system has refused, or denies the booking. An operator sees it immediately.
     Refused,
     /// The service keeps trying, and lists the booking only after this time.
     Retrying { list_in_ms: i64 },
 }
 
-/// Stores that the `check` of a closed order, or else a withdrawal, has left this booking active.
+/// Stores that the `check` of a closed order, or else a withdrawal or a cancellation, has left this
+/// booking active.
 pub async fn store(
     db: &Database,
     check: Option<&OrderCheck>,

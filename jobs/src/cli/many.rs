@@ -146,12 +146,7 @@ pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<Strin
         for (key, finding) in operator.settle_by(&evidence, page, by).await {
             // After a restore every key is parked, and a list is the usual way to settle them.
             if let Some(warning) = finding.as_ref().ok().and_then(|it| warnings.get(&key, it))
-                && matches!(
-                    warning.code,
-                    CauseCode::ParkedBeforeMove
-                        | CauseCode::ReportedCreated
-                        | CauseCode::CancellationMayMiss
-                )
+                && matches!(warning.code, CauseCode::ParkedBeforeMove | CauseCode::ReportedCreated)
             {
                 print_warning(format_args!("warning: {}: {warning}", key.reference));
             }

@@ -39,7 +39,7 @@ pub struct AttentionList {
     pub more_broken_promises: Option<i64>,
 }
 
-/// A booking that a closed order still has, a request with a 202 that was given up, a key that
+/// A booking that was not cancelled, a request with a 202 that was given up, a key that
 /// does not settle, a webhook that a move has disabled, or all accepted requests that wait.
 #[derive(Debug, Object)]
 #[oai(rename = "AttentionEntry")]

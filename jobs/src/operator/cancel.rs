@@ -6,7 +6,7 @@ use entity::key::Record;
 use entity::spelling::operator_id;
 use entity::tables::audit_word::AuditWord;
 use entity::tables::change_history;
-use entity::tables::failed_cancellation::{CancellationFailure, REFUSED};
+use entity::tables::failed_cancellation::{CancellationFailure, DENIED, REFUSED};
 use entity::tables::operator_action::{self, OperatorAction};
 use entity::tables::reservation::{self, Reservation, Status};
 
@@ -203,6 +203,12 @@ pub(super) fn cancellation_failure_cause(
             Cause::with_value(CauseCode::RefusedBecause, why, format!("{refused}: {why}"))
         }
         (REFUSED, None) => Cause::new(CauseCode::CancellationRefused, refused),
+        (DENIED, _) => Cause::new(
+            CauseCode::BookingDenied,
+            "the booking system does not show this booking, so it may still be active; check \
+             BOOKING_URL and the token, and cancel again. If the booking is gone, or you have \
+             cancelled it in another system, run `reservation-ctl reservations cancel --here-only`",
+        ),
         ("reservation_busy", _) => busy(),
         ("no_connection", _) => {
             Cause::new(CauseCode::NoConnection, "there was no connection to the booking system")

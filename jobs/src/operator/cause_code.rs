@@ -33,13 +33,13 @@ pub enum CauseCode {
     BookingStands,
     CancellationRefused,
     RefusedBecause,
+    BookingDenied,
     NotDismissible,
     NoEntryOfKind,
 
     // A decision has a risk.
     ParkedBeforeMove,
     ReportedCreated,
-    CancellationMayMiss,
 
     // Something needs a person.
     ReasonNotStored,

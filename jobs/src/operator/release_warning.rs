@@ -1,6 +1,6 @@
 //! Warns an operator who calls a key not booked, where a lookup may deny a booking that exists.
 //! After a move, the new booking system denies every booking of the old one. A system with a faulty
-//! lookup denies a booking that it has reported, and may miss its cancellation too.
+//! lookup denies a booking that it has reported.
 //!
 //! A refusal would send the operator to `--force`, which also skips the in-flight window.
 
@@ -12,21 +12,13 @@ use entity::tables::origin_change;
 
 use super::{Cause, CauseCode, Finding, Operator};
 
-/// The warnings for some keys, whichever way an operator settles them.
+/// The warnings for some keys, by reference.
 #[derive(Debug, Default)]
-pub struct SettleWarnings {
-    /// By reference, as is `if_booked`.
-    if_not_booked: HashMap<String, Cause>,
-    if_booked: HashMap<String, Cause>,
-}
+pub struct SettleWarnings(HashMap<String, Cause>);
 
 impl SettleWarnings {
     pub fn get(&self, key: &Record, finding: &Finding) -> Option<Cause> {
-        let warnings = match finding {
-            Finding::Booked(_) => &self.if_booked,
-            Finding::NotBooked => &self.if_not_booked,
-        };
-        warnings.get(&key.reference).cloned()
+        self.0.get(&key.reference).filter(|_| *finding == Finding::NotBooked).cloned()
     }
 }
 
@@ -40,11 +32,8 @@ impl Operator {
         let moved_at_ms = origin_change::changed_at_ms(self.keys.db()).await?;
         let references: Vec<_> = keys.iter().map(|key| key.reference.as_str()).collect();
         for (key, marks) in self.keys.find_uncompleted(&references).await? {
-            if is_reported_created(&key, &marks) {
-                warnings.if_booked.insert(key.reference.clone(), cancellation_may_miss());
-            }
             if let Some(warning) = warning(&key, &marks, moved_at_ms) {
-                warnings.if_not_booked.insert(key.reference, warning);
+                warnings.0.insert(key.reference, warning);
             }
         }
         Ok(warnings)
@@ -65,13 +54,6 @@ pub(super) fn reported_created() -> Cause {
          proves nothing; search the booking system by the guest and the item, because each call may \
          have booked, and a wrong release can book twice";
     Cause::new(CauseCode::ReportedCreated, text)
-}
-
-fn cancellation_may_miss() -> Cause {
-    let text = "if the booking system does not find this booking by our reference, a cancellation \
-         gets 204 while the booking stays; until `booking check --book ITEM` passes, also make any \
-         cancellation there, and cancel this booking there now if its order is cancelled already";
-    Cause::new(CauseCode::CancellationMayMiss, text)
 }
 
 /// Whether the booking system may have reported a booking for a call that is still in doubt.

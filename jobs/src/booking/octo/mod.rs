@@ -340,6 +340,10 @@ impl Adapter for OctoBookingSystem {
                 Err(why) if context.changed_to.is_some() => Lookup::Unknown(why),
                 Err(_) => to_lookup(&booking),
             },
+            // The supplier would show the booking of a change if our withdrawal had cancelled it.
+            Ok(None) if context.has_reservation && context.writes.is_withdrawal_in_doubt() => {
+                Lookup::Unknown(Fault::Missing)
+            }
             Ok(None) => Lookup::NotFound,
             Err(why) => Lookup::Unknown(why),
         }

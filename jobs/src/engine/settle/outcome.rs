@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use entity::key::StoredResponse;
-use entity::tables::failed_cancellation::{CancellationFailure, REFUSED};
+use entity::tables::failed_cancellation::{CancellationFailure, DENIED, REFUSED};
 
 use crate::booking::adapter::Fault;
 use crate::booking::{Reason, Refusal};
@@ -100,6 +100,7 @@ impl CancellationOutcome {
             Self::NotSent(Fault::NotAccepted { status } | Fault::LoginRefused { status, .. }) => {
                 ("call_not_accepted", Some(status.to_string()))
             }
+            Self::NotSent(why) if why.denies_booking() => (DENIED, Some(why.stored_words())),
             Self::NotSent(why) => ("other", Some(why.stored_words())),
         };
         Some(CancellationFailure { cause: cause.into(), detail })

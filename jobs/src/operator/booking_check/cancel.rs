@@ -23,8 +23,8 @@ impl BookingCheck<'_> {
         }
         if self.may_have_missed(trial, &first) {
             return Err(format!(
-                "the cancellation of an active booking gave status 404, so a caller would get 204 \
-                 while its booking stays; check the route of DELETE, and {PATH_HOLDS_REFERENCE}"
+                "the cancellation of an active booking gave status 404, so its booking stays; \
+                 check the route of DELETE, and {PATH_HOLDS_REFERENCE}"
             ));
         }
         trial.was_cancelled = true;
