@@ -36,7 +36,7 @@ mod unsent_queue;
 mod waiting;
 mod write_check;
 
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, RwLock};
 
 pub use accepted::{OwnLimit, WaitingRequests};
 pub use adopt::{FollowedChange, ReleasedKey};
@@ -72,7 +72,7 @@ pub struct Keys {
     finds: GroupCommit<read::KeyRead>,
     marks: GroupCommit<unsent::UnsentMarkWrite>,
     accepts: GroupCommit<accepted::AcceptWrite>,
-    crash_delay: LateCallDelay,
+    crash_delay: Arc<RwLock<LateCallDelay>>,
 }
 
 impl Keys {
@@ -82,16 +82,19 @@ impl Keys {
             finds: GroupCommit::new(4),
             marks: GroupCommit::new(1),
             accepts: GroupCommit::new(1),
-            crash_delay: LateCallDelay::default(),
+            crash_delay: Arc::default(),
             db,
         }
     }
 
-    /// Returns a clone whose takeovers count the call of a crashed worker as having begun after the
-    /// end of its lease.
-    #[must_use]
-    pub fn with_crash_delay(self, crash_delay: LateCallDelay) -> Self {
-        Self { crash_delay, ..self }
+    /// Lets takeovers count the call of a crashed worker as having begun after the end of its lease,
+    /// also those of the clones.
+    pub fn set_crash_delay(&self, delay: LateCallDelay) {
+        *self.crash_delay.write().unwrap_or_else(PoisonError::into_inner) = delay;
+    }
+
+    fn crash_delay(&self) -> LateCallDelay {
+        *self.crash_delay.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The database that holds the keys.

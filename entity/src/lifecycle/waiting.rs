@@ -171,7 +171,7 @@ impl Keys {
         let reference = seen.reference.clone().into();
         let attempt = seen.attempt.into();
         let mut values = vec![reference, attempt, token.clone().into(), lease_ms.into()];
-        values.extend(self.crash_delay.values());
+        values.extend(self.crash_delay().values());
         let Some(row) = self.db.write(&TAKE_NOW, values).await?.pop() else { return Ok(None) };
         let record = Arc::new(Record::read(&row)?);
         let origin = match record.key_state() {

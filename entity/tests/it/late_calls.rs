@@ -13,7 +13,8 @@ const DELAY: LateCallDelay =
     LateCallDelay { delay_ms: 240_000, creation_from_age_ms: 0, change_from_age_ms: 0 };
 
 async fn a_crashed_call_gets_the_delay_unless_its_key_waits_for_approval(fresh: TestDatabase) {
-    let keys = fresh.keys.clone().with_crash_delay(DELAY);
+    let keys = fresh.keys.clone();
+    keys.set_crash_delay(DELAY);
     for (name, waits, delay_ms) in [("unseen", false, DELAY.delay_ms), ("pending", true, 0)] {
         let leased = lease(&keys, &new_key(name)).await;
         if waits {

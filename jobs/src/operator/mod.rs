@@ -128,7 +128,7 @@ impl Operator {
     /// Uses the keys and the booking system of these workers.
     pub fn of(settler: &Settler) -> Self {
         let adapter = settler.limited_adapter(Priority::Settling);
-        Self::new(settler.keys().clone(), Some(adapter), settler.settings().clone())
+        Self::new(settler.keys().clone(), Some(adapter), Arc::unwrap_or_clone(settler.settings()))
     }
 
     pub(crate) fn new(

@@ -25,6 +25,7 @@ use crate::process::boot_clock::{BootInstant, millis};
 /// The state that creations, changes and approvals share. Each of them borrows it.
 pub(super) struct Attempt<'a> {
     pub(super) settler: &'a Settler,
+    settings: &'a SettleSettings,
     pub(super) record: Arc<Record>,
     pub(super) origin: LeaseOrigin,
     pub(super) lease: Lease,
@@ -67,6 +68,7 @@ pub(super) struct Attempt<'a> {
 impl<'a> Attempt<'a> {
     pub(super) fn new(
         settler: &'a Settler,
+        settings: &'a SettleSettings,
         leased: LeasedKey,
         trigger: Trigger,
         live_lease: &'a LiveLease,
@@ -79,6 +81,7 @@ impl<'a> Attempt<'a> {
         let started = BootInstant::now();
         Self {
             settler,
+            settings,
             record,
             origin,
             lease,
@@ -152,8 +155,8 @@ impl<'a> Attempt<'a> {
         self.waiting.is_some() && *outcome == Outcome::Pending
     }
 
-    pub(super) fn settings(&self) -> &'a SettleSettings {
-        self.settler.settings()
+    pub(super) const fn settings(&self) -> &'a SettleSettings {
+        self.settings
     }
 
     pub(super) fn timing(&self) -> &'a Timing {

@@ -60,8 +60,9 @@ impl Settler {
         {
             link_trace(&span, first);
         }
-        let lease = LiveLease::new(&leased, claim_sent_at, self.settings().lease);
-        let mut attempt = Attempt::new(self, leased, trigger, &lease, place, setup);
+        let settings = self.settings();
+        let lease = LiveLease::new(&leased, claim_sent_at, settings.lease);
+        let mut attempt = Attempt::new(self, &settings, leased, trigger, &lease, place, setup);
         let work = async {
             tokio::select! {
                 biased;
