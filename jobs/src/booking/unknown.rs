@@ -60,7 +60,8 @@ impl From<Fault> for Unknown {
             | Fault::EarlierChangeUndecided
             | Fault::NotListedYet
             | Fault::ListIncomplete
-            | Fault::LeaseTooShort => Self::Undecided,
+            | Fault::LeaseTooShort
+            | Fault::Overdue => Self::Undecided,
             _ => Self::Unreadable,
         }
     }

@@ -23,7 +23,7 @@ impl OctoBookingSystem {
         context: &Context<'_>,
         details: &Details,
     ) -> WriteReply {
-        let Context { reference, extras, lease_lasts, .. } = *context;
+        let Context { reference, extras, .. } = *context;
         let (found, stamp) = with_lookup_stamp(context.now_ms, self.find(reference)).await;
         let before = match found {
             Ok(_) if !stamp.may_skip_write(&context.writes) => {
@@ -103,8 +103,8 @@ impl OctoBookingSystem {
             body["availabilityId"] = json!(chosen.as_ref().map(|chosen| &chosen.id));
         }
 
-        if !lease_lasts() {
-            return WriteReply::NoEffect(Fault::LeaseTooShort);
+        if let Err(why) = context.before_write.check().await {
+            return WriteReply::NoEffect(why);
         }
         let (mut status, mut after) = match self.send_change(context, &body).await {
             Ok(changed) => changed,
@@ -128,8 +128,8 @@ impl OctoBookingSystem {
                 && is_same_text(note(after), note(&before))
         };
         if keeps_note(&after) {
-            // Some suppliers ignore an empty text instead.
-            if !lease_lasts() {
+            // Some suppliers ignore an empty text instead. The deadline limits only the first write.
+            if context.before_write.check().await == Err(Fault::LeaseTooShort) {
                 return WriteReply::Unknown(Fault::LeaseTooShort);
             }
             (status, after) = match self.send_change(context, &json!({"notes": null})).await {

@@ -205,8 +205,8 @@ impl Adapter for OctoBookingSystem {
         if let Some(availability) = availability {
             body["availabilityId"] = json!(availability.id);
         }
-        if !(new.lease_lasts)() {
-            return WriteReply::NoEffect(Fault::LeaseTooShort);
+        if let Err(why) = context.before_write.check().await {
+            return WriteReply::NoEffect(why);
         }
         let request = self.request(Method::POST, &["bookings"], new.reservation_id).json(&body);
         let reply = match self.client.send_instrumented("book", request).await {
@@ -250,8 +250,8 @@ impl Adapter for OctoBookingSystem {
                 || contact(held.details, extras, false), |item| item.contact(held.details, extras)
             ),
         });
-        if !(held.lease_lasts)() {
-            return WriteReply::NoEffect(Fault::LeaseTooShort);
+        if let Err(why) = context.before_write.check().await {
+            return WriteReply::NoEffect(why);
         }
         let request = self
             .request(Method::POST, &["bookings", held.reference, "confirm"], held.reservation_id)
@@ -284,6 +284,9 @@ impl Adapter for OctoBookingSystem {
         let body = json!({"reason": CANCELLATION_REASON});
         let request =
             self.request(Method::POST, &["bookings", reference, "cancel"], reference).json(&body);
+        if let Err(why) = context.before_write.check().await {
+            return WriteReply::NoEffect(why);
+        }
         let mut reply = self.client.send_instrumented("cancel", request).await;
         // Some suppliers have only the older URL.
         if let Ok(answer) = &reply

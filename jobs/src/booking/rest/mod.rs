@@ -321,9 +321,8 @@ impl RestBookingSystem {
                 .await
                 .map_err(CallFailure::NoEffect)?;
         }
-        // A login, a lookup or the health check may have taken long.
-        if !(context.lease_lasts)() {
-            return Err(CallFailure::NoEffect(Fault::LeaseTooShort));
+        if !matches!(purpose, CallPurpose::LookUp) {
+            context.before_write.check().await.map_err(CallFailure::NoEffect)?;
         }
         let reply = match purpose {
             CallPurpose::Book => self.client.send_instrumented("book", request).await,
@@ -383,7 +382,9 @@ impl RestBookingSystem {
     async fn book(
         &self,
         new: &NewBooking<'_>,
-        &Context { extras, awaits_decision, was_sent, is_duplicate, .. }: &Context<'_>,
+        &Context { extras, awaits_decision, was_sent, is_duplicate, before_write, .. }: &Context<
+            '_,
+        >,
     ) -> Result<WriteReply<Created>, CallFailure> {
         self.check_item_accepts(new.details, Some(extras))?;
         let context = Context {
@@ -392,7 +393,7 @@ impl RestBookingSystem {
             awaits_decision,
             was_sent,
             is_duplicate,
-            lease_lasts: new.lease_lasts,
+            before_write,
             ..Context::new(new.reference)
         };
         let scope = self

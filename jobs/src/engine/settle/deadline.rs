@@ -13,10 +13,14 @@ use crate::process::boot_clock::millis;
 
 /// Returns what the request of this key says about its deadline.
 pub(super) fn own_limit(record: &Record, retry_for: Option<Duration>) -> OwnLimit {
-    let booking = match record.operation {
-        Operation::Create => representation::stored_details(record).ok(),
-        Operation::Change | Operation::Cancel => None,
+    // A change stores all values of its reservation, but only an end that it asks for limits it.
+    let has_end = match record.operation {
+        Operation::Create => true,
+        Operation::Change => serde_json::from_slice::<serde_json::Value>(&record.request)
+            .is_ok_and(|change| change["ends_at"].is_string()),
+        Operation::Cancel => false,
     };
+    let booking = has_end.then(|| representation::stored_details(record).ok()).flatten();
     OwnLimit {
         retry_for_ms: retry_for.map(millis),
         ends_at_ms: booking.and_then(|it| it.ends_at).map(|at| at.micros().div_euclid(1000)),
@@ -26,7 +30,7 @@ pub(super) fn own_limit(record: &Record, retry_for: Option<Duration>) -> OwnLimi
 /// Returns the deadline. `RETRY_ACCEPTED_FOR` is not stored, so a restart with a longer setting
 /// rescues the waiting requests.
 pub fn deadline_ms(record: &Record, first_202: Acceptance, retry_accepted_for: Duration) -> i64 {
-    // Read the booking's end again, because 0.18.0 stores no limit with its 202.
+    // Read the end again, because an earlier release may have stored the 202 without it.
     let ends_at_ms = own_limit(record, None).ends_at_ms.filter(|at_ms| *at_ms > first_202.at_ms);
     let limits = [first_202.retry_until_ms, ends_at_ms].into_iter().flatten();
     limits.fold(first_202.at_ms.saturating_add(millis(retry_accepted_for)), i64::min)

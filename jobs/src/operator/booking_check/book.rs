@@ -68,13 +68,7 @@ impl BookingCheck<'_> {
     ) -> WriteReply<Booking> {
         let reference = &*trial.reference;
         let details = &trial.details;
-        let new = NewBooking {
-            reference,
-            reservation_id: reference,
-            details,
-            used_before,
-            lease_lasts: &|| true,
-        };
+        let new = NewBooking { reference, reservation_id: reference, details, used_before };
         let context = Context {
             awaits_decision: self.settings.capabilities.lookup,
             is_duplicate: used_before,
