@@ -3,7 +3,7 @@
 //!
 //! A row counts only while it `is_unresolved_sql`. So an entry goes in the commit that books the
 //! request or closes its order, and no booking pays for that. The cleanup job deletes the row
-//! later.
+//! later. A delivered `not_booked` event deletes it too (`webhook/delivery.rs`).
 
 use sea_orm::entity::prelude::*;
 use sea_orm::{QueryOrder as _, QuerySelect as _, QueryTrait as _};

@@ -113,6 +113,11 @@ impl LookupStamp {
         self.shows_write(at_ms, 0)
     }
 
+    /// Whether the result may tell what the change at `at_ms` has booked, which got a 204.
+    pub(crate) fn may_complete_change(self, at_ms: i64) -> bool {
+        self.shows_write(at_ms, 0)
+    }
+
     /// Whether to repeat an outdated lookup in a few seconds. That helps only if no real cache
     /// keeps the copy.
     pub(crate) fn may_catch_up_soon(self) -> bool {
@@ -372,6 +377,7 @@ mod tests {
             ("a refused booking", &|it| it.may_check_refusal(0, true), [0, 0, 2, 4, 9, 91]),
             ("a refused change", &|it| it.may_check_refusal(0, false), [0, 1, 2, 4, 9, 91]),
             ("a missed DELETE", &|it| it.may_deny_cancellation(0), [0, 1, 2, 4, 9, 91]),
+            ("a 204 to a PATCH", &|it| it.may_complete_change(0), [0, 1, 2, 4, 9, 91]),
             ("look again soon", &|it| it.may_catch_up_soon(), UNCACHED),
             ("write by a mapping", &|it| it.may_prepare_mapped_write(&unknown), [0, 0, 0, 4, 9, 91]),
             ("skip a write", &|it| it.may_skip_write(&unknown), [0, 1, 2, 4, 9, 91]),

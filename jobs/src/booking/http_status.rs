@@ -12,6 +12,8 @@ use super::adapter::BookingState;
 const MAX_WORD_CHARS: usize = 32;
 /// The same for a code such as `cancelled_by_property_management`.
 const MAX_CODE_CHARS: usize = 64;
+/// It stands for every longer word.
+pub(super) const TOO_LONG: &str = "(too long to show)";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Status {
@@ -39,7 +41,7 @@ impl Statuses {
             // JSON puts a word in quotes, and escapes its line breaks.
             Status::Unknown(match status.to_string() {
                 word if word.chars().count() <= most => word,
-                _ => "(too long to show)".into(),
+                _ => TOO_LONG.into(),
             })
         }))
     }

@@ -218,10 +218,26 @@ pub async fn answered(
         .iter()
         .filter(|(.., next)| matches!(next, DeliveryOutcome::Delivered | DeliveryOutcome::GiveUp));
     let done: Vec<[Value; 1]> = done.map(|(event, ..)| [event.id.into()]).collect();
+    let told: Vec<[Value; 1]> = answers
+        .iter()
+        .filter(|(event, _, next)| {
+            *next == DeliveryOutcome::Delivered && event.event_type == "reservation.not_booked"
+        })
+        .map(|(event, ..)| [event.key_id.clone().into()])
+        .collect();
+    // This comes first, because a crash after it only repeats the event.
+    let end = (!told.is_empty()).then(|| END_BROKEN_PROMISES.batch(db.backend(), told));
     let record = ANSWERED.batch(db.backend(), answers.into_iter().map(values).collect());
     let resume = (!done.is_empty()).then(|| RESUME.batch(db.backend(), done));
-    db.write_batches([record].into_iter().chain(resume).collect()).await.map(drop)
+    db.write_batches(end.into_iter().chain([record]).chain(resume).collect()).await.map(drop)
 }
+
+// The shop has been told that its request was given up, so no person has to tell it.
+statement!(END_BROKEN_PROMISES as BatchSql<1>, {
+    let delete =
+        " DELETE FROM broken_promise WHERE reference IN (SELECT told_reference FROM batch)";
+    BatchSql::new("end broken promises", [("told_reference", ColumnType::Text)], delete, delete)
+});
 
 // An answer must belong to the event's current attempt. The attempt number cannot show that alone,
 // because `send_again` resets it. So the statement also compares the time until which `take` held

@@ -13,7 +13,7 @@ use crate::booking::shown::Shown;
 use crate::booking::{Booking, Context, Created, traffic};
 use crate::process::boot_clock::BootInstant;
 
-/// One failure must not switch the lookups off, because a pending booking may then get 201.
+/// One failure must not switch the lookups off, because a rule with a `when` would then confirm unread.
 const FAILURES_BEFORE_PAUSE: u32 = 3;
 const PAUSE_MS: i64 = 30_000;
 
@@ -66,7 +66,7 @@ impl RestBookingSystem {
             }
             // A manager may have approved fewer places, which a 201 would hide.
             None | Some(BookingRow { state: State::Booked, .. }) => {
-                !has_condition && self.mapping.waits_for_unseen_ids()
+                !has_condition && self.mapping.looks_up_new_bookings()
             }
             // It has ended. Only the engine can judge whether this lookup is recent enough to refuse.
             Some(_) => true,
@@ -85,7 +85,7 @@ impl RestBookingSystem {
     /// Returns the row with this id, if the search shows it. It drops every error: the system has
     /// booked, and a fault such as 429 would tell the engine that nothing has happened.
     async fn look_up_new_booking(&self, id: &str, context: &Context<'_>) -> Option<BookingRow> {
-        if !self.mapping.has_find() || !self.mapping.booking.may_be_pending {
+        if !self.mapping.looks_up_new_bookings() {
             return None;
         }
         if self.lookup_failures.is_paused(BootInstant::now()) {
@@ -122,25 +122,21 @@ fn has_other_quantity(booking: &Booking, context: &Context<'_>) -> bool {
 }
 
 impl Mapping {
-    /// Whether a new booking waits if the search does not show it. A `state` that only passes the
-    /// system's word on does not count: without approvals, a lagging search would then delay a
-    /// booking that is confirmed.
-    const fn waits_for_unseen_ids(&self) -> bool {
-        self.has_find() && self.booking.names_pending
+    /// Whether only a lookup can confirm a booking of which the response has just the id.
+    const fn looks_up_new_bookings(&self) -> bool {
+        self.has_find() && self.booking.may_be_pending
     }
 
     /// Names a rule that may confirm a booking whose state nothing has read.
     pub(super) fn unread_state_warning(&self) -> Option<MappingError> {
-        if self.waits_for_unseen_ids() || !self.booking.may_be_pending {
+        if self.has_find() || !self.booking.may_be_pending {
             return None;
         }
-        let unless_seen = if self.has_find() { " if the search lags or fails" } else { "" };
         self.create.rules.iter().find_map(|rule| match &rule.meaning {
-            RuleMeaning::BookedAs { id, has_condition: false } => Some(id.place.error(format!(
-                "confirms a booking without reading its `state`, so a pending one gets \
-                 201{unless_seen}; add a `when` that only an approved booking meets, or name \
-                 `pending` in `state` of a file with [find]"
-            ))),
+            RuleMeaning::BookedAs { id, has_condition: false } => Some(id.place.error(
+                "confirms a booking without reading its `state`, so a pending one gets 201; add a \
+                 `when` that only an approved booking meets, or add [find]",
+            )),
             _ => None,
         })
     }
