@@ -155,7 +155,11 @@ pub(crate) struct KeyBody {
 }
 
 impl KeyBody {
-    pub(super) fn new(key: &Record, is_waiting: bool, wait_ends_at_ms: Option<i64>) -> Self {
+    pub(super) fn with_waiting(self, is_waiting: bool) -> Self {
+        Self { waits_for_approval: Some(is_waiting), ..self }
+    }
+
+    pub(super) fn new(key: &Record, wait_ends_at_ms: Option<i64>) -> Self {
         let next_at = match &key.state {
             State::InProgress { lease_until_ms, .. } => Some(*lease_until_ms),
             State::Released { next_check_at_ms, .. }
@@ -182,7 +186,7 @@ impl KeyBody {
             item_code: requested("item_code"),
             client_reference: requested("client_reference"),
             is_order: Some(key.digest.order(&key.account, &key.request).is_some()),
-            waits_for_approval: Some(is_waiting),
+            waits_for_approval: None,
             stale_lease: key.lease_left_ms().map(|left| left == 0),
             refusal: StoredRefusal::of(key),
             read_at: Some(format_time(key.now_ms)),
@@ -497,7 +501,7 @@ pub(crate) struct ProposalBody {
 
 impl ProposalBody {
     pub(super) fn new(
-        key: &Record,
+        key: KeyBody,
         finding: Result<Finding, Cause>,
         warning: Option<Cause>,
     ) -> Self {
@@ -507,7 +511,7 @@ impl ProposalBody {
             Err(why) => (None, false, Some(why)),
         };
         Self {
-            key: key.into(),
+            key,
             warning: warning.map(Into::into),
             booking_id,
             not_booked,

@@ -247,7 +247,6 @@ fn every_response_is_classified_as_documented() {
         reservation_id: REFERENCE,
         details: &details,
         used_before: false,
-        lease_lasts: &|| true,
     };
     fuzz("answers", script(), |script| {
         *next.lock().unwrap() = script.encoded();

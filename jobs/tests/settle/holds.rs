@@ -16,7 +16,7 @@ use jobs::booking::adapter::{
     Adapter, AdapterProperties, AppliedChange, Fault, Lookup, WriteReply,
 };
 use jobs::booking::shown::Shown;
-use jobs::booking::{Booking, Context, Created, LeaseLasts, NewBooking, Reason, Refusal, Standing};
+use jobs::booking::{Booking, Context, Created, NewBooking, Reason, Refusal, Standing};
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{Outcome, Settler};
 use jobs::operator::adoption::{Adopter, Adoption, Source};
@@ -51,9 +51,9 @@ enum ScriptedCall {
 const LATE: Duration = Duration::from_millis(19_500);
 
 /// Asks something before a write, which takes [`LATE`]. Then the worker may no longer send.
-fn outlast_the_lease<T>(lease_lasts: LeaseLasts<'_>) -> WriteReply<T> {
+async fn outlast_the_lease<T>(context: &Context<'_>) -> WriteReply<T> {
     skip_for_test(LATE);
-    assert!(!lease_lasts(), "the adapter would write although the lease is ending");
+    assert_eq!(context.before_write.check().await, Err(Fault::LeaseTooShort));
     WriteReply::NoEffect(Fault::NoConnection(None))
 }
 
@@ -86,22 +86,22 @@ impl Supplier {
 
 #[async_trait]
 impl Adapter for Supplier {
-    async fn create(&self, new: &NewBooking<'_>, _: &Context<'_>) -> WriteReply<Created> {
+    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> WriteReply<Created> {
         match (self.next(new.reference), new.used_before) {
             (ScriptedCall::Create(result), false) | (ScriptedCall::CreateAgain(result), true) => {
                 result
             }
-            (ScriptedCall::CreateLate, false) => outlast_the_lease(new.lease_lasts),
+            (ScriptedCall::CreateLate, false) => outlast_the_lease(context).await,
             (scripted, used_before) => {
                 panic!("an unexpected hold: {scripted:?}, used before: {used_before}")
             }
         }
     }
 
-    async fn confirm(&self, held: &NewBooking<'_>, _: &Context<'_>) -> WriteReply<Booking> {
+    async fn confirm(&self, held: &NewBooking<'_>, context: &Context<'_>) -> WriteReply<Booking> {
         match self.next(held.reference) {
             ScriptedCall::Confirm(result) => result,
-            ScriptedCall::ConfirmLate => outlast_the_lease(held.lease_lasts),
+            ScriptedCall::ConfirmLate => outlast_the_lease(context).await,
             scripted => panic!("an unexpected confirmation: {scripted:?}"),
         }
     }
@@ -109,7 +109,7 @@ impl Adapter for Supplier {
     async fn change(&self, context: &Context<'_>, _: &str, _: &Details) -> WriteReply {
         match self.next(context.reference) {
             ScriptedCall::Change(result) => result,
-            ScriptedCall::ChangeLate => outlast_the_lease(context.lease_lasts),
+            ScriptedCall::ChangeLate => outlast_the_lease(context).await,
             scripted => panic!("an unexpected change: {scripted:?}"),
         }
     }
@@ -117,7 +117,7 @@ impl Adapter for Supplier {
     async fn cancel(&self, context: &Context<'_>, _: &str) -> WriteReply {
         match self.next(context.reference) {
             ScriptedCall::Cancel(result) => result,
-            ScriptedCall::CancelLate => outlast_the_lease(context.lease_lasts),
+            ScriptedCall::CancelLate => outlast_the_lease(context).await,
             scripted => panic!("an unexpected cancellation: {scripted:?}"),
         }
     }

@@ -72,13 +72,7 @@ impl Supplier {
         used_before: bool,
         responses: &[(u16, &str)],
     ) -> WriteReply<Created> {
-        let new = NewBooking {
-            reference: ID,
-            reservation_id: ID,
-            details,
-            used_before,
-            lease_lasts: &|| true,
-        };
+        let new = NewBooking { reference: ID, reservation_id: ID, details, used_before };
         let context = worker_context(ID);
         tokio::join!(self.system.create(&new, &context), self.server.respond(responses)).0
     }
@@ -89,7 +83,6 @@ impl Supplier {
             reservation_id: ID,
             details: &details(1),
             used_before: false,
-            lease_lasts: &|| true,
         };
         let context = worker_context(ID);
         tokio::join!(self.system.confirm(&held, &context), self.server.respond(responses)).0
@@ -199,13 +192,7 @@ async fn a_reference_that_was_used_before_is_looked_up() {
 async fn a_cached_absence_does_not_spend_a_reference() {
     let Supplier { system, mut server } = Supplier::new().await;
     let details = &details(1);
-    let new = NewBooking {
-        reference: ID,
-        reservation_id: ID,
-        details,
-        used_before: true,
-        lease_lasts: &|| true,
-    };
+    let new = NewBooking { reference: ID, reservation_id: ID, details, used_before: true };
     let serve = async {
         server.respond(&[(400, GONE)]).await;
         respond_with_headers(server.next_request().await, 404, "Age: 1\r\n", GONE).await;
@@ -463,13 +450,7 @@ async fn both_steps_of_a_booking_name_the_parts_of_the_name_if_they_must() {
     let contact = json!({"fullName": "Taro Yamada", "firstName": "Taro", "lastName": "Yamada"});
     supplier.create(&tour, false, &[(200, &list), (200, &held)]).await;
     assert_eq!(supplier.last_body()["contact"], contact);
-    let new = NewBooking {
-        reference: ID,
-        reservation_id: ID,
-        details: &tour,
-        used_before: false,
-        lease_lasts: &|| true,
-    };
+    let new = NewBooking { reference: ID, reservation_id: ID, details: &tour, used_before: false };
     let booked = confirmed();
     let responses = [(200, &*booked)];
     let context = worker_context(ID);
@@ -483,13 +464,8 @@ async fn both_steps_of_a_booking_name_the_parts_of_the_name_if_they_must() {
 async fn a_required_contact_is_sent_or_nothing_is() {
     let mut supplier = Supplier::new().await;
     let cruise = Details { item_code: "CRUISE".into(), reserved_by: "taro".into(), ..details(1) };
-    let new = NewBooking {
-        reference: ID,
-        reservation_id: ID,
-        details: &cruise,
-        used_before: false,
-        lease_lasts: &|| true,
-    };
+    let new =
+        NewBooking { reference: ID, reservation_id: ID, details: &cruise, used_before: false };
     let extras =
         |contact: Value| serde_json::from_value::<Extras>(json!({"contact": contact})).unwrap();
     for (given, missing) in [

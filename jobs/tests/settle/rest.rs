@@ -92,13 +92,8 @@ fn list(rows: &[Value]) -> String {
 }
 
 async fn create(system: &RestBookingSystem, details: Details) -> WriteReply<Created> {
-    let new = NewBooking {
-        reference: ID,
-        reservation_id: ID,
-        details: &details,
-        used_before: false,
-        lease_lasts: &|| true,
-    };
+    let new =
+        NewBooking { reference: ID, reservation_id: ID, details: &details, used_before: false };
     system.create(&new, &worker_context(ID)).await
 }
 
@@ -512,7 +507,7 @@ async fn a_change_needs_no_contact_because_it_may_be_erased() {
 #[tokio::test]
 async fn nothing_is_sent_after_the_lease_has_ended() {
     let (mut mapped, mut context) = (MappedSystem::with(&[]).await, Context::new(ID));
-    context.lease_lasts = &|| false;
+    context.before_write = &|| Err(Fault::LeaseTooShort);
     assert_eq!(
         mapped.cancel(&context, &[(200, &list(&[row(1, "booked")]))]).await,
         WriteReply::NoEffect(Fault::LeaseTooShort)

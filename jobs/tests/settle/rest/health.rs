@@ -41,9 +41,10 @@ async fn no_write_follows_if_the_lease_has_ended_meanwhile() {
         reservation_id: ID,
         details: &details(&json!({})),
         used_before: false,
-        lease_lasts: &|| has_lease.load(Ordering::SeqCst),
     };
-    let context = worker_context(ID);
+    let check = || has_lease.load(Ordering::SeqCst).then_some(()).ok_or(Fault::LeaseTooShort);
+    let mut context = worker_context(ID);
+    context.before_write = &check;
     let (reply, ()) = tokio::join!(mapped.system.create(&new, &context), async {
         let health = mapped.server.next_request().await;
         has_lease.store(false, Ordering::SeqCst);

@@ -84,13 +84,7 @@ async fn an_id_alone_is_a_booking_unless_the_file_names_pending() {
     for (state, is_done) in [("row.state", true), ("'booked' if row.ok else 'pending'", false)] {
         let mut mapped = MappedSystem::with(&[only_id, ("row.state", state)]).await;
         let details = &details(&json!({}));
-        let new = NewBooking {
-            reference: ID,
-            reservation_id: ID,
-            details,
-            used_before: false,
-            lease_lasts: &|| true,
-        };
+        let new = NewBooking { reference: ID, reservation_id: ID, details, used_before: false };
         let (context, responses) = (Context::new(ID), [(201, r#"{"id":7}"#), (200, &list(&[]))]);
         let (result, ()) =
             tokio::join!(mapped.system.create(&new, &context), mapped.server.respond(&responses));
