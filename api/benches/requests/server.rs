@@ -96,6 +96,7 @@ impl Servers {
             ("DATABASE_URL", &*server.database.url),
             ("BOOKING_URL", &booking),
             ("LISTEN", "127.0.0.1:0"),
+            ("BOOKING_PARTIAL_PATCH", "true"),
         ]
         .into_iter()
         // The held request must stay in progress until its cell ends.

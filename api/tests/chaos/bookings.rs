@@ -95,8 +95,9 @@ impl BookingStore {
             _ if booking.cancelled => return (not_found(request), None),
             _ if repeated => {}
             _ => ["quantity", "note"]
-                .iter()
-                .for_each(|name| booking.details[*name] = request.body[*name].clone()),
+                .into_iter()
+                .filter_map(|name| Some((name, request.body.get(name)?)))
+                .for_each(|(name, value)| booking.details[name] = value.clone()),
         }
         ((200, to_json(booking)), None)
     }

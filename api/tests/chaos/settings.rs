@@ -59,6 +59,7 @@ pub fn for_process(
         ("BOOKING_URL", format!("http://127.0.0.1:{booking_port}")),
         ("BOOKING_IDEMPOTENT", mode.deduplicates.to_string()),
         ("BOOKING_LOOKUP", mode.looks_up.to_string()),
+        ("BOOKING_PARTIAL_PATCH", true.to_string()),
         ("ON_ABSENT", if rebooks { "rebook" } else { "release" }.into()),
     ];
     let retention = mode.forgets.then(|| ("BOOKING_KEY_RETENTION", format!("{REMEMBERED_MS}ms")));

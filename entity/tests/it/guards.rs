@@ -40,6 +40,7 @@ crate::on_both_databases![
     a_release_becomes_final_only_once,
     only_one_process_runs_a_final_check_and_only_when_it_is_due,
     a_sweep_takes_no_live_lease,
+    only_a_cancellation_is_unclaimed_after_a_call_and_only_under_its_lease,
     an_unknown_key_is_rechecked_by_one_worker_and_only_when_it_is_due,
     a_key_under_recheck_is_not_taken_over,
     only_expired_keys_are_deleted,
@@ -118,6 +119,22 @@ async fn a_claim_of_an_existing_key_inserts_nothing_once_it_has_expired(fresh: T
     let claimed =
         claim_in_mode(&fresh.keys, &Arc::new(new_key("k")), ClaimMode::Existing).await.unwrap();
     assert_matches!(claimed, ClaimResult::NotFound);
+}
+
+async fn only_a_cancellation_is_unclaimed_after_a_call_and_only_under_its_lease(
+    fresh: TestDatabase,
+) {
+    let keys = &fresh.keys;
+    let cancel = change_of(&confirmed(&fresh).await, "c", Precondition::Cancel { version: None });
+    let cancellation = lease(keys, &cancel).await.lease;
+    let creation = lease(keys, &new_key("other")).await.lease;
+    for (lease, expected) in [
+        (creation, Transition::NotApplied),
+        (stolen(&cancellation), Transition::NotApplied),
+        (cancellation, Transition::Applied),
+    ] {
+        assert_eq!(keys.unclaim_cancellation(&lease).await.unwrap(), expected);
+    }
 }
 
 async fn an_account_cannot_change_the_reservations_of_another(fresh: TestDatabase) {

@@ -183,7 +183,7 @@ impl ModelCheck {
             }
         }
         for worker in &mut state.workers {
-            worker::tick(worker);
+            worker::tick(&self.settings, worker);
         }
         for send in &mut state.in_flight {
             send.left = (send.left - 1).max(0);

@@ -24,6 +24,10 @@ pub enum Mutation {
     NoLeaseCheck,
     /// A worker that vanished does not count as having sent.
     VanishedWorkerNotCounted,
+    /// A call that has ended in a 5xx gets only one in-flight window.
+    ShortWaitAfterFailure,
+    /// So does the call of a worker that vanished.
+    ShortWaitAfterCrash,
     /// A release is final immediately.
     NoFinalCheck,
     /// The final check compares only the state, not the attempt number.

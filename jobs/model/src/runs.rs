@@ -282,6 +282,8 @@ fn every_broken_rule_breaks_a_guarantee() {
     assert_mutation_breaks(Mutation::RefusalBelievedImmediately, BOTH, NO_ORPHAN);
     assert_mutation_breaks(Mutation::NoLeaseCheck, LOOKUP, ONE_BOOKING);
     assert_mutation_breaks(Mutation::VanishedWorkerNotCounted, LOOKUP, ONE_BOOKING);
+    assert_mutation_breaks(Mutation::ShortWaitAfterFailure, LOOKUP, ONE_BOOKING);
+    assert_mutation_breaks(Mutation::ShortWaitAfterCrash, LOOKUP, ONE_BOOKING);
     assert_mutation_breaks(Mutation::NoFinalCheck, BOTH, NO_ORPHAN);
     assert_mutation_breaks(Mutation::FinalCheckWithoutAttempt, BOTH, NO_ORPHAN);
     assert_mutation_breaks(

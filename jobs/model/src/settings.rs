@@ -2,6 +2,8 @@
 //!
 //! Time passes in ticks of one second, the shortest pause between two rechecks.
 
+use entity::tables::call_log_words::EntryKind;
+use jobs::engine::settle::late_calls::LateCommits;
 use jobs::engine::settle::policy::{Capabilities, Timing};
 
 use crate::mutations::Mutation;
@@ -16,13 +18,11 @@ pub const LEASE: i8 = 2;
 pub const CONNECT_TIMEOUT: i8 = 1;
 /// `BOOKING_TIMEOUT`, in ticks.
 pub const TIMEOUT: i8 = 1;
-/// `ABSENT_AFTER`, in ticks.
+/// `ABSENT_AFTER` of a system that deduplicates, in ticks. Any other has none, because its wait is four
+/// in-flight windows long, and each tick multiplies the states.
 pub const ABSENT_AFTER: i8 = 2;
 /// `KEY_RETENTION`, in ticks. The service refuses to start with less.
 pub const RETENTION: i8 = LEASE + TIMEOUT;
-
-/// Ages stop counting here, because no rule distinguishes greater ones.
-pub const MAX_AGE: i8 = TIMEOUT + ABSENT_AFTER;
 
 /// The recheck count stops here, which also limits the pauses between rechecks.
 pub const MAX_RECHECK_COUNT: u8 = 2;
@@ -95,8 +95,8 @@ impl Settings {
             references: 2,
             budget: FaultBudget { requests: 2, crashes: 1, faults: 1 },
             pause_before_send: CONNECT_TIMEOUT,
-            // The service waits this long before it trusts "no such booking".
-            takes_effect_within: TIMEOUT + ABSENT_AFTER,
+            // The manual promises this wait. It does not come from the rules, which it checks.
+            takes_effect_within: if idempotent { TIMEOUT + ABSENT_AFTER } else { 4 * TIMEOUT },
             hidden_copies: false,
             mutation: None,
         }
@@ -106,11 +106,30 @@ impl Settings {
         self.mutation == Some(mutation)
     }
 
+    /// The in-flight window, in ticks. Ages stop counting there, because no rule distinguishes
+    /// greater ones.
+    pub const fn window(&self) -> i8 {
+        if self.capabilities.idempotent { TIMEOUT + ABSENT_AFTER } else { TIMEOUT }
+    }
+
+    /// The age of a call one tick later.
+    pub fn age_after_tick(&self, age: i8) -> i8 {
+        age.saturating_add(1).min(self.window())
+    }
+
+    /// How many ticks later a call with an unknown outcome counts as having begun. A system that
+    /// forgets keys is checked without the delay that it gets then, which is stricter.
+    pub fn late_call_delay(&self) -> i8 {
+        let delay_ms =
+            LateCommits::default().delay_ms(EntryKind::Book, self.capabilities, &self.timing());
+        i8::try_from(delay_ms / TICK_MS).unwrap_or(i8::MAX)
+    }
+
     /// The durations in the form that the production rules expect.
     pub fn timing(&self) -> Timing {
         Timing {
             booking_timeout_ms: i64::from(TIMEOUT) * TICK_MS,
-            absent_after_ms: i64::from(ABSENT_AFTER) * TICK_MS,
+            absent_after_ms: i64::from(self.window() - TIMEOUT) * TICK_MS,
             booking_key_retention_ms: self
                 .booking_key_retention
                 .map_or(i64::MAX, |ticks| i64::from(ticks) * TICK_MS),

@@ -7,7 +7,7 @@ use entity::key::KeyState;
 
 use crate::closing::OrderState;
 use crate::deadline::Deadline;
-use crate::settings::{FaultBudget, MAX_AGE, MAX_RECHECK_COUNT};
+use crate::settings::{FaultBudget, MAX_RECHECK_COUNT};
 
 /// Index of a reference in [`State::references`].
 pub type ReferenceIndex = u8;
@@ -263,9 +263,4 @@ impl State {
 /// The recheck count after one more inconclusive check.
 pub fn next_recheck_count(recheck_count: u8) -> u8 {
     (recheck_count + 1).min(MAX_RECHECK_COUNT)
-}
-
-/// The age one tick later.
-pub fn age_after_tick(age: i8) -> i8 {
-    age.saturating_add(1).min(MAX_AGE)
 }

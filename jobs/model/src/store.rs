@@ -11,10 +11,10 @@ use strum::VariantArray as _;
 
 use crate::deadline::Deadline;
 use crate::mutations::Mutation;
-use crate::settings::{ABSENT_AFTER, LEASE, RETENTION, Settings, TIMEOUT};
+use crate::settings::{LEASE, RETENTION, Settings};
 use crate::state::{
     FinalResponse, IfNotFound, Key, MaybeSent, Outcome, Reference, State, StepAfterNotFound,
-    Worker, WorkerKind, WorkerStage, age_after_tick, next_recheck_count,
+    Worker, WorkerKind, WorkerStage, next_recheck_count,
 };
 use crate::worker::{backoff_ticks, begin};
 
@@ -157,7 +157,10 @@ impl Store<'_> {
             && self.settings.mutation != Some(Mutation::VanishedWorkerNotCounted)
         {
             let stale_for = left.saturating_neg().max(0);
-            key.maybe_sent = later_of(key.maybe_sent, Some(stale_for));
+            let is_short = self.settings.has_mutation(Mutation::ShortWaitAfterCrash);
+            let delay = if is_short { 0 } else { self.settings.late_call_delay() };
+            let age = (stale_for - delay).min(self.settings.window());
+            key.maybe_sent = later_of(key.maybe_sent, Some(age));
         }
         key.ended_by_worker = false;
         key.lease = Some(LEASE);
@@ -289,7 +292,7 @@ impl Store<'_> {
             key.lease = None;
             key.ended_by_worker = false;
             key.recheck_count = 0;
-            key.next_check = final_check.then_some(i16::from(TIMEOUT + ABSENT_AFTER));
+            key.next_check = final_check.then_some(i16::from(self.settings.window()));
             key.expires = (!final_check).then_some(RETENTION);
             key.maybe_sent = later_of(key.maybe_sent, own_sent);
         }
@@ -384,8 +387,9 @@ impl Store<'_> {
     /// One tick passes for the key. If its retention is over, it is deleted.
     pub fn tick(&self, state: &mut State) {
         let Some(key) = &mut state.key else { return };
-        key.lease = key.lease.map(|left| (left - 1).max(-crate::settings::MAX_AGE));
-        key.maybe_sent = key.maybe_sent.map(age_after_tick);
+        let wait = self.settings.window() + self.settings.late_call_delay();
+        key.lease = key.lease.map(|left| (left - 1).max(-wait));
+        key.maybe_sent = key.maybe_sent.map(|age| self.settings.age_after_tick(age));
         key.next_check = key.next_check.map(|left| (left - 1).max(0));
         key.expires = key.expires.map(|left| left - 1);
         if key.expires.is_none_or(|left| left > 0) {

@@ -11,6 +11,7 @@ use jobs::booking::denials::policy::DenialFacts;
 use jobs::engine::settle::accepted_policy::{
     AfterNoEffect, PossibleEffects, RetryContext, SendConditions, SendVerdict, StopAction,
 };
+use jobs::engine::settle::late_calls::shows_request;
 use jobs::engine::settle::policy::{
     KeySituation, LeaveAction, ReplyCertainty, Step, Trigger, backoff_ms,
 };
@@ -22,7 +23,6 @@ use crate::mutations::{Mutation, Rules};
 use crate::settings::{CONNECT_TIMEOUT, Settings, TICK_MS};
 use crate::state::{
     IfNotFound, MaybeSent, Outcome, State, StepAfterNotFound, Worker, WorkerKind, WorkerStage,
-    age_after_tick,
 };
 use crate::{booking, reports};
 
@@ -361,18 +361,24 @@ pub fn send_returns(
         && (reply == Reply::NoEffect || settings.has_mutation(Mutation::UnclaimAfterUnknownCall));
     let worker = Worker { is_untouched, is_first, ..worker };
     let end = |outcome| Worker { stage: WorkerStage::Ending(outcome), ..worker };
-    let age = (settings.takes_effect_within - left).min(crate::settings::MAX_AGE);
-    let maybe_sent = Some(MaybeSent { age, own: true });
     if matches!(reply, Reply::Refused { copy_books: true } | Reply::Unreadable(_)) {
         booking::book(settings, state, worker.reference);
     }
     let sent = match reply {
         Reply::Booked => WriteReply::Done { status: 201, result: () },
-        Reply::Unreadable(_) => WriteReply::Unknown(Fault::Unreadable(None)),
+        Reply::Unreadable(_) => {
+            WriteReply::Unknown(Fault::ReportedCreated(Fault::Unreadable(None).into()))
+        }
         Reply::Refused { .. } => WriteReply::Refused(Refusal::with_status(409)),
         Reply::NoEffect => WriteReply::NoEffect(Fault::Busy { retry_after_s: 1 }),
-        Reply::Unknown { .. } => WriteReply::Unknown(Fault::TimedOut),
+        Reply::Unknown { .. } => {
+            WriteReply::Unknown(Fault::Status { status: 503, retry_after: None })
+        }
     };
+    let is_exempt = shows_request(&sent) || settings.has_mutation(Mutation::ShortWaitAfterFailure);
+    let delay = if is_exempt { 0 } else { settings.late_call_delay() };
+    let age = (settings.takes_effect_within - left - delay).min(settings.window());
+    let maybe_sent = Some(MaybeSent { age, own: true });
     let reading = ReplyCertainty::of(&sent, believes_refusal, no_call_in_doubt);
     let worker =
         if reading == ReplyCertainty::InDoubt { Worker { maybe_sent, ..worker } } else { worker };
@@ -415,20 +421,22 @@ pub fn send_returns(
     }
 }
 
-pub fn tick(worker: &mut Worker) {
+pub fn tick(settings: &Settings, worker: &mut Worker) {
     worker.lease_left = (worker.lease_left - 1).max(0);
     match &mut worker.stage {
         // The worker has already computed the age of its call for the statement that stores the
         // outcome.
         WorkerStage::Ending(_) => return,
         WorkerStage::Sent { left, .. } => *left -= 1,
-        WorkerStage::LeaseChecked { age, .. } => *age = age_after_tick(*age),
+        WorkerStage::LeaseChecked { age, .. } => {
+            *age = (*age + 1).min(settings.takes_effect_within)
+        }
         WorkerStage::LookingUp { .. }
         | WorkerStage::LookupRead { .. }
         | WorkerStage::ReadyToSend
         | WorkerStage::StoringReport => {}
     }
     if let Some(maybe_sent) = &mut worker.maybe_sent {
-        maybe_sent.age = age_after_tick(maybe_sent.age);
+        maybe_sent.age = settings.age_after_tick(maybe_sent.age);
     }
 }

@@ -10,6 +10,7 @@ tests!(both [
     the_lists_and_a_busy_cancellation_name_the_change,
 ] sqlite [
     an_operator_releases_it_when_the_command_says_so,
+    a_system_that_does_not_deduplicate_needs_no_stopped_release_job,
     a_long_window_needs_a_stopped_release_job,
     a_change_that_partly_took_effect_is_resolved_as_changed,
     a_parked_change_needs_only_the_wait,
@@ -31,7 +32,14 @@ struct Blocked<'a> {
 
 impl<'a> Blocked<'a> {
     async fn start(case: &'a Case, absent_after: Option<&'static str>) -> Self {
-        let upstream = case.upstream().await;
+        Self::start_at(case, case.upstream().await, absent_after).await
+    }
+
+    async fn start_at(
+        case: &'a Case,
+        upstream: Upstream,
+        absent_after: Option<&'static str>,
+    ) -> Self {
         let api = with_settings(case.api(&upstream), absent_after);
         let service = api.set("SCHEDULER", "off").start().await;
         let body = changed(&case.body(), json!({"client_reference": ORDER}));
@@ -149,6 +157,19 @@ async fn an_operator_releases_it_when_the_command_says_so(case: &Case) {
     let advice = &exit.expect_success().stdout;
     assert!(advice.contains("first correct a value that always fails"), "{advice}");
     blocked.expect_that_the_guest_can_cancel().await;
+}
+
+async fn a_system_that_does_not_deduplicate_needs_no_stopped_release_job(case: &Case) {
+    let blocked = Blocked::start_at(case, case.upstream_with(false, true).await, None).await;
+    for _ in 0..10 {
+        let release = blocked.release().await;
+        if release.status == Some(0) {
+            return blocked.expect_that_the_guest_can_cancel().await;
+        }
+        assert!(release.stderr.contains("for 280 s"), "{release:?}");
+        blocked.wait(seconds(&release.stderr, "can succeed in ")).await;
+    }
+    panic!("the advice leads to no release");
 }
 
 async fn a_long_window_needs_a_stopped_release_job(case: &Case) {

@@ -33,7 +33,7 @@ async fn office_with<'a>(case: &'a Case, edits: &[(&str, &str)]) -> Office<'a> {
 }
 
 async fn an_id_alone_confirms_nothing_and_is_never_sent_again(case: &Case) {
-    let office = office_with(case, &[ONLY_ID, NAMES_PENDING]).await;
+    let office = office_with(case, &[ONLY_ID]).await;
     office.rooms.lag();
     assert!(!office.book().await.is_final());
     office.let_the_wait_pass().await;
@@ -141,7 +141,7 @@ async fn only_a_system_with_approvals_costs_a_lookup(case: &Case) {
     for (edits, lookups, warns) in [
         (&[ONLY_ID, NAMES_PENDING, CONDITION][..], 1, false),
         (&[ONLY_ID, ("= row.state", "booked")], 0, false),
-        (&[ONLY_ID], 1, true),
+        (&[ONLY_ID], 1, false),
     ] {
         let case = &Case::new(case.engine).await;
         let office = office_with(case, edits).await;

@@ -4,6 +4,7 @@ mod accepted;
 mod booking_responses;
 mod caller_gone;
 mod deadline;
+mod earliest_deadline;
 mod expired;
 mod given_up;
 mod key_syntax;

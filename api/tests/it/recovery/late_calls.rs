@@ -1,16 +1,20 @@
-//! A call without a response is probably still running, so it gets four in-flight windows.
+//! A call with an unknown outcome may still be running, so it gets the wait of four in-flight windows.
 
 use super::other_origin::{RELEASE, count_keys, run};
+use crate::booking_systems::adapters::{SYSTEMS, Supplier};
+use crate::support::gateway::{Call, Fault};
 use crate::support::prelude::*;
 use crate::support::rooms::{MAPPING, Rooms, ScriptedAction};
 use crate::support::service::Setup;
 
 tests!(both [
-    only_a_timeout_without_deduplication_gets_four_windows,
-    a_crash_after_the_timeout_and_parking_keep_the_later_time,
+    every_unknown_outcome_without_deduplication_gets_four_windows,
+    a_commit_long_after_a_503_books_once,
+    a_longer_lease_does_not_shorten_the_wait_after_a_crash,
+    parking_keeps_a_later_time,
     a_key_that_only_waits_calls_no_person,
     a_call_that_is_lost_in_a_crash_gets_four_windows,
-    the_next_change_waits_four_windows_after_a_call_without_a_response,
+    the_next_change_waits_four_windows_after_an_unknown_outcome,
     a_change_is_not_refused_while_its_call_may_still_commit,
     a_parked_key_gets_four_windows,
     a_crash_in_a_recheck_gets_four_windows,
@@ -24,6 +28,8 @@ tests!(both [
     a_refused_repetition_is_rechecked_when_the_fourth_window_ends,
     retry_after_stays_within_one_window,
     rechecks_go_on_while_lookups_fail,
+    a_change_that_is_not_shown_gets_one_window,
+    a_confirmation_gets_four_windows_and_a_hold_one,
 ]);
 
 /// The in-flight window is 100 s.
@@ -65,12 +71,19 @@ async fn release(case: &Case, upstream: &Upstream) {
     run(with_long_window(case.jobs(upstream)), RELEASE).await;
 }
 
-async fn only_a_timeout_without_deduplication_gets_four_windows(case: &Case) {
+async fn every_unknown_outcome_without_deduplication_gets_four_windows(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
-    for (step, expected) in [(Silence, 3), (Page(504), 3), (Status(500), 0), (Reset, 0)] {
+    let unknown =
+        [Silence, Page(504), Page(502), Status(503), Status(500), Reset, Close, Page(200)];
+    // A report shows that the system has the request.
+    for (step, expected) in unknown.map(|step| (step, 3)).into_iter().chain([(Status(202), 0)]) {
         fail_once(case, &upstream, vec![step.clone()]).await;
         assert_eq!(windows_added(case).await, expected, "{step:?}");
     }
+    // The refusal may answer a proxy's second copy, while the first waits for a lock.
+    upstream.on_lookup([vec![Status(500)]]);
+    fail_once(case, &upstream, vec![Status(409)]).await;
+    assert_eq!(windows_added(case).await, 3);
     case.database.execute("DELETE FROM idempotency_key").await;
     let deduplicates = case.upstream().await;
     deduplicates.on_lookup([vec![Status(500)]]);
@@ -98,18 +111,42 @@ async fn a_commit_in_the_fourth_window_books_once(case: &Case) {
     service.post(&key, &body).await.expect_reserved();
 }
 
-async fn a_crash_after_the_timeout_and_parking_keep_the_later_time(case: &Case) {
+/// A middleware has answered, and the handler goes on.
+async fn a_commit_long_after_a_503_books_once(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
-    let setup = case.api(&upstream).set("ABSENT_AFTER", "80s").set("SCHEDULER", "off");
-    let (service, body) = (setup.start().await, case.body());
-    upstream.on_post(&body, [vec![Page(504)]]);
-    upstream.on_lookup([vec![Silence]]);
-    let _caller = service.post(&case.key(), &body).send().await.unwrap();
-    eventually("the lookup hangs", async || upstream.requests("GET").pop()).await;
-    service.kill_9();
+    let (service, key, body) = fail_once(case, &upstream, vec![Status(503)]).await;
+    let_pass(case, 390).await;
+    release(case, &upstream).await;
+    assert_eq!(upstream.posts(&body).len(), 1);
+    let reference = &upstream.posts(&body)[0].body["reference"];
+    let shown =
+        run(case.jobs(&upstream), &format!("keys show {}", reference.as_str().unwrap())).await;
+    let ends_ms = "SELECT maybe_sent_until_ms + 118000 AS n FROM idempotency_key";
+    let ends =
+        chrono::DateTime::from_timestamp_millis(case.database.number(ends_ms).await).unwrap();
+    let line = ends.format("wait ends         %FT%T").to_string();
+    assert!(shown.stdout.contains(&line), "{line} {shown:?}");
+
+    upstream.book_late(&body);
+    let_pass(case, 0).await;
+    release(case, &upstream).await;
+    service.post(&key, &body).await.expect_reserved();
+    assert_eq!(upstream.bookings().len(), 1);
+}
+
+async fn a_longer_lease_does_not_shorten_the_wait_after_a_crash(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    crash_during_call(case, &upstream, "lock").await;
+    run(with_long_window(case.jobs(&upstream)).set("LEASE", "5m"), RELEASE).await;
     assert_eq!(windows_added(case).await, 3);
+}
+
+async fn parking_keeps_a_later_time(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    fail_once(case, &upstream, vec![Page(504)]).await;
+    let_pass(case, -200).await;
     run(case.jobs(&upstream), "keys park --reason restore").await.expect_success();
-    assert_eq!(windows_added(case).await, 3);
+    assert_eq!(windows_added(case).await, 5);
 }
 
 /// Kills the server while the booking system holds the call back, and lets the lease end.
@@ -139,11 +176,10 @@ async fn a_call_that_is_lost_in_a_crash_gets_four_windows(case: &Case) {
             assert_ne!(service.post(&key, &body).await.status, 201);
         }
         release(case, &upstream).await;
-        // The lease of 60 s is a part of the three further windows.
         let added = "SELECT maybe_sent_until_ms - created_at_ms AS n FROM idempotency_key \
              WHERE state <> 'completed'";
-        assert_eq!(case.database.number(added).await, 240_000);
-        let_pass(case, 250).await;
+        assert_eq!(case.database.number(added).await, 300_000);
+        let_pass(case, 370).await;
         release(case, &upstream).await;
         service.post(&key, &body).await.expect_problem(409, "outcome-unknown");
         upstream.open_barrier(lock);
@@ -156,14 +192,11 @@ async fn a_call_that_is_lost_in_a_crash_gets_four_windows(case: &Case) {
 }
 
 /// The first call could otherwise commit after the next change, and undo it.
-async fn the_next_change_waits_four_windows_after_a_call_without_a_response(case: &Case) {
+async fn the_next_change_waits_four_windows_after_an_unknown_outcome(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
     let setup = case.api(&upstream).set("ABSENT_AFTER", "80s").set("SCHEDULER", "off");
     let service = setup.start().await;
-    // After a crash, a lease of 60 s is a part of the three further windows.
-    for (step, crashes, seconds) in
-        [(Status(500), false, 100), (Page(504), false, 400), (Silence, true, 340)]
-    {
+    for (step, crashes) in [(Status(500), false), (Page(504), false), (Silence, true)] {
         let created = service.post(&case.key(), &case.body()).await;
         let (id, key, change) = (created.id(), case.key(), json!({"quantity": 2}));
         upstream.on_change([vec![step.clone()], vec![Answer]]);
@@ -183,7 +216,7 @@ async fn the_next_change_waits_four_windows_after_a_call_without_a_response(case
             "SELECT (busy_until_ms - updated_at_ms + 1000) / 20000 * 20 AS n FROM reservation \
              WHERE id = '{id}'"
         );
-        assert_eq!(case.database.number(&busy).await, seconds, "{step:?}");
+        assert_eq!(case.database.number(&busy).await, 400, "{step:?}");
     }
 }
 
@@ -191,12 +224,12 @@ async fn the_next_change_waits_four_windows_after_a_call_without_a_response(case
 async fn a_change_is_not_refused_while_its_call_may_still_commit(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
     let service = with_long_window(case.api(&upstream)).set("ANSWER_WITHIN", "3s").start().await;
-    for (step, unknown_for_s) in [(Page(504), 300), (Status(500), 0)] {
+    for step in [Page(504), Status(500)] {
         let created = service.post(&case.key(), &case.body()).until_final().await;
         let (key, change) = (case.key(), json!({"quantity": 2}));
         let patch = || service.patch(&created.id(), &key, &created.etag(), &change);
         upstream.on_change([vec![step], vec![Status(409)]]);
-        for seconds in [unknown_for_s, 101] {
+        for seconds in [300, 101] {
             assert_eq!(patch().await.status, 503);
             case.wait_for_workers().await;
             let_pass(case, seconds).await;
@@ -287,7 +320,7 @@ async fn a_crash_in_a_recheck_gets_four_windows(case: &Case) {
     crash_during_call(case, &upstream, "lock").await;
     upstream.on_lookup([vec![Status(500)]]);
     let recheck = "state = 'outcome_unknown', next_look_at_ms = 1";
-    assert_eq!(delay_after_crash_ms(case, &upstream, recheck).await, 240_000);
+    assert_eq!(delay_after_crash_ms(case, &upstream, recheck).await, 300_000);
 }
 
 /// The service may stay down, so that no takeover stores the later time.
@@ -357,7 +390,7 @@ async fn a_crash_gets_one_window_only_while_the_system_deduplicates(case: &Case)
     let upstream = case.upstream().await;
     crash_during_call(case, &upstream, "lock").await;
     upstream.on_lookup([vec![Status(500)]]);
-    for (age_ms, delay_ms) in [(60_000, 0), (100 * 86_400_000, 240_000)] {
+    for (age_ms, delay_ms) in [(60_000, 0), (100 * 86_400_000, 300_000)] {
         let state = format!(
             "state = 'in_progress', next_look_at_ms = NULL, created_at_ms = {}",
             LEASE_END_MS - age_ms
@@ -417,4 +450,29 @@ async fn rechecks_go_on_while_lookups_fail(case: &Case) {
     release(case, &upstream).await;
     let is_soon = "looks = 0 AND next_look_at_ms <= unixepoch('subsec') * 1000 + 5001";
     assert_eq!(count_keys(case, is_soon).await, 1);
+}
+
+/// Each recheck repeats such a change, so a longer wait would never end.
+async fn a_change_that_is_not_shown_gets_one_window(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let service = with_long_window(case.api(&upstream)).start().await;
+    let id = service.post(&case.key(), &case.body()).until_final().await.id();
+    upstream.on_change([vec![Showing(json!({"quantity": 1}))]]);
+    let change = service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).await;
+    change.expect_problem(503, "outcome-pending");
+    assert_eq!(windows_added(case).await, 0);
+}
+
+/// A late confirmation could revive an expired hold, after the key has booked another.
+async fn a_confirmation_gets_four_windows_and_a_hold_one(case: &Case) {
+    let supplier = Supplier::start(case, SYSTEMS[1]).await;
+    let setup = with_long_window(supplier.api(case)).set("ANSWER_WITHIN", "2s");
+    let service = setup.set("BOOKING_CONCURRENCY", "off").start().await;
+    for (guest, call, expected) in [("held", Call::Create, 0), ("confirmed", Call::Confirm, 3)] {
+        (0..20).for_each(|_| supplier.gateway.on(guest, call, Fault::ErrorWithoutEffect));
+        let body = json!({"item_code": "ROOM-101", "quantity": 1, "reserved_by": guest});
+        service.post(&case.key(), &body).await.expect_problem(503, "outcome-pending");
+        case.wait_for_workers().await;
+        assert_eq!(windows_added(case).await, expected, "{call:?}");
+    }
 }

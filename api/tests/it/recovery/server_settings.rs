@@ -7,6 +7,8 @@ use crate::support::service::Setup;
 tests!(both [
     cron_without_the_settings_of_the_server_books_nothing_twice,
     cron_retries_a_202_as_long_as_the_server_unless_it_has_a_longer_value,
+    a_running_server_follows_the_times_of_a_later_one_and_nothing_else,
+    cron_forgets_a_key_as_early_as_the_mapping_of_the_server,
 ] sqlite [
     cron_waits_as_long_as_the_server_and_warns_only_of_its_own_values,
     other_programs_wait_as_long_as_the_mapping_of_the_server,
@@ -62,8 +64,8 @@ async fn cron_waits_as_long_as_the_server_and_warns_only_of_its_own_values(case:
     let upstream = case.upstream_with(false, true).await;
     let server = case.api(&upstream).set("ABSENT_AFTER", "10m").set("KEY_RETENTION", "30d");
     crash_during_a_send(case, &upstream, server, Delay(0)).await;
-    // A crashed call gets its in-flight window and four more minutes. That is 24 minutes with both
-    // of the server's times, and about 14 with only one of them.
+    // A crashed call gets its in-flight window and five more minutes. That is 25 minutes with both
+    // of the server's times, and about 15 with only one of them.
     let age = "UPDATE idempotency_key SET lease_until_ms = lease_until_ms - 18 * 60000";
     case.database.execute(age).await;
     case.database.execute("UPDATE server_settings SET booking_timeout_ms = 600000").await;
@@ -118,6 +120,49 @@ async fn other_programs_wait_as_long_as_the_mapping_of_the_server(case: &Case) {
     let other = with_older_mapping(case, &rooms, "api").start().await;
     let warns = |line: &str| ["WARN", "absent_after in", "10m"].iter().all(|it| line.contains(it));
     eventually("the server warns", async || other.log().lines().any(warns).then_some(())).await;
+}
+
+async fn a_running_server_follows_the_times_of_a_later_one_and_nothing_else(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let earlier = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let id = earlier.post(&case.key(), &case.body()).await.expect_reserved().id();
+    let later = case.api(&upstream).set("ABSENT_AFTER", "10m").unset("BOOKING_PARTIAL_PATCH");
+    let later = later.set("SCHEDULER", "off").start().await;
+    let (key, body) = (case.key(), case.body());
+    upstream.on_post(&body, [vec![Status(500)], vec![Answer]]);
+    later.post(&key, &body).await.expect_problem(503, "outcome-pending");
+    case.wait_for_workers().await;
+    // The earlier server's own wait is over by then.
+    let ago = "UPDATE idempotency_key SET maybe_sent_until_ms = created_at_ms - 300000 \
+         WHERE state = 'in_progress'";
+    case.database.execute(ago).await;
+    let wait_ends_at = async |server: &Service| {
+        let keys = server.get("/operator/keys?state=in_progress").unchecked().await.json();
+        keys[0]["wait_ends_at"].as_str().map(str::to_owned)
+    };
+    let expected = wait_ends_at(&later).await;
+    eventually("it follows", async || (wait_ends_at(&earlier).await == expected).then_some(()))
+        .await;
+    earlier.post(&key, &body).await.expect_problem(503, "outcome-pending");
+    assert_eq!(upstream.posts(&body).len(), 1);
+    assert_eq!(earlier.patch(&id, &case.key(), "*", &json!({"quantity": 2})).await.status, 200);
+}
+
+async fn cron_forgets_a_key_as_early_as_the_mapping_of_the_server(case: &Case) {
+    let rooms = Rooms::start().await;
+    let with = |program, deduplicates: &str| {
+        let file = case.folder().join(format!("{program}.toml"));
+        let line = format!("deduplicates = {deduplicates}");
+        std::fs::write(&file, MAPPING.replace("deduplicates = false", &line)).unwrap();
+        rooms.program(case, program).set("BOOKING_MAPPING", file.display())
+    };
+    let service = with("api", "false").set("SCHEDULER", "off").start().await;
+    rooms.on("POST", ScriptedAction::Fail(500));
+    let body = changed(&case.body(), json!({"item_code": "ROOM"}));
+    assert_eq!(service.post(&case.key(), &body).prefer("respond-async").await.status, 202);
+    case.wait_for_workers().await;
+    with("jobs", "'1d'").arguments(["--once", "--job", "release"]).run().await;
+    assert_eq!((rooms.calls("POST"), &*state(case).await), (1, "outcome_unknown"));
 }
 
 async fn cron_forgets_a_key_as_early_as_the_server(case: &Case) {
@@ -180,9 +225,9 @@ async fn a_running_scheduler_delays_a_crashed_call_as_a_new_server_would(case: &
         (state(case).await != "in_progress").then_some(())
     })
     .await;
-    // The lease of 60 s is a part of the longest delay.
+    // That is the longest delay.
     let delay = "SELECT maybe_sent_until_ms - created_at_ms AS n FROM idempotency_key";
-    assert_eq!(case.database.number(delay).await, 240_000);
+    assert_eq!(case.database.number(delay).await, 300_000);
 }
 
 async fn a_refresh_allows_for_the_lag_in_the_mapping_of_the_server(case: &Case) {

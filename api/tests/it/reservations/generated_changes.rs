@@ -13,8 +13,7 @@ use crate::common::wire::{HttpConnection, UnframedBody, response};
 use crate::support::prelude::*;
 
 tests!("slow": sqlite [
-    our_protocol_with_all_fields,
-    our_protocol_with_the_set_fields,
+    our_protocol,
     a_mapping,
     octo,
 ]);
@@ -27,8 +26,7 @@ const MAPPED: [&str; 4] = ["people", "from", "until", "note"];
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Protocol {
-    Full,
-    Partial,
+    Own,
     Mapping,
     Octo,
 }
@@ -112,7 +110,7 @@ impl Booking {
             shown["note"] = note.chars().take(12).collect::<String>().into();
         }
         match protocol {
-            Protocol::Full | Protocol::Partial => {
+            Protocol::Own => {
                 (shown["booking_id"], shown["reference"]) = (reference.into(), reference.into());
                 shown
             }
@@ -137,7 +135,7 @@ impl System {
     /// The fields that a request has, under our names.
     fn read(&self, body: &Value) -> Value {
         let theirs: &[&str] = match self.protocol {
-            Protocol::Full | Protocol::Partial => &FIELDS,
+            Protocol::Own => &FIELDS,
             Protocol::Mapping => &MAPPED,
             Protocol::Octo => &["unitItems", "availabilityId", "", "notes"],
         };
@@ -182,7 +180,7 @@ impl System {
         }
         let Some(booking) = self.bookings.get_mut(reference) else {
             return match protocol {
-                Protocol::Full | Protocol::Partial => (404, json!({"reference": reference})),
+                Protocol::Own => (404, json!({"reference": reference})),
                 Protocol::Mapping => (200, json!([])),
                 Protocol::Octo => (400, json!({"error": "INVALID_BOOKING_UUID"})),
             };
@@ -224,8 +222,7 @@ async fn start_service(case: &Case, protocol: Protocol, port: u16) -> Service {
     let setup = setup.set("BOOKING_TIMEOUT", "1s").set("BOOKING_CONCURRENCY", "off");
     let file = case.folder().join("system.toml");
     let setup = match protocol {
-        Protocol::Full => setup,
-        Protocol::Partial => setup.set("BOOKING_PARTIAL_PATCH", true),
+        Protocol::Own => setup.set("BOOKING_PARTIAL_PATCH", true),
         Protocol::Mapping => {
             let text = include_str!("../../../../mappings/json-server.toml")
                 .replace("\"60s\"", "\"500ms\"")
@@ -311,7 +308,7 @@ async fn run_reservation(
         let broken = FIELDS.into_iter().find_map(|name| {
             // No request with all fields can keep an end that the system is not known to adjust.
             let is_unavoidable = (quirk, name) == (Quirk::AddsMinutes, "ends_at")
-                && protocol != Protocol::Partial
+                && protocol != Protocol::Own
                 && ours["differences"].get(name).is_none();
             let is_untold = name != "note"
                 && set.get(name).is_some_and(|new| *new != ours[name] && *new != after[name])
@@ -351,16 +348,12 @@ async fn run(case: &Case, protocol: Protocol) {
     // A service that refuses everything keeps both rules.
     let statuses = Vec::from_iter(results.into_iter().flatten().flatten());
     let count = |status| statuses.iter().filter(|it| **it == status).count();
-    let least = statuses.len() / if protocol == Protocol::Full { 10 } else { 3 };
+    let least = statuses.len() / 3;
     assert!(count(200) >= least && count(422) > 0, "{statuses:?}");
 }
 
-async fn our_protocol_with_all_fields(case: &Case) {
-    run(case, Protocol::Full).await;
-}
-
-async fn our_protocol_with_the_set_fields(case: &Case) {
-    run(case, Protocol::Partial).await;
+async fn our_protocol(case: &Case) {
+    run(case, Protocol::Own).await;
 }
 
 async fn a_mapping(case: &Case) {

@@ -3,7 +3,9 @@
 mod after_staff;
 mod cancel_order;
 mod changes;
+mod changes_off;
 mod clear;
+mod denied_cancellations;
 mod differences;
 mod ensure;
 mod extras;

@@ -1,16 +1,15 @@
 //! With our own protocol, a change alters only the fields that its caller has set.
 
+use crate::booking_systems::adapters::{SYSTEMS, Supplier};
 use crate::support::appointment::{Appointment, at};
 use crate::support::prelude::*;
 
 tests!(both [
     the_values_before_the_first_call_outlast_a_crash,
-    an_erased_reservation_needs_a_partial_patch,
+    an_erased_reservation_can_be_changed,
     a_key_of_the_last_release_ends_without_erasing,
-    cron_sends_what_the_server_would_send,
+    the_old_values_are_read_anew_while_no_call_is_in_doubt,
 ] sqlite [
-    a_patch_with_all_fields_overwrites_no_other_value,
-    a_spelling_of_the_system_is_no_other_value,
     a_partial_patch_has_only_the_set_fields,
     a_partial_patch_does_not_guess_the_other_end,
     the_nulls_of_an_sdk_set_nothing,
@@ -22,9 +21,9 @@ tests!(both [
     a_key_of_the_last_release_reports_a_note_that_it_has_not_erased,
     a_refusal_holds_although_staff_edit_meanwhile,
     the_sandbox_gets_partial_patches,
+    a_lookup_tells_what_a_204_has_booked,
+    a_lookup_that_lags_or_fails_leaves_the_204_alone,
 ]);
-
-const PARTIAL: (&str, &str) = ("BOOKING_PARTIAL_PATCH", "true");
 
 fn extras() -> Value {
     json!({"contact": {"email": "h@example.com", "phone": "03 1111"}, "metadata": {"seat": "7"}})
@@ -45,7 +44,7 @@ fn expect_refusal(reply: &Reply, words: &[&str]) {
 }
 
 /// Kills the server during a `PATCH` that gets this script. Later ones get the usual response.
-async fn crash_during(
+pub(super) async fn crash_during(
     case: &Case,
     booked: &Appointment<'_>,
     change: &Value,
@@ -60,34 +59,8 @@ async fn crash_during(
     key
 }
 
-async fn a_patch_with_all_fields_overwrites_no_other_value(case: &Case) {
-    let booked = Appointment::book_with(case, extras(), Answer).await;
-    for (field, value) in edits().as_object().unwrap() {
-        let ours = booked.booked(&[field])[0].take();
-        booked.staff_set(json!({field: value}));
-        let refused = booked.patch(json!({"quantity": 2})).await;
-        expect_refusal(&refused, &[&format!("`{field}`"), "BOOKING_PARTIAL_PATCH"]);
-        booked.staff_set(json!({field: ours}));
-    }
-    assert_eq!(booked.calls()[1], 0);
-
-    // A recorded difference is in the way too.
-    let slot = json!({"ends_at": at("10:00")});
-    let booked =
-        Appointment::book_with(case, json!({"ends_at": null}), Showing(slot.clone())).await;
-    booked.staff_set(slot);
-    expect_refusal(&booked.patch(json!({"note": "aisle"})).await, &["`ends_at`"]);
-}
-
-async fn a_spelling_of_the_system_is_no_other_value(case: &Case) {
-    let booked = Appointment::book_with(case, extras(), Answer).await;
-    let contact = json!({"email": "H@example.com", "phone": "031111", "fax": null, "zip": ""});
-    booked.staff_set(json!({"reserved_by": "HANAKO", "contact": contact, "metadata": null}));
-    booked.change(json!({"quantity": 2})).await;
-}
-
 async fn a_partial_patch_has_only_the_set_fields(case: &Case) {
-    let booked = Appointment::book_under(case, &[PARTIAL], extras(), Answer).await;
+    let booked = Appointment::book_with(case, extras(), Answer).await;
     booked.staff_set(edits());
     let differences = json!({"starts_at": at("08:00"), "ends_at": at("10:00"), "note": true});
     assert_eq!(booked.change(json!({"quantity": 2})).await["differences"], differences);
@@ -100,13 +73,13 @@ async fn a_partial_patch_has_only_the_set_fields(case: &Case) {
 }
 
 async fn a_partial_patch_does_not_guess_the_other_end(case: &Case) {
-    let booked = Appointment::book_under(case, &[PARTIAL], json!({}), Answer).await;
+    let booked = Appointment::book_with(case, json!({}), Answer).await;
     booked.staff_set(json!({"starts_at": at("14:00"), "ends_at": at("14:15")}));
     expect_refusal(&booked.patch(json!({"ends_at": at("09:30")})).await, &["`starts_at`"]);
     booked.change(json!({"starts_at": at("09:00"), "ends_at": at("09:30")})).await;
 
     // Without a period of ours, the system judges the new time.
-    let booked = Appointment::book_under(case, &[PARTIAL], json!({"ends_at": null}), Answer).await;
+    let booked = Appointment::book_with(case, json!({"ends_at": null}), Answer).await;
     booked.staff_set(json!({"ends_at": at("10:00")}));
     booked.change(json!({"starts_at": at("08:00")})).await;
     assert_eq!(booked.booked(&["ends_at"]), json!([at("10:00")]));
@@ -119,39 +92,21 @@ async fn the_nulls_of_an_sdk_set_nothing(case: &Case) {
         body[field] = value;
         body
     };
-    let booked = Appointment::book_under(case, &[PARTIAL], nulls.clone(), Answer).await;
+    let booked = Appointment::book_with(case, nulls.clone(), Answer).await;
     booked.staff_set(edits());
     booked.change(nulls.clone()).await;
     assert_eq!(booked.calls(), [0, 0, 0]);
     booked.change(with("quantity", json!(2))).await;
     booked.change(with("clear", json!(["note"]))).await;
     assert_eq!(booked.sent_changes(), [json!({"quantity": 2}), json!({"note": null})]);
-
-    let booked = Appointment::book_with(case, nulls.clone(), Answer).await;
-    booked.staff_set(json!({"note": "must not eat nuts"}));
-    expect_refusal(&booked.patch(with("quantity", json!(2))).await, &["`note`"]);
 }
 
-async fn an_erased_reservation_needs_a_partial_patch(case: &Case) {
-    for setting in [("BOOKING_LOOKUP", "true"), ("BOOKING_LOOKUP", "false"), PARTIAL] {
-        let booked = Appointment::book_under(case, &[setting], json!({}), Answer).await;
-        let erase = ["person", "erase", "--reservation", &booked.id, "--reason", "asked"];
-        case.program("jobs").arguments(erase).run().await.expect_success();
-        if setting == PARTIAL {
-            assert_eq!(booked.change(json!({"quantity": 2})).await.get("differences"), None);
-            assert_eq!(booked.sent_changes(), [json!({"quantity": 2})]);
-        } else {
-            let refused = booked.patch(json!({"quantity": 2})).await;
-            expect_refusal(&refused, &["erased", "BOOKING_PARTIAL_PATCH"]);
-            assert_eq!(booked.calls(), [0, 0, 0]);
-        }
-        booked.service.kill_9();
-        case.database
-            .execute(
-                "DELETE FROM booking_system; DELETE FROM idempotency_key; DELETE FROM reservation",
-            )
-            .await;
-    }
+async fn an_erased_reservation_can_be_changed(case: &Case) {
+    let booked = Appointment::book(case).await;
+    let erase = ["person", "erase", "--reservation", &booked.id, "--reason", "asked"];
+    case.program("jobs").arguments(erase).run().await.expect_success();
+    assert_eq!(booked.change(json!({"quantity": 2})).await.get("differences"), None);
+    assert_eq!(booked.sent_changes(), [json!({"quantity": 2})]);
 }
 
 /// The system adds 15 minutes to every end.
@@ -232,7 +187,7 @@ async fn a_rewritten_note_does_not_hold_up_the_next_one(case: &Case) {
 async fn a_key_of_the_last_release_reports_a_note_that_it_has_not_erased(case: &Case) {
     let change = json!({"starts_at": null, "ends_at": null, "note": null, "clear": ["note"]});
     let nulls = json!({"starts_at": null, "ends_at": null, "note": null});
-    let booked = Appointment::book_under(case, &[PARTIAL], nulls, Answer).await;
+    let booked = Appointment::book_with(case, nulls, Answer).await;
     booked.staff_set(json!({"note": "must not eat nuts"}));
     let key = crash_during(case, &booked, &change, vec![Silence]).await;
     booked.staff_set(json!({"note": "must not eat nuts"}));
@@ -248,7 +203,7 @@ async fn a_key_of_the_last_release_reports_a_note_that_it_has_not_erased(case: &
 /// 0.18.0 stored no list of the cleared fields, and sent the note of staff back.
 async fn a_key_of_the_last_release_ends_without_erasing(case: &Case) {
     let change = json!({"quantity": 2, "starts_at": null, "ends_at": null, "note": null, "clear": ["starts_at", "ends_at"]});
-    let booked = Appointment::book_under(case, &[PARTIAL], json!({"note": null}), Answer).await;
+    let booked = Appointment::book_with(case, json!({"note": null}), Answer).await;
     booked.staff_set(json!({"note": "must not eat nuts"}));
     let key = crash_during(case, &booked, &change, vec![Silence]).await;
     let item = &booked.created.json()["item_code"];
@@ -269,41 +224,60 @@ async fn a_key_of_the_last_release_ends_without_erasing(case: &Case) {
     assert_eq!(fields, json!([2, null, null, "must not eat nuts"]));
 }
 
-async fn cron_sends_what_the_server_would_send(case: &Case) {
-    for (of_server, of_cron, is_partial) in
-        [("true", None, true), ("true", Some("false"), false), ("false", Some("true"), false)]
-    {
-        let settings = [(PARTIAL.0, of_server), ("SCHEDULER", "off")];
-        let booked = Appointment::book_under(case, &settings, json!({}), Answer).await;
-        crash_during(case, &booked, &json!({"quantity": 2}), vec![Silence]).await;
-        let cron = case.jobs(&booked.upstream).arguments(["--once"]);
-        of_cron
-            .into_iter()
-            .fold(cron, |cron, own| cron.set(PARTIAL.0, own))
-            .run()
-            .await
-            .expect_success();
-        assert_eq!(
-            booked.sent_changes()[1].get("note").is_none(),
-            is_partial,
-            "{of_server} {of_cron:?}"
-        );
-        case.database
-            .execute(
-                "DELETE FROM booking_system; DELETE FROM idempotency_key; DELETE FROM reservation",
-            )
-            .await;
+async fn the_sandbox_gets_partial_patches(case: &Case) {
+    let separate = Supplier::start(case, SYSTEMS[0]).await;
+    let url = format!("http://127.0.0.1:{}", separate.gateway.port);
+    let of_compose = Case::new(case.engine).await;
+    let compose =
+        of_compose.program("api").set("BOOKING_URL", &url).set("BOOKING_SANDBOX_URL", &url);
+    for setup in [case.program("api"), compose] {
+        let service = setup.start().await;
+        let body = changed(&case.body(), json!({"item_code": "ROOM-101", "note": "window"}));
+        let id = service.post(&case.key(), &body).await.expect_reserved().id();
+        let done = service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).await;
+        assert_eq!((done.status, done.json().get("differences")), (200, None), "{done:?}");
     }
 }
 
-async fn the_sandbox_gets_partial_patches(case: &Case) {
-    let service = case.program("api").start().await;
-    let body = changed(&case.body(), json!({"item_code": "ROOM-101", "note": "window"}));
-    let id = service.post(&case.key(), &body).await.expect_reserved().id();
-    let done = service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).await;
-    assert_eq!((done.status, done.json().get("differences")), (200, None), "{done:?}");
-    assert_eq!(
-        case.database.number("SELECT booking_partial_patch AS n FROM server_settings").await,
-        1
-    );
+fn applied_with_204() -> Vec<Step> {
+    vec![Book, Raw(204, "text/plain", &[], String::new())]
+}
+
+/// The system moves the end with the start.
+async fn a_lookup_tells_what_a_204_has_booked(case: &Case) {
+    let booked = Appointment::book(case).await;
+    let moved = json!({"starts_at": at("08:00"), "ends_at": at("08:15")});
+    booked.upstream.on_change([applied_with_204()]);
+    booked.upstream.on_lookup([vec![Answer], booked.showing(moved)]);
+    let done = booked.change(json!({"starts_at": at("08:00")})).await;
+    assert_eq!(done["differences"], json!({"ends_at": at("08:15")}));
+    assert_eq!(booked.calls(), [2, 1, 0]);
+}
+
+async fn a_lookup_that_lags_or_fails_leaves_the_204_alone(case: &Case) {
+    let booked = Appointment::book(case).await;
+    let cached = json!({"booking_id": "1", "reference": booked.id, "quantity": 9}).to_string();
+    let cached = vec![Raw(200, "application/json", &[("Age", "30")], cached)];
+    let lookups = [booked.showing(json!({"quantity": 1})), vec![Status(500)], cached];
+    for (quantity, after) in (2..).zip(lookups) {
+        booked.upstream.on_change([applied_with_204()]);
+        booked.upstream.on_lookup([vec![Answer], after]);
+        assert_eq!(booked.change(json!({"quantity": quantity})).await.get("differences"), None);
+    }
+}
+
+/// Staff edit the field before and while the change waits under a token that may only read.
+async fn the_old_values_are_read_anew_while_no_call_is_in_doubt(case: &Case) {
+    let booked = Appointment::book(case).await;
+    booked.staff_set(json!({"quantity": 3}));
+    booked.upstream.on_change([vec![Status(403)]]);
+    let change = booked.service.patch(&booked.id, &case.key(), "*", &json!({"quantity": 2}));
+    assert_eq!(change.clone().prefer("respond-async").await.status, 202);
+    eventually("a call is rejected", async || (booked.calls()[1] > 0).then_some(())).await;
+    booked.staff_set(json!({"quantity": 4}));
+    let next = booked.calls()[0] + 1;
+    eventually("a lookup shows the edit", async || (booked.calls()[0] >= next).then_some(())).await;
+    booked.upstream.on_change([vec![Status(500)], vec![Status(422)]]);
+    booked.settle_after_the_window().await;
+    change.await.expect_problem(422, "booking-rejected");
 }

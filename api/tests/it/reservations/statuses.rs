@@ -3,7 +3,10 @@
 use crate::support::appointment::Appointment;
 use crate::support::prelude::*;
 
-tests!(both [a_cancellation_ends_once_its_word_is_declared] sqlite [
+tests!(both [
+    a_cancellation_ends_once_its_word_is_declared,
+    a_refusal_after_a_lost_call_counts_if_the_unknown_word_was_there_before,
+] sqlite [
     a_word_of_the_table_means_the_same_everywhere,
     an_unknown_word_neither_confirms_nor_ends,
     no_response_with_an_unknown_word_cancels,
@@ -99,7 +102,8 @@ async fn no_response_with_an_unknown_word_cancels(case: &Case) {
 
 async fn a_refusal_after_a_lost_call_does_not_outweigh_an_unknown_word(case: &Case) {
     let booked = Appointment::book_under(case, &QUICK, json!({}), Answer).await;
-    booked.staff_set(json!({"status": "inactive"}));
+    booked.staff_set(json!({"status": "InHouse"}));
+    booked.upstream.on_lookup([vec![Answer], booked.showing(json!({"status": "inactive"}))]);
     booked.upstream.on_change([vec![Status(502)], vec![Status(409)]]);
     booked.service.delete(&booked.id).await.expect_problem(503, "outcome-pending");
     let is_due = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, next_look_at_ms = 1 \
@@ -112,6 +116,19 @@ async fn a_refusal_after_a_lost_call_does_not_outweigh_an_unknown_word(case: &Ca
         (booked.calls()[2] >= enough).then_some(())
     })
     .await;
+}
+
+async fn a_refusal_after_a_lost_call_counts_if_the_unknown_word_was_there_before(case: &Case) {
+    let settings = [QUICK[0], QUICK[1], ("SCHEDULER", "off")];
+    let booked = Appointment::book_under(case, &settings, json!({}), Answer).await;
+    booked.staff_set(json!({"status": "InHouse"}));
+    booked.upstream.on_change([vec![Status(502)], vec![Status(422)]]);
+    booked.service.delete(&booked.id).await.expect_problem(503, "outcome-pending");
+    case.wait_for_workers().await;
+    case.end_in_flight_window("state = 'in_progress'").await;
+    booked.service.delete(&booked.id).await.expect_problem(422, "booking-rejected");
+    booked.upstream.on_change([]);
+    booked.change(json!({"quantity": 2})).await;
 }
 
 async fn only_a_booking_has_a_status(case: &Case) {

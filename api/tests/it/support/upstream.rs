@@ -227,6 +227,11 @@ impl Upstream {
         edit(self.memory().bookings.iter_mut().find(|b| b.reference == reference).unwrap());
     }
 
+    /// Commits the first `POST` for this item, whose response was sent long ago.
+    pub fn book_late(&self, item: &Value) {
+        answers::book(self, &self.posts(item)[0]);
+    }
+
     pub fn bookings_of(&self, item: &Value) -> Vec<Booking> {
         self.bookings()
             .into_iter()

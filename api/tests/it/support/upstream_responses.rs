@@ -191,7 +191,7 @@ fn no_such_booking(request: &Request) -> Value {
 }
 
 /// Creates a booking, or returns the earlier one if keys are deduplicated and this key was used.
-fn book(upstream: &Upstream, request: &Request) -> Booking {
+pub(super) fn book(upstream: &Upstream, request: &Request) -> Booking {
     let key = request.head.header("idempotency-key").unwrap_or_default().to_owned();
     let deduplicates = upstream.inner().deduplicates;
     let mut memory = upstream.memory();

@@ -35,8 +35,11 @@ async fn result_with_headers(
 }
 
 /// The edits of a file, and its result if the lookup tells nothing.
-const FILES: [(&[(&str, &str)], &str); 3] =
-    [(&[], "booked"), (&[NAMES_PENDING, CONDITION], "booked"), (&[NAMES_PENDING], "look again")];
+const FILES: [(&[(&str, &str)], &str); 3] = [
+    (&[], "look again"),
+    (&[NAMES_PENDING, CONDITION], "booked"),
+    (&[NAMES_PENDING], "look again"),
+];
 
 #[tokio::test]
 async fn the_row_with_that_id_is_the_response_and_never_a_refusal() {
@@ -75,19 +78,5 @@ async fn no_other_row_and_no_error_of_the_lookup_changes_the_result() {
         for (edits, expected) in FILES {
             assert_eq!(result(edits, lookup).await, expected, "{edits:?} {lookup:?}");
         }
-    }
-}
-
-#[tokio::test]
-async fn an_id_alone_is_a_booking_unless_the_file_names_pending() {
-    let only_id = ("is = \"booked\"", "is = 'booked', id = '= body.id'");
-    for (state, is_done) in [("row.state", true), ("'booked' if row.ok else 'pending'", false)] {
-        let mut mapped = MappedSystem::with(&[only_id, ("row.state", state)]).await;
-        let details = &details(&json!({}));
-        let new = NewBooking { reference: ID, reservation_id: ID, details, used_before: false };
-        let (context, responses) = (Context::new(ID), [(201, r#"{"id":7}"#), (200, &list(&[]))]);
-        let (result, ()) =
-            tokio::join!(mapped.system.create(&new, &context), mapped.server.respond(&responses));
-        assert_eq!(matches!(result, WriteReply::Done { .. }), is_done, "{state}");
     }
 }

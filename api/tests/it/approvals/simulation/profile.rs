@@ -148,7 +148,9 @@ impl Profile {
             path.display().to_string()
         };
         match self.protocol {
-            Protocol::Own => setup.set("BOOKING_IDEMPOTENT", self.deduplicates),
+            Protocol::Own => setup
+                .set("BOOKING_IDEMPOTENT", self.deduplicates)
+                .set("BOOKING_PARTIAL_PATCH", true),
             Protocol::Octo => {
                 setup.set("BOOKING_PROTOCOL", "octo").set("OCTO_ITEMS", file(OCTO_ITEMS))
             }

@@ -142,11 +142,11 @@ impl System {
         let mapping = MAPPING
             .replace("\"10m\"", "'1s'\nrules = [{ status = 403, is = 'misconfigured' }]")
             .replace("[create]", "[create]\njson.reserved_by = '= reserved_by'");
+        let own =
+            |setup: Setup| setup.set("BOOKING_IDEMPOTENT", true).set("BOOKING_PARTIAL_PATCH", true);
         let mapping = match self.state().protocol {
-            Protocol::Own => return setup.set("BOOKING_IDEMPOTENT", true),
-            Protocol::WithoutLookups => {
-                return setup.set("BOOKING_IDEMPOTENT", true).set("BOOKING_LOOKUP", false);
-            }
+            Protocol::Own => return own(setup),
+            Protocol::WithoutLookups => return own(setup).set("BOOKING_LOOKUP", false),
             Protocol::Octo => {
                 let items = "items.ROOM = { product = 'room', option = 'DEFAULT', unit = 'adult' }";
                 return setup.set("BOOKING_PROTOCOL", "octo").set("OCTO_ITEMS", file(items));
