@@ -289,7 +289,7 @@ fn format_detail(
         let by = step.by.as_ref().map(|by| format!("by {by}"));
         let by = by.map(|by| step.by_account.iter().fold(by, |by, of| format!("{by} of {of}")));
         let key = step.key.as_ref().filter(|_| step.result == "pending");
-        let is_active = step.booking_stands.map(|_| "the booking stands".to_owned());
+        let is_active = step.booking_stands.map(|_| "the booking may still be active".to_owned());
         let more = [values, step.reason.clone(), step.text.clone(), is_active, by];
         let more = more.into_iter().flatten().chain(key.map(|key| format!("key {key}")));
         let more = more.collect::<Vec<_>>().join("; ");

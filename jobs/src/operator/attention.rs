@@ -321,7 +321,7 @@ impl Operator {
             && let Ok(seen) = &booked
             && standing_booking::dismiss(db, seen, is_refused, action.as_ref()).await?
         {
-            return Ok("the booking stands");
+            return Ok("the booking may still be active");
         }
         if matches!(kind, None | Some(DismissibleKind::BrokenPromise))
             && let Some(id) = operator_id(id)
