@@ -27,7 +27,12 @@ export async function startBookingSystem({ hasLookups }) {
     });
     await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
     return Object.assign(system, {
-        settings: { BOOKING_URL: `http://127.0.0.1:${server.address().port}`, BOOKING_IDEMPOTENT: "false", BOOKING_LOOKUP: `${hasLookups}` },
+        settings: {
+            BOOKING_URL: `http://127.0.0.1:${server.address().port}`,
+            BOOKING_IDEMPOTENT: "false",
+            BOOKING_LOOKUP: `${hasLookups}`,
+            BOOKING_PARTIAL_PATCH: "true",
+        },
         stop: () => (server.closeAllConnections(), server.close()),
     });
 }

@@ -290,7 +290,7 @@ test("the lookup, the preview and the result warn of a key that was parked befor
     const moved = await startBookingSystem({ hasLookups: true });
     t.after(moved.stop);
     await service.start(moved.settings);
-    // Parking starts the in-flight window again.
+    // Parking starts the wait again.
     await eventually(async () => (await get("/operator/keys?state=outcome_unknown")).every(isPastWindow));
     const [english, japanese] = ["only the old booking system knows", "移行前の予約システムでしか分かりません"];
 

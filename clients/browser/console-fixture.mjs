@@ -7,7 +7,7 @@ import axe from "axe-core";
 
 import { startService, TOKEN } from "./service.mjs";
 
-/** The server allows "not booked" only after the in-flight window. */
+/** The server allows "not booked" only after the wait, which these settings cut to four seconds. */
 export const SHORT_WINDOW = { BOOKING_TIMEOUT: "1s", BOOKING_CONNECT_TIMEOUT: "900ms", ANSWER_WITHIN: "1s", ABSENT_AFTER: "1ms" };
 export const isPastWindow = (key) => Date.parse(key.wait_ends_at) + 100 < Date.now();
 

@@ -346,7 +346,7 @@ test("a refused cancellation needs a person, and its history says that the booki
         await page.keyboard.press("Enter");
         await page.locator("#attention").getByText("<b>Too late</b> to cancel").waitFor();
         await page.getByRole("link", { name: "order-1042" }).click();
-        await page.locator("#notice").getByText("the booking is still active").waitFor();
+        await page.locator("#notice").getByText("The booking may still be active").waitFor();
         assert.deepEqual((await history(page)).slice(1), [
             "The shop asked to cancel the order",
             "The cancellation was refused",

@@ -21,9 +21,9 @@ import helpers  # noqa: E402
 from sdk_page import PRINTED_URL, read_section  # noqa: E402
 from service import ROOT  # noqa: E402
 
-DEADLINE = 300
 KEYS_PAGE = (ROOT / "docs/api/keys.md").read_text()
 LIBRARIES_PAGE = (ROOT / "docs/api/libraries.md").read_text()
+(DEADLINE,) = map(int, re.findall(r"Retry for (\d+) s", KEYS_PAGE))
 (STATUSES,) = re.findall(r"`statuses` is `(.+?)`", LIBRARIES_PAGE)
 ORDER = {"item_code": "ROOM", "quantity": 1, "reserved_by": "taro"}
 

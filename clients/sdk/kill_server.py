@@ -2,7 +2,7 @@
 
     python kill_server.py [NAME...]
 
-run.py and loops.py generate the SDKs first. The server keeps its default timings, so a recovery takes up to two minutes.
+run.py and loops.py generate the SDKs first. The server keeps its default timings, so a recovery takes up to six minutes.
 Each caller has a server of its own, so that the kill waits for its calls, however slowly the others start.
 """
 
@@ -119,7 +119,8 @@ def crash(name: str, caller: Caller, system: Service, deduplicates: bool) -> str
     gateway = Gateway()
     with p.Proxy(system.sandbox_port) as proxy, ExitStack() as stack:
         with STARTING:
-            service = stack.enter_context(Service(BOOKING_URL=proxy.url, BOOKING_IDEMPOTENT=json.dumps(deduplicates)))
+            settings = {"BOOKING_URL": proxy.url, "BOOKING_IDEMPOTENT": json.dumps(deduplicates), "BOOKING_PARTIAL_PATCH": "true"}
+            service = stack.enter_context(Service(**settings))
             requests = [Request(service.url, f"the-key-of-order-{number}") for number in (1, 2)]
             if caller.sends_any_method:
                 requests += [on_a_new_reservation(service, method) for method in ("PATCH", "DELETE")]

@@ -2,16 +2,34 @@
 
 import asyncio
 import json
+from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import AsyncMock
 
 import httpx
 import pytest
 from server import NO_SERVER, RESERVATION, ROOM, URL, http, problem, reservation
 
 from reservation_client import AsyncClient, Client, FileStore, KeyReused, OutcomeUnknown
+
+
+@pytest.mark.parametrize(("retry_after", "attempts"), [(590, 2), (601, 1)])
+def test_the_default_deadline_is_ten_minutes(retry_after: int, attempts: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    sent: list[httpx.Request] = []
+
+    async def unknown_at_first(request: httpx.Request) -> httpx.Response:
+        sent.append(request)
+        response = problem(409, "outcome-unknown", "ask") if len(sent) == 1 else reservation(request)
+        response.headers["Retry-After"] = str(retry_after)
+        return response
+
+    monkeypatch.setattr("reservation_client._io.AsyncIo.sleep", AsyncMock())
+    with suppress(OutcomeUnknown):
+        asyncio.run(AsyncClient(URL, http=http(unknown_at_first)).ensure("17", ROOM))
+    assert len(sent) == attempts
 
 
 def test_the_async_client_repeats_the_same_order() -> None:

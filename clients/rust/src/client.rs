@@ -90,7 +90,7 @@ impl Client {
             shown_url: shown_url(base_url, url).trim_end_matches('/').to_owned(),
             http: http?,
             token: None,
-            deadline: Duration::from_secs(300),
+            deadline: Duration::from_mins(10),
             attempt_timeout: Duration::from_secs(40),
             pause: Duration::from_secs(1),
             keep_for: Duration::from_secs(20 * 3600),
@@ -128,7 +128,7 @@ impl Client {
         Ok(self)
     }
 
-    /// Limits one call, including all attempts and pauses; 300 s by default. With zero nothing is
+    /// Limits one call, including all attempts and pauses; 600 s by default. With zero nothing is
     /// sent.
     #[must_use]
     pub fn deadline(mut self, deadline: Duration) -> Self {

@@ -10,7 +10,7 @@ export interface ClientOptions {
   /** Bearer token. */
   token?: string;
   /**
-   * Limit for one call, including all attempts and pauses; 300 s by default.
+   * Limit for one call, including all attempts and pauses; 600 s by default.
    * With 0 nothing is sent. `Infinity` is refused.
    */
   deadline?: number;
@@ -59,7 +59,7 @@ export function readSettings(baseUrl: string, options: ClientOptions): Settings 
     shownUrl: mayHavePassword ? hidePassword(base) : base,
     token: options.token,
     authorization: basic ?? (options.token && `Bearer ${options.token}`),
-    deadline: milliseconds("deadline", options.deadline ?? 300_000, { zero: true, most: Number.MAX_VALUE }),
+    deadline: milliseconds("deadline", options.deadline ?? 600_000, { zero: true, most: Number.MAX_VALUE }),
     attemptTimeout: milliseconds("attemptTimeout", options.attemptTimeout ?? 40_000),
     pause: milliseconds("pause", options.pause ?? 1000, { zero: true, most: LARGEST_PAUSE_SETTING }),
     keepFor: milliseconds("keepFor", options.keepFor ?? 20 * 3_600_000),

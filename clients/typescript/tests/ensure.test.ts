@@ -21,6 +21,18 @@ test("an order has one reference", async () => {
   assert.deepEqual(server.seen, []);
 });
 
+test("the default deadline is ten minutes", async (t) => {
+  const [status, unknown] = problem(409, "outcome-unknown", "ask");
+  const now = t.mock.method(performance, "now");
+  for (const [elapsed, attempts] of [[590_000, 2], [600_000, 1]] as const) {
+    let sent = 0;
+    now.mock.mockImplementation(() => (sent ? elapsed : 0));
+    const fetch = async () => ((sent += 1) === 1 ? Response.json(unknown, { status }) : Response.json(MADE, { status: 201 }));
+    await Promise.allSettled([new Client(URL, null, { pause: 0, fetch }).ensure("17", ROOM)]);
+    assert.equal(sent, attempts);
+  }
+});
+
 test("nothing is sent after retryFor, although only the wall clock shows a sleep", async (t) => {
   const sent: (string | null)[] = [];
   t.mock.method(Date, "now", () => sent.length * 299_750);

@@ -31,7 +31,7 @@ class _Client(Generic[AnyIo]):
         store: AnyStore | None = None,
         *,
         token: str | None = None,
-        deadline: float = 300.0,
+        deadline: float = 600.0,
         attempt_timeout: float = 40.0,
         pause: float = 1.0,
         keep_for: float = 20 * 3600.0,
