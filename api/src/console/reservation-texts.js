@@ -154,10 +154,10 @@ export const WORDS = {
     ],
     close_done: ["The shop asked to cancel the order", "ショップが注文のキャンセルを依頼しました"],
     cancel_failed: ["The cancellation failed", "キャンセルできませんでした"],
-    bookingStands: ["The booking is still active.", "予約は残っています。"],
+    bookingStands: ["The booking may still be active.", "予約が残っている可能性があります。"],
     is_not_cancelled: [
-        "A cancellation was requested, but the booking is still active. It is not cancelled.",
-        "キャンセルの依頼がありましたが、予約は残っています。キャンセルされていません。",
+        "A cancellation was requested, but has not succeeded. The booking may still be active.",
+        "キャンセルの依頼がありましたが、完了していません。予約が残っている可能性があります。",
     ],
     operator_dismissed: [
         "An operator took it off the list “Needs a person”",

@@ -157,7 +157,7 @@ export const TEXTS = {
   dismiss: ["Dismiss…", "一覧から外す…"], dismissNow: ["Dismiss", "一覧から外す"], keepListed: ["Keep it on the list", "やめる"],
   askDismiss: ["Take {order} off the list?", "{order} を一覧から外しますか？"],
   afterDismiss: ["Its booking stays, and may be charged.", "予約は残るため、料金が発生する場合があります。"],
-  dismissed: ["It is off the list. The booking is still active.", "一覧から外しました。予約は残っています。"],
+  dismissed: ["It is off the list. The reservation stays confirmed.", "一覧から外しました。記録は確定のままです。"],
   afterDismissPromise: ["The service will not send its request again.", "リクエストは再送されません。"],
   dismissedPromise: ["It is off the list.", "一覧から外しました。"],
   noNames: ["Do not write a name here: the audit log is never erased.", "監査記録は消去できません。氏名は書かないでください。"],

@@ -12,7 +12,7 @@ use crate::operator::attention::{AttentionEntry, AttentionList, DismissibleKind}
 
 #[derive(Debug, Subcommand)]
 pub enum AttentionCommand {
-    /// List the bookings that closed orders still have, the requests with a 202 that keep failing or
+    /// List the bookings that could not be cancelled, the requests with a 202 that keep failing or
     /// were given up, the keys that do not settle, and the webhooks that a move has disabled
     List,
     /// Remove a failed cancellation or a dropped request from the list

@@ -178,7 +178,8 @@ pub(super) fn text(code: Code) -> ProblemPageText {
             happened: "The booking system refused the request, for example because the item is \
                  sold out, or the reservation can no longer be changed. `reason` and `reason_text` \
                  say why, if the booking system does. If it refuses a `POST` or `PATCH`, the \
-                 refusal is stored with the key.",
+                 refusal is stored with the key. A change also gets this error while the operator \
+                 has not turned changes on.",
             to_do: "Do not retry. After a refused change or cancellation, read the reservation: \
                  its booking may still be active, so a new `POST` would book twice. Another \
                  request needs another key.",
@@ -190,9 +191,11 @@ pub(super) fn text(code: Code) -> ProblemPageText {
         },
         Code::BookingSystemMisconfigured => ProblemPageText {
             happened: "The booking system does not accept calls from this service (401, 403, 404 \
-                 or 405). This attempt booked nothing, and you can retry with the same key.",
-            to_do: "The operator must correct the settings. After that, send the request again \
-                 with the same key.",
+                 or 405), or does not show the booking that it should have. This attempt booked \
+                 nothing, and you can retry with the same key. After a cancellation, the booking \
+                 may still be active.",
+            to_do: "The operator must correct the settings, or look for the booking. After that, \
+                 send the request again with the same key.",
         },
         Code::BookingSystemUnavailable => ProblemPageText {
             happened: "The service could not reach the booking system, or got no clear answer to a \
