@@ -19,7 +19,8 @@ tests!(sqlite [
     without_lookups_only_a_unique_constraint_may_claim_deduplication,
     the_verdict_says_what_each_setting_leaves_open,
     a_404_without_json_names_both_causes,
-    only_a_404_to_every_change_is_not_proven,
+    a_404_to_a_change_names_the_route,
+    a_patch_that_replaces_all_fields_passes_with_the_remedy,
     a_redirect_gets_a_hint,
     only_a_system_that_keeps_absent_fields_earns_partial_patches,
     a_change_that_the_system_never_shows_is_not_verified,
@@ -193,12 +194,36 @@ async fn a_404_without_json_names_both_causes(case: &Case) {
     assert!(causes.iter().all(|cause| line.contains(cause)), "{line}");
 }
 
-async fn only_a_404_to_every_change_is_not_proven(case: &Case) {
-    for (second, is_doubted) in [(Status(404), true), (Status(422), false), (Answer, false)] {
+async fn a_404_to_a_change_names_the_route(case: &Case) {
+    for (reply, names_route) in [(Status(404), true), (Status(422), false)] {
         let upstream = case.upstream().await;
-        upstream.on_change([vec![Status(404)], vec![second], vec![Answer]]);
-        let exit = check(case.jobs(&upstream)).await;
-        assert_eq!(exit.expect_success().stdout.contains("NOT PROVEN"), is_doubted, "{exit:?}");
+        upstream.on_change([vec![reply], vec![Answer]]);
+        let exit = check(case.jobs(&upstream).set("BOOKING_PARTIAL_PATCH", false)).await;
+        let stdout = &exit.expect_success().stdout;
+        assert_eq!(stdout.contains("check the route of PATCH"), names_route, "{stdout}");
+        assert!(stdout.ends_with("BOOKING_PARTIAL_PATCH=false\n"), "{stdout}");
+    }
+}
+
+async fn a_patch_that_replaces_all_fields_passes_with_the_remedy(case: &Case) {
+    const TIMES: &str = r#"{"starts_at":"2090-05-01T10:00:00Z","ends_at":"2090-05-01T11:00:00Z"}"#;
+    for (looks_up, with) in [(true, "{}"), (true, TIMES), (false, "{}"), (false, TIMES)] {
+        let upstream = case.upstream_with(false, looks_up).await;
+        upstream.on_change([vec![EraseAbsent, Answer]]);
+        let check = |is_on: bool| {
+            let program = case.jobs(&upstream).set("BOOKING_PARTIAL_PATCH", is_on);
+            program.arguments(["booking", "check", "--book", "ROOM", "--with", with]).run()
+        };
+        let exit = check(false).await;
+        let stdout = &exit.expect_success().stdout;
+        for text in ["\nOK: ", "cannot change a booking", "update only those in its body"] {
+            assert!(stdout.contains(text), "{text}: {stdout}");
+        }
+        assert!(stdout.ends_with("BOOKING_PARTIAL_PATCH=false\n"), "{stdout}");
+        expect_failure(&check(true).await, &["keeps absent ones"]);
+        assert!(upstream.bookings().iter().all(|booking| booking.cancelled));
+        let changes = upstream.requests("PATCH");
+        assert!(changes.iter().all(|it| it.body.as_object().unwrap().len() == 2), "{changes:?}");
     }
 }
 
@@ -213,7 +238,7 @@ async fn only_a_system_that_keeps_absent_fields_earns_partial_patches(case: &Cas
     ] {
         for is_on in [false, true] {
             let upstream = case.upstream_with(false, true).await;
-            let scripts = std::iter::repeat_n(Answer, 4).chain(alone.clone()).chain([Answer]);
+            let scripts = alone.clone().into_iter().chain([Answer]);
             upstream.on_change(scripts.map(|step| vec![step]));
             let exit = check(case.jobs(&upstream).set("BOOKING_PARTIAL_PATCH", is_on)).await;
             if is_on && !earns {
@@ -223,7 +248,7 @@ async fn only_a_system_that_keeps_absent_fields_earns_partial_patches(case: &Cas
                 let stdout = &exit.expect_success().stdout;
                 assert!(stdout.ends_with(&format!("{settings}={earns}\n")), "{alone:?} {stdout}");
             }
-            assert_eq!(upstream.requests("PATCH")[4].body.as_object().unwrap().len(), 2);
+            assert_eq!(upstream.requests("PATCH")[0].body.as_object().unwrap().len(), 2);
             assert!(upstream.bookings()[0].cancelled);
         }
     }
@@ -231,9 +256,9 @@ async fn only_a_system_that_keeps_absent_fields_earns_partial_patches(case: &Cas
 
 async fn a_change_that_the_system_never_shows_is_not_verified(case: &Case) {
     let upstream = case.upstream_with(false, false).await;
-    let quantities = [1, 1, 2].map(|quantity| vec![Showing(json!({"quantity": quantity}))]);
+    let quantities = [1, 1, 1, 1, 2].map(|quantity| vec![Showing(json!({"quantity": quantity}))]);
     upstream.on_change(quantities);
-    let exit = check(case.jobs(&upstream)).await;
+    let exit = check(case.jobs(&upstream).set("BOOKING_PARTIAL_PATCH", false)).await;
     let (_, not_verified) = exit.expect_success().stdout.split_once("Not verified:").unwrap();
     assert!(not_verified.contains("a change of the note: the system never shows it"), "{exit:?}");
     assert!(!not_verified.contains("a change of the quantity"), "{exit:?}");

@@ -154,6 +154,7 @@ async fn the_advice_does_not_repeat_and_fits_the_settings(case: &Case) {
     assert!(!advice.contains("BOOKING_LOOKUP"), "{advice}");
 
     upstream.on_change([vec![Status(404)]]);
-    let exit = case.jobs(&upstream).arguments(["booking", "check", "--book", "ROOM"]).run().await;
+    let without_changes = case.jobs(&upstream).set("BOOKING_PARTIAL_PATCH", false);
+    let exit = without_changes.arguments(["booking", "check", "--book", "ROOM"]).run().await;
     assert!(exit.stderr.contains(ADVICE[1]) && !exit.stderr.contains("BOOKING_LOOKUP"), "{exit:?}");
 }

@@ -20,6 +20,8 @@ pub enum Step {
     Barrier(&'static str),
     /// Carries out the request without responding yet.
     Book,
+    /// Writes null into each field that a PATCH leaves out, without responding yet.
+    EraseAbsent,
     /// Carries out the request and responds.
     Answer,
     /// Like `Answer`, but with 200 instead of 201.

@@ -28,6 +28,7 @@ pub(super) async fn play(
             Step::Barrier(name) => upstream.pass_barrier(name).await,
             Step::Book if request.method == "POST" => made = Some(book(upstream, request)),
             Step::Book => change(upstream, request),
+            Step::EraseAbsent => erase_absent_fields(upstream, request),
             Step::Answer | Step::Answer200 => {
                 let (status, body) = carry_out(upstream, request, made, at_arrival);
                 let status =
@@ -230,6 +231,16 @@ fn change(upstream: &Upstream, request: &Request) {
                 booking.details[name] = value.clone();
             }
         }
+    }
+}
+
+fn erase_absent_fields(upstream: &Upstream, request: &Request) {
+    if let Some(reference) = request.body["reference"].as_str() {
+        upstream.edit(reference, |booking| {
+            for name in CHANGEABLE.into_iter().chain(["item_code", "reserved_by"]) {
+                booking.details[name] = request.body[name].clone();
+            }
+        });
     }
 }
 
