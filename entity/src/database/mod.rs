@@ -417,6 +417,18 @@ impl Database {
         Ok(rows.iter().map(|row| T::from_query_result(row, "")).collect::<Result<_, _>>()?)
     }
 
+    /// Reads rows that no request waits for. It is not counted.
+    pub(crate) async fn select_uncounted<T: FromQueryResult>(
+        &self,
+        name: &str,
+        statement: &impl StatementBuilder,
+    ) -> Result<Vec<T>, StoreError> {
+        let rows = self
+            .query(name, Planning::Statistics, Access::Read, &self.backend().build(statement))
+            .await?;
+        Ok(rows.iter().map(|row| T::from_query_result(row, "")).collect::<Result<_, _>>()?)
+    }
+
     /// Writes a batch that no request waits for. It is not counted.
     pub(crate) async fn write_batch_uncounted<const N: usize>(
         &self,

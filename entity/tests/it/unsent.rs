@@ -24,7 +24,7 @@ on_both_databases!(
     a_refusal_and_sending_exclude_each_other,
     a_closed_order_is_neither_claimed_nor_sent,
     only_the_latest_closing_ends_the_checks,
-    only_the_first_202_sets_the_limit,
+    a_later_202_only_shortens_the_limit,
     a_key_with_a_202_is_never_deleted,
     a_cancellation_finds_an_unsent_key_with_or_without_its_order,
 );
@@ -156,7 +156,7 @@ async fn a_202_outlives_its_worker_but_not_a_release(fresh: TestDatabase) {
     assert_eq!(marks(&fresh, &retry).await, Default::default());
 }
 
-async fn only_the_first_202_sets_the_limit(fresh: TestDatabase) {
+async fn a_later_202_only_shortens_the_limit(fresh: TestDatabase) {
     let keys = &fresh.keys;
     for (name, retry_for_ms, ends_in_ms, expected_ms) in [
         ("none", None, None, None),
@@ -176,9 +176,16 @@ async fn only_the_first_202_sets_the_limit(fresh: TestDatabase) {
             "{name}"
         );
 
-        let later = OwnLimit { retry_for_ms: Some(1), ends_at_ms: None };
-        assert_eq!(keys.accept(&own, later).await.unwrap(), Some(first));
-        assert_eq!(keys.write_unsent_mark(&own, 1, later, NOT_SENT).await.unwrap(), Some(first));
+        if first.retry_until_ms.is_some() {
+            let longer = OwnLimit { retry_for_ms: Some(LONG_MS * 20), ends_at_ms: None };
+            assert_eq!(keys.accept(&own, longer).await.unwrap(), Some(first), "{name}");
+        }
+        let shorter = OwnLimit { retry_for_ms: Some(LONG_MS / 2), ends_at_ms: None };
+        let cut = keys.accept(&own, shorter).await.unwrap().unwrap();
+        assert_eq!(cut.at_ms, first.at_ms, "{name}");
+        assert!(cut.retry_until_ms.is_some_and(|ms| ms < first.at_ms + LONG_MS), "{name}");
+        let none = OwnLimit { retry_for_ms: None, ends_at_ms: None };
+        assert_eq!(keys.write_unsent_mark(&own, 1, none, NOT_SENT).await.unwrap(), Some(cut));
     }
 }
 

@@ -10,7 +10,8 @@ SELECT id FROM reservation
 
 -- entity::lifecycle::accepted::ACCEPT
 WITH batch(leased_digest, leased_token, retry_for_ms, ends_at_ms) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bigint[]) AS item) UPDATE idempotency_key
-  SET accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  SET accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN retry_until_ms > accepted_at_ms
+  AND (retry_until_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN retry_until_ms WHEN ends_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND (ends_at_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms END FROM batch
   WHERE digest = ANY (ARRAY[leased_digest])
   AND lease_token = leased_token
@@ -18,7 +19,8 @@ WITH batch(leased_digest, leased_token, retry_for_ms, ends_at_ms) AS (SELECT ite
   RETURNING digest, lease_token, accepted_at_ms, retry_until_ms;
 -- for one row
 WITH batch(leased_digest, leased_token, retry_for_ms, ends_at_ms) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bigint) UPDATE idempotency_key
-  SET accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  SET accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN retry_until_ms > accepted_at_ms
+  AND (retry_until_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN retry_until_ms WHEN ends_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND (ends_at_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms END FROM set_config('lock_timeout', '1s', true), batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
@@ -226,12 +228,6 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1;
-
--- entity::lifecycle::doubt::CALL_TIME
-UPDATE idempotency_key
-  SET maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3 END
-  WHERE digest = $1
-  AND lease_token = $2;
 
 -- entity::lifecycle::doubt::DOUBT
 UPDATE idempotency_key
@@ -598,6 +594,13 @@ DELETE FROM idempotency_key
   WHERE digest = $1
   AND lease_token = $2
   AND (state IN ('in_progress')) IS TRUE;
+
+-- entity::lifecycle::outcomes::UNCLAIM_CANCELLATION
+DELETE FROM idempotency_key
+  WHERE digest = $1
+  AND lease_token = $2
+  AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
+  AND operation = 'cancelReservation';
 
 -- entity::lifecycle::outcomes::UNCLAIM_WITHOUT_EVENT
 DELETE FROM idempotency_key
@@ -1023,7 +1026,8 @@ WITH batch(leased_digest, leased_token, lease_ms) AS NOT MATERIALIZED (SELECT $1
 
 -- entity::lifecycle::unsent::WRITE
 WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms, new_item, new_order, new_cause, new_rejections, retry_for_ms, ends_at_ms) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bigint[], $7::text[], $8::bytea[], $9::text[], $10::bigint[], $11::bigint[], $12::bigint[]) AS item) UPDATE idempotency_key
-  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_rejections = coalesce(nullif(new_rejections, 0), unsent_rejections), unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_rejections = coalesce(nullif(new_rejections, 0), unsent_rejections), unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN retry_until_ms > accepted_at_ms
+  AND (retry_until_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN retry_until_ms WHEN ends_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND (ends_at_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms END, lease_until_ms = coalesce((date_part('epoch', statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint END FROM batch
   WHERE digest = ANY (ARRAY[leased_digest])
   AND lease_token = leased_token
@@ -1034,7 +1038,8 @@ WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leav
   RETURNING digest, lease_token, accepted_at_ms, retry_until_ms, unsent_version;
 -- for one row
 WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms, new_item, new_order, new_cause, new_rejections, retry_for_ms, ends_at_ms) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bigint, $5::bigint, $6::bigint, $7::text, $8::bytea, $9::text, $10::bigint, $11::bigint, $12::bigint) UPDATE idempotency_key
-  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_rejections = coalesce(nullif(new_rejections, 0), unsent_rejections), unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN accepted_at_ms IS NOT NULL THEN retry_until_ms WHEN ends_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_rejections = coalesce(nullif(new_rejections, 0), unsent_rejections), unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN retry_until_ms > accepted_at_ms
+  AND (retry_until_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN retry_until_ms WHEN ends_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND (ends_at_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms END, lease_until_ms = coalesce((date_part('epoch', statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint END FROM set_config('lock_timeout', '1s', true), batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
@@ -1743,9 +1748,9 @@ SELECT reservation_id, listed_at_ms, is_refused, (SELECT account FROM reservatio
   WHERE id COLLATE "C" = reservation_id) AS client_reference, (SELECT item_code FROM reservation
   WHERE id COLLATE "C" = reservation_id) AS item_code, (SELECT cause FROM failed_cancellation AS failed
   WHERE failed.reservation_id = standing_booking.reservation_id
-  AND (is_refused = 0 OR cause = 'cancellation_refused') ORDER BY at_ms DESC LIMIT 1) AS cause, (SELECT detail FROM failed_cancellation AS failed
+  AND (is_refused = 0 OR cause IN ('cancellation_refused', 'booking_denied')) ORDER BY at_ms DESC LIMIT 1) AS cause, (SELECT detail FROM failed_cancellation AS failed
   WHERE failed.reservation_id = standing_booking.reservation_id
-  AND (is_refused = 0 OR cause = 'cancellation_refused') ORDER BY at_ms DESC LIMIT 1) AS detail FROM standing_booking
+  AND (is_refused = 0 OR cause IN ('cancellation_refused', 'booking_denied')) ORDER BY at_ms DESC LIMIT 1) AS detail FROM standing_booking
   WHERE listed_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
   AND (SELECT status FROM reservation
   WHERE id COLLATE "C" = reservation_id) = 'confirmed' ORDER BY is_refused DESC, listed_at_ms, reservation_id LIMIT $1;
@@ -1845,6 +1850,13 @@ WITH batch(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS 
   AND attempts = attempt
   AND (next_attempt_at_ms = held_until_ms OR (next_attempt_at_ms IS NULL
   AND is_delivered = 1));
+
+-- entity::tables::webhook::delivery::END_BROKEN_PROMISES
+WITH batch(told_reference) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::text[]) AS item) DELETE FROM broken_promise
+  WHERE reference = ANY (ARRAY(SELECT told_reference FROM batch));
+-- for one row
+WITH batch(told_reference) AS NOT MATERIALIZED (SELECT $1::text) DELETE FROM broken_promise
+  WHERE reference IN (SELECT told_reference FROM set_config('lock_timeout', '1s', true), batch);
 
 -- entity::tables::webhook::delivery::FIND_EARLIER
 SELECT id FROM (SELECT id FROM webhook_event

@@ -67,6 +67,7 @@ CREATE TABLE broken_promise (
     claimed_at_ms bigint NOT NULL,
     broken_at_ms bigint NOT NULL
 );
+CREATE INDEX broken_promise_reference_idx ON broken_promise USING btree (reference);
 CREATE UNIQUE INDEX broken_promise_pkey ON broken_promise USING btree (digest);
 
 CREATE TABLE closed_order (
@@ -240,7 +241,8 @@ CREATE TABLE server_settings (
     booking_partial_patch bigint,
     booking_statuses text,
     deadline_after_202_ms bigint,
-    mapping_absent_after_ms bigint
+    mapping_absent_after_ms bigint,
+    mapping_deduplicates_ms bigint
 );
 CREATE UNIQUE INDEX server_settings_pkey ON server_settings USING btree (id);
 

@@ -55,6 +55,7 @@ CREATE TABLE broken_promise (
     claimed_at_ms    integer NOT NULL,
     broken_at_ms     integer NOT NULL
 ) STRICT;
+CREATE INDEX broken_promise_reference_idx ON broken_promise (reference);
 
 CREATE TABLE closed_order (
         digest           blob PRIMARY KEY NOT NULL,
@@ -231,7 +232,7 @@ CREATE TABLE server_settings (
     absent_after_ms          integer NOT NULL,
     key_retention_ms         integer NOT NULL,
     booking_key_retention_ms integer NOT NULL
-, retry_accepted_for_ms integer, booking_partial_patch integer, booking_statuses text, deadline_after_202_ms integer, mapping_absent_after_ms integer) STRICT;
+, retry_accepted_for_ms integer, booking_partial_patch integer, booking_statuses text, deadline_after_202_ms integer, mapping_absent_after_ms integer, mapping_deduplicates_ms integer) STRICT;
 
 CREATE TABLE standing_booking (
         reservation_id text  PRIMARY KEY NOT NULL,

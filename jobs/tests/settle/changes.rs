@@ -37,6 +37,9 @@ async fn a_successful_change_updates_the_reservation() {
             }
             world.booking.respond(&[(status, if status == 204 { "" } else { "{}" })]).await;
         }
+        if capabilities.lookup {
+            world.booking.respond(&[(200, &booking_json(&before.id, 7))]).await;
+        }
         assert!(is_completed(&worker.await.unwrap(), 200));
         let after = world.reservation(&before.id).await.unwrap();
         assert_eq!(
@@ -47,10 +50,8 @@ async fn a_successful_change_updates_the_reservation() {
         // the reservation stays busy until then.
         assert_eq!(after.busy_for_ms.is_some(), busy, "{capabilities:?} {first:?}");
         if let Some(busy_for_ms) = after.busy_for_ms {
-            assert!(
-                (SETTLES_AFTER_MS - 5000..=SETTLES_AFTER_MS).contains(&busy_for_ms),
-                "{busy_for_ms}"
-            );
+            let wait_ms = 4 * SETTLES_AFTER_MS;
+            assert!((wait_ms - 5000..=wait_ms).contains(&busy_for_ms), "{busy_for_ms}");
         }
     }
 }

@@ -94,7 +94,7 @@ async fn a_failed_lookup_makes_no_second_booking(case: &Case) {
 }
 
 async fn a_search_that_keeps_failing_is_logged_and_skipped(case: &Case) {
-    let office = office_with(case, &[ONLY_ID]).await;
+    let office = office_with(case, &[ONLY_ID, CONDITION]).await;
     let mut lookups = Vec::new();
     for _ in 0..4 {
         office.rooms.on("GET", ScriptedAction::Fail(504));
@@ -109,7 +109,7 @@ async fn quick_failures_of_the_search_confirm_no_later_pending_booking(case: &Ca
     let unknown_state = ScriptedAction::Set(json!({"state": "checked-in"}));
     for (method, trouble) in [("GET", ScriptedAction::Fail(502)), ("POST", unknown_state)] {
         let case = &Case::new(case.engine).await;
-        let office = office_with(case, &[ONLY_ID]).await;
+        let office = office_with(case, &[ONLY_ID, CONDITION]).await;
         for _ in 0..3 {
             office.rooms.on(method, trouble.clone());
             office.service.settle(&case.key(), &room()).await.expect_reserved();

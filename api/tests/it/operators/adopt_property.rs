@@ -209,7 +209,10 @@ fn random_text(rng: &mut SeededRng) -> String {
 impl System {
     fn program(&self, case: &Case, name: &'static str) -> Setup {
         match self {
-            Self::Own(upstream) => case.program(name).set("BOOKING_URL", upstream.url()),
+            Self::Own(upstream) => case
+                .program(name)
+                .set("BOOKING_URL", upstream.url())
+                .set("BOOKING_PARTIAL_PATCH", true),
             Self::Octo(supplier) => adopt_octo::program(case, supplier, name),
             Self::Mapped(rooms) => rooms.program(case, name),
         }

@@ -5,7 +5,7 @@ use crate::support::prelude::*;
 use crate::support::rooms::{Rooms, ScriptedAction};
 
 tests!(both [] sqlite [
-    a_lookup_from_inside_the_four_windows_releases_nothing,
+    a_lookup_from_inside_the_wait_releases_nothing,
     a_key_that_was_read_during_a_recheck_is_not_resolved,
 ]);
 
@@ -24,22 +24,22 @@ async fn recheck_until(case: &Case, seconds: i64) -> String {
     case.database.texts(unknown).await.remove(0)
 }
 
-async fn a_lookup_from_inside_the_four_windows_releases_nothing(case: &Case) {
+async fn a_lookup_from_inside_the_wait_releases_nothing(case: &Case) {
     let rooms = Rooms::start().await;
     let service = rooms.program(case, "api").set("SCHEDULER", "off").start().await;
     rooms.on("POST", ScriptedAction::Fail(500));
     let body = changed(&case.body(), json!({"item_code": "ROOM"}));
     service.post(&case.key(), &body).await.expect_problem(503, "outcome-pending");
     case.wait_for_workers().await;
-    // The window is 602 s, and the delay 300 s.
+    // With this mapping, the wait ends 902 s after the lease.
     let reference = recheck_until(case, -910).await;
 
     let shown = service.get(&format!("/operator/keys/{reference}")).unchecked().await.json();
-    let delay = format!(
+    let wait = format!(
         "SELECT unixepoch({}) - lease_until_ms / 1000 AS n FROM idempotency_key",
-        shown["key"]["maybe_sent_until"].to_string().replace('"', "'")
+        shown["key"]["wait_ends_at"].to_string().replace('"', "'")
     );
-    assert_eq!(case.database.number(&delay).await, 300);
+    assert_eq!(case.database.number(&wait).await, 902);
 
     let release = format!("keys release {reference} --reason searched");
     rooms.state().age = 200;

@@ -24,7 +24,6 @@ tests!(both [
     a_lookup_that_lags_is_repeated: "slow",
     a_lookup_at_another_origin_verifies_nothing,
     a_new_name_of_the_same_system_is_believed,
-    without_lookups_the_rule_does_not_apply,
     a_mapping_whose_search_finds_nothing_cancels_nothing,
     the_search_before_a_mapped_cancellation_counts,
     a_new_octo_supplier_cancels_nothing,
@@ -90,6 +89,22 @@ async fn expect_no_cancellation(service: &Service, id: &str) {
     let reply = service.delete(id).await;
     reply.expect_problem(502, "booking-system-misconfigured");
     assert_eq!(service.reservation(id).await.json()["status"], "confirmed");
+}
+
+async fn refresh(service: &Service, id: &str) -> Reply {
+    service.request("POST", &format!("/reservations/{id}/refresh")).await
+}
+
+/// A refresh shows whether a denial counts. No denial ends a cancellation through our protocol.
+async fn expect_belief(service: &Service, id: &str) {
+    let reply = refresh(service, id).await;
+    assert_eq!(reply.json()["result"], "not_found", "{reply:?}");
+}
+
+async fn expect_disbelief(service: &Service, id: &str) {
+    let reply = refresh(service, id).await;
+    assert!(reply.status == 503 && reply.text().contains(CAUSE), "{reply:?}");
+    expect_no_cancellation(service, id).await;
 }
 
 async fn a_system_that_denies_everything_gets_one_booking_and_no_false_204(case: &Case) {
@@ -176,7 +191,7 @@ async fn a_new_booking_is_looked_up_before_staff_delete_it(case: &Case) {
     until_verified(case).await;
     upstream.edit(&id, |booking| booking.cancelled = true);
     case.age_reservations().await;
-    start(case.api(&upstream)).await.delete(&id).until_final().await.expect_no_content();
+    expect_belief(&start(case.api(&upstream)).await, &id).await;
 }
 
 async fn the_first_denial_after_an_upgrade_is_believed(case: &Case) {
@@ -186,8 +201,7 @@ async fn the_first_denial_after_an_upgrade_is_believed(case: &Case) {
     upstream.edit(&ids[1], |booking| booking.cancelled = true);
     case.age_reservations().await;
     unverified(case).await;
-    let cancel = format!("reservations cancel {} --reason r", ids[1]);
-    run(case.jobs(&upstream), &cancel).await.expect_success();
+    expect_belief(&start(case.api(&upstream)).await, &ids[1]).await;
     until_verified(case).await;
 }
 
@@ -247,10 +261,10 @@ async fn after_a_move_an_old_reservation_is_not_cancelled_by_a_denial(case: &Cas
     let (old, new) = (unverified(case).await, unverified(case).await);
     let (_, earlier) = move_and_book(case, &old).await;
     let (service, later) = move_and_book(case, &new).await;
-    expect_no_cancellation(&service, &earlier).await;
+    expect_disbelief(&service, &earlier).await;
     wait_for_log(&service, "Cancel such a booking in the old system").await;
     new.edit(&later, |booking| booking.cancelled = true);
-    service.delete(&later).until_final().await.expect_no_content();
+    expect_belief(&service, &later).await;
 
     let cancel = format!("reservations cancel {earlier} --here-only --reason moved");
     run(case.jobs(&new), &cancel).await.expect_success();
@@ -277,9 +291,9 @@ async fn a_key_that_books_after_the_move_says_nothing_about_older_bookings(case:
     run(case.jobs(&new), &format!("keys release {key} --reason r")).await.expect_success();
     let id = service.post(&key, &body).await.expect_reserved().id();
     assert_eq!(service.get(&format!("/reservations/{id}/booking")).await.status, 200);
-    expect_no_cancellation(&service, &earlier).await;
+    expect_disbelief(&service, &earlier).await;
     new.edit(&id, |booking| booking.cancelled = true);
-    service.delete(&id).until_final().await.expect_no_content();
+    expect_belief(&service, &id).await;
 }
 
 async fn a_key_that_books_after_the_move_counts_as_confirmed_there(case: &Case) {
@@ -299,7 +313,7 @@ async fn a_booking_that_an_operator_found_in_the_old_system_stays_there(case: &C
     let (service, id) = (&service, service.post(&key, &body).await.id());
     let later = book(case, service).await;
     assert_eq!(service.get(&format!("/reservations/{later}/booking")).await.status, 200);
-    expect_no_cancellation(service, &id).await;
+    expect_disbelief(service, &id).await;
 }
 
 async fn the_system_before_the_last_does_not_speak_for_the_one_between(case: &Case) {
@@ -308,7 +322,7 @@ async fn the_system_before_the_last_does_not_speak_for_the_one_between(case: &Ca
     let (_, between) = move_and_book(case, &second).await;
     let (service, _) = move_and_book(case, &first).await;
     service.delete(&oldest).until_final().await.expect_no_content();
-    expect_no_cancellation(&service, &between).await;
+    expect_disbelief(&service, &between).await;
 }
 
 async fn a_new_name_of_the_same_system_is_believed(case: &Case) {
@@ -319,14 +333,7 @@ async fn a_new_name_of_the_same_system_is_believed(case: &Case) {
     let (url, _proxy) = second_name(case).await;
     case.age_reservations().await;
     let renamed = start(case.api(&upstream).set("BOOKING_URL", url)).await;
-    renamed.delete(&deleted).until_final().await.expect_no_content();
-}
-
-async fn without_lookups_the_rule_does_not_apply(case: &Case) {
-    let upstream = blind(case).await;
-    let service = start(case.api(&upstream).set("BOOKING_LOOKUP", false)).await;
-    service.delete(&book(case, &service).await).await.expect_no_content();
-    assert!(upstream.requests("GET").is_empty());
+    expect_belief(&renamed, &deleted).await;
 }
 
 async fn a_mapping_whose_search_finds_nothing_cancels_nothing(case: &Case) {

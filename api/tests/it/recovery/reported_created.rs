@@ -11,7 +11,6 @@ tests!(both [
     an_operators_release_clears_only_the_report,
 ] sqlite [
     an_operator_is_warned_and_can_enter_the_denied_booking,
-    a_list_with_the_denied_booking_warns_about_its_cancellation,
     the_attention_list_names_the_report_after_ten_minutes,
     a_report_without_a_call_in_doubt_does_not_count,
     an_inherited_refusal_does_not_outweigh_the_report,
@@ -26,7 +25,6 @@ tests!(both [
 ]);
 
 const WARNING: &str = "may have reported a booking";
-const MAY_MISS: &str = "cancel this booking there now if its order is cancelled already";
 
 /// Books, and responds with 201 and this body.
 fn created(body: &str) -> Vec<Step> {
@@ -136,35 +134,9 @@ async fn an_operator_is_warned_and_can_enter_the_denied_booking(case: &Case) {
 
     let id = request.upstream.bookings().remove(0).booking_id;
     let resolve = format!("keys resolve KEY --booking-id {id} --reason seen");
-    let resolved = request.command(&resolve).await;
-    assert!(resolved.expect_success().stderr.contains(MAY_MISS), "{resolved:?}");
+    request.command(&resolve).await.expect_success();
     assert_eq!(request.retry().await.json()["booking_id"], id);
     assert_eq!(request.posts(), 1);
-}
-
-async fn a_list_with_the_denied_booking_warns_about_its_cancellation(case: &Case) {
-    let request = Reported::with_lookups(case).await;
-    request.recover().await;
-    let booking = request.upstream.bookings().remove(0);
-    let list = format!("reference,booking_id\n{},{}\n", booking.reference, booking.booking_id);
-    std::fs::write(case.folder().join("list.csv"), &list).unwrap();
-    let settle = request.command("keys settle --bookings list.csv").await;
-    assert!(settle.expect_success().stderr.contains(MAY_MISS), "{settle:?}");
-
-    request.service.restart().await;
-    let post = |path| request.service.request("POST", path).unchecked();
-    let upload =
-        post("/operator/settle/preview").header("Content-Type", "application/octet-stream");
-    let proposals = upload.bytes(list).await.json();
-    let decision = json!({
-        "reference": booking.reference,
-        "booking_id": booking.booking_id,
-        "attempt": proposals[0]["key"]["attempt"]
-    });
-    let body = json!({"keys": [decision], "reason": "list"});
-    for rows in [proposals, post("/operator/settle").json(&body).await.json()] {
-        assert_eq!(rows[0]["warning"]["code"], "cancellation_may_miss", "{rows}");
-    }
 }
 
 async fn the_attention_list_names_the_report_after_ten_minutes(case: &Case) {

@@ -77,10 +77,11 @@ async fn a_change_is_made_once_and_only_for_its_version(case: &Case) {
         .header("idempotency-key")
         .expect("a PATCH to the booking system carries a key");
     assert!(!booking_key.contains(&id), "the change was sent under the key of the booking");
+    assert_eq!(sent[0].body["quantity"], 3);
     assert_eq!(
-        (&sent[0].body["quantity"], &sent[0].body["note"]),
-        (&json!(3), &json!("window")),
-        "the PATCH does not carry all new values"
+        sent[0].body.get("note"),
+        None,
+        "the PATCH has a field that the change does not set"
     );
 }
 

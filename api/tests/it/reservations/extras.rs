@@ -50,7 +50,7 @@ async fn they_stay_with_the_reservation_and_reach_the_booking_system(case: &Case
     service.reservation(&first.id()).await.expect_same_reservation(&second);
     assert_eq!(
         (sent(&upstream, "POST"), sent(&upstream, "PATCH")),
-        (vec![extras()], vec![extras()])
+        (vec![extras()], vec![extras_of(&Value::Null)])
     );
     service.post(&key, &body).await.expect_replay_of(&first);
 

@@ -16,14 +16,13 @@ tests!(both [
     a_lookup_ends_a_cancellation_that_gets_202_or_500,
     a_lookup_ends_the_release_jobs_cancellation_in_one_attempt,
     a_failed_job_gets_no_204,
-    a_lagging_lookup_does_not_end_a_failed_cancellation,
     a_failed_or_cached_lookup_does_not_block_a_successful_cancellation,
     a_system_whose_404_is_bare_still_changes_and_cancels,
     a_200_that_shows_the_booking_as_confirmed_needs_a_lookup,
     a_refused_cancellation_of_a_deleted_booking_gets_204,
     a_call_that_hits_a_rate_limit_is_repeated_without_another,
     no_change_is_sent_to_a_booking_that_is_gone,
-    a_booking_that_staff_have_deleted_cancels_immediately,
+    a_booking_that_staff_have_cancelled_needs_no_call,
     a_change_does_not_move_back_what_staff_have_moved,
     a_time_that_staff_have_added_is_not_erased,
     a_lookup_that_may_lag_behind_our_change_refuses_nothing,
@@ -35,6 +34,11 @@ tests!(both [
 
 fn no_content() -> Vec<Step> {
     vec![Raw(204, "text/plain", &[], String::new())]
+}
+
+/// A change of one end of the period, which staff's edit of the other end stands in the way of.
+fn later_start() -> Value {
+    json!({"starts_at": at("09:05")})
 }
 
 /// Waits until the worker has begun another round of calls, and so has not believed the first.
@@ -141,23 +145,6 @@ async fn a_failed_job_gets_no_204(case: &Case) {
     repair(&booked, cancel_in_vain(&booked).await).await;
 }
 
-async fn a_lagging_lookup_does_not_end_a_failed_cancellation(case: &Case) {
-    for status in [500, 409] {
-        let booked = Appointment::book(case).await;
-        booked.upstream.on_change([vec![Status(status)]]);
-        booked.upstream.on_lookup([vec![Absent(404)]]);
-        repair(&booked, cancel_in_vain(&booked).await).await;
-
-        // No lookup lags behind an old reservation.
-        let booked = Appointment::book(case).await;
-        case.age_reservations().await;
-        booked.upstream.on_change([vec![Status(status)]]);
-        booked.upstream.on_lookup([vec![Absent(404)]]);
-        booked.service.delete(&booked.id).await.expect_no_content();
-        assert_eq!(booked.calls(), [2, 0, 1]);
-    }
-}
-
 async fn a_lookup_from_before_a_crash_still_counts(case: &Case) {
     let booked = Appointment::book(case).await;
     booked.upstream.on_change([vec![Silence], no_content()]);
@@ -224,12 +211,7 @@ async fn no_change_is_sent_to_a_booking_that_is_gone(case: &Case) {
     assert_eq!(booked.calls(), [3, 0, 0]);
 }
 
-async fn a_booking_that_staff_have_deleted_cancels_immediately(case: &Case) {
-    let booked = Appointment::book(case).await;
-    booked.upstream.edit(&booked.id, |booking| booking.cancelled = true);
-    booked.service.delete(&booked.id).await.expect_no_content();
-    assert_eq!(booked.calls(), [1, 0, 1]);
-
+async fn a_booking_that_staff_have_cancelled_needs_no_call(case: &Case) {
     let booked = Appointment::book(case).await;
     booked.staff_set(json!({"status": "cancelled"}));
     booked.service.delete(&booked.id).await.expect_no_content();
@@ -239,49 +221,40 @@ async fn a_booking_that_staff_have_deleted_cancels_immediately(case: &Case) {
 async fn a_change_does_not_move_back_what_staff_have_moved(case: &Case) {
     let booked = Appointment::book(case).await;
     booked.staff_set(json!({"starts_at": at("14:00"), "ends_at": at("14:15"), "quantity": 3}));
-    let words = ["`quantity` and `starts_at` and `ends_at`", "follow=changes", "name `"];
-    expect_refusal(&booked.patch(json!({"note": "aisle"})).await, &words);
     let partly = booked.patch(json!({"quantity": 1, "starts_at": at("08:00")})).await;
-    expect_refusal(&partly, &["another `ends_at` than"]);
-    assert_eq!(booked.calls(), [2, 0, 0]);
+    expect_refusal(&partly, &["another `ends_at` than", "follow=changes", "name `ends_at`"]);
+    assert_eq!(booked.calls(), [1, 0, 0]);
 
-    // Both ways out work.
-    assert_eq!(booked.refresh("?follow=changes").await.json()["result"], "changed");
     booked.change(json!({"note": "aisle"})).await;
-    assert_eq!(booked.booked(&["starts_at", "note"]), json!([at("14:00"), "aisle"]));
-    booked.staff_set(json!({"quantity": 4}));
-    booked.change(json!({"quantity": 3})).await;
-    assert_eq!(booked.booked(&["quantity"]), json!([3]));
+    let shown = booked.booked(&["starts_at", "quantity", "note"]);
+    assert_eq!(shown, json!([at("14:00"), 3, "aisle"]));
 }
 
 async fn a_time_that_staff_have_added_is_not_erased(case: &Case) {
     let booked = Appointment::book_with(case, json!({"ends_at": null}), Answer).await;
     booked.staff_set(json!({"ends_at": at("10:00")}));
-    expect_refusal(&booked.patch(json!({"note": "aisle"})).await, &["`ends_at`"]);
-    assert_eq!(booked.refresh("").await.json()["differences"], json!(["ends_at"]));
-    assert_eq!(booked.refresh("?follow=changes").await.json()["result"], "changed");
     booked.change(json!({"note": "aisle"})).await;
     assert_eq!(booked.booked(&["ends_at"]), json!([at("10:00")]));
 }
 
 async fn a_lookup_that_may_lag_behind_our_change_refuses_nothing(case: &Case) {
     let booked = Appointment::book(case).await;
-    booked.change(json!({"quantity": 2})).await;
-    booked.upstream.on_lookup([booked.showing(json!({"quantity": 1}))]);
-    let patch = booked.service.patch(&booked.id, &case.key(), "*", &json!({"note": "aisle"}));
+    booked.change(json!({"ends_at": at("09:30")})).await;
+    booked.upstream.on_lookup([booked.showing(json!({"ends_at": at("09:15")}))]);
+    let patch = booked.service.patch(&booked.id, &case.key(), "*", &later_start());
     patch.clone().await.expect_problem(503, "booking-system-unavailable");
     booked.upstream.on_lookup([vec![Answer]]);
     assert_eq!(patch.await.status, 200);
 
-    booked.staff_set(json!({"quantity": 1}));
+    booked.staff_set(json!({"ends_at": at("09:15")}));
     case.age_reservations().await;
-    expect_refusal(&booked.patch(json!({"note": "door"})).await, &["`quantity`"]);
+    expect_refusal(&booked.patch(json!({"starts_at": at("09:10")})).await, &["`ends_at`"]);
 }
 
-/// Sends a change of the note whose call gets 500. Staff move the booking during that call.
+/// Sends a change of the start whose call gets 500. Staff move the end during that call.
 async fn change_in_doubt(case: &Case, booked: &Appointment<'_>, effect: Step) -> JoinHandle<Reply> {
     booked.upstream.on_change([vec![effect, Barrier("moved"), Status(500)], vec![Answer]]);
-    let patch = booked.service.patch(&booked.id, &case.key(), "*", &json!({"note": "aisle"}));
+    let patch = booked.service.patch(&booked.id, &case.key(), "*", &later_start());
     let request = patch.in_flight();
     eventually("the PATCH arrives", async || (booked.calls()[1] == 1).then_some(())).await;
     booked.staff_set(json!({"ends_at": at("10:00")}));
@@ -294,7 +267,7 @@ async fn an_edit_refuses_no_change_whose_call_is_in_doubt(case: &Case) {
     let request = change_in_doubt(case, &booked, Delay(0)).await;
     expect_unfinished(&booked, &request).await;
     // The call takes effect late.
-    booked.staff_set(json!({"note": "aisle"}));
+    booked.staff_set(later_start());
     assert_eq!(request.await.unwrap().status, 200);
     assert_eq!(booked.booked(&["ends_at"]), json!([at("10:00")]));
 }
@@ -305,11 +278,11 @@ async fn a_change_in_doubt_ends_without_undoing_an_edit(case: &Case) {
     assert_eq!(done.json()["differences"], json!({"ends_at": at("10:00")}), "{done:?}");
     assert_eq!((booked.calls(), booked.booked(&["ends_at"])), ([2, 1, 0], json!([at("10:00")])));
 
-    // After the in-flight window, the old note proves that the call has failed.
+    // After the wait, the old start proves that the call has failed.
     let booked = Appointment::book(case).await;
     booked.upstream.on_change([vec![Silence]]);
     let key = case.key();
-    let patch = booked.service.patch(&booked.id, &key, "*", &json!({"note": "aisle"}));
+    let patch = booked.service.patch(&booked.id, &key, "*", &later_start());
     let _lost = patch.send().await.unwrap();
     eventually("the PATCH arrives", async || (booked.calls()[1] == 1).then_some(())).await;
     booked.service.kill_9();
@@ -344,7 +317,8 @@ async fn an_unreadable_time_counts_as_different(case: &Case) {
         reply.expect_problem(503, "booking-system-unavailable");
         assert!(reply.text().contains("`starts_at` is not RFC 3339, so a refresh cannot tell"));
     }
-    expect_refusal(&booked.patch(json!({"note": "aisle"})).await, &["RFC 3339", "`starts_at`"]);
+    let later_end = booked.patch(json!({"ends_at": at("09:30")})).await;
+    expect_refusal(&later_end, &["RFC 3339", "`starts_at`"]);
     booked.staff_set(json!({"quantity": 2}));
     assert_eq!(booked.refresh("").await.json()["differences"], json!(["quantity", "starts_at"]));
     booked.change(json!({"quantity": 1, "starts_at": at("09:00")})).await;
