@@ -15,6 +15,7 @@ use crate::booking::adapter::{Adapter, Lookup};
 use crate::booking::rest::Mapping;
 use crate::booking::{Context, http_advice, probe_details, traffic};
 use crate::config::{self, BookingArgs, KeyArgs, Protocol};
+use crate::engine::settle::SettleSettings;
 use crate::engine::settle::policy::Capabilities;
 use crate::operator::booking_check::{self, BookingCheck, Pace};
 
@@ -140,7 +141,7 @@ async fn check_and_conclude(
     let mut lines = vec![match request {
         Some((details, _)) => {
             let has_times = details.starts_at.is_some();
-            format_findings(&findings, settings.capabilities, has_times, *clash)
+            format_findings(&findings, &settings, booking.has_own_protocol(), has_times, *clash)
         }
         None => conclude_read_only_check(booking, &address, items.first(), pace, stop).await?,
     }];
@@ -194,36 +195,36 @@ async fn conclude_read_only_check(
 /// What a check with `--book` has proven, and what it has not.
 fn format_findings(
     findings: &booking_check::CheckFindings,
-    Capabilities { idempotent: deduplicates, lookup }: Capabilities,
+    settings: &SettleSettings,
+    has_own_protocol: bool,
     has_times: bool,
     clash: bool,
 ) -> String {
+    let Capabilities { idempotent: deduplicates, lookup } = settings.capabilities;
+    let duties = has_own_protocol.then(|| findings.duties(lookup));
     let repetitions = match deduplicates {
         true => "how long the system recognises a repeated request",
         false => "a repeated booking: the settings claim no deduplication, so none was sent",
     };
-    let mut open = vec![
-        repetitions,
-        "how late a booking may show under load",
-        if lookup {
-            "a list with a second page"
-        } else {
-            "what the system has stored: there is no lookup"
-        },
-        match findings.clash_refused_in_ms {
+    let mut open = vec![repetitions, "other items"];
+    if !lookup {
+        open.push("what the system has stored: there is no lookup");
+    }
+    // The duties of our own protocol cover these.
+    if !has_own_protocol {
+        open.push("how late a booking may show under load");
+        open.extend(lookup.then_some("a list with a second page"));
+        open.push(match findings.clash_refused_in_ms {
             Some(_) => "other refusals",
             None => "refusals, such as sold out",
-        },
-        "other items",
-    ];
-    if deduplicates {
-        open.push(
+        });
+        open.extend(deduplicates.then_some(
             "that concurrent copies always book once: a system that searches and then inserts can \
              pass, and book twice when it is slow",
-        );
-    }
-    if has_times && !clash {
-        open.push("that a taken slot is refused: for a room, add --clash");
+        ));
+        if has_times && !clash {
+            open.push("that a taken slot is refused: for a room, add --clash");
+        }
     }
     if !has_times {
         open.push(
@@ -232,6 +233,8 @@ fn format_findings(
         );
     }
     open.extend(findings.unverified.iter().map(String::as_str));
+    open.extend(duties.iter().flat_map(|duties| &duties.unverified).map(String::as_str));
+    let tested = duties.as_ref().map_or("", |duties| &duties.tested);
     let names = match findings.needs_ascii {
         true => "It booked only a name in ASCII, so expect refusals for guests such as Jörg.\n",
         false => "",
@@ -260,13 +263,17 @@ fn format_findings(
     } else {
         ""
     };
-    let verdict = match findings.possible_copy {
-        Some(_) => "no step failed, but",
-        None => "the system did what the settings claim, and",
+    let unverified_setting = match has_own_protocol {
+        true => findings.unverified_setting(settings),
+        false => findings.possible_copy.as_ref().map(|_| "deduplication"),
+    };
+    let verdict = match unverified_setting {
+        Some(setting) => &format!("NOT PROVEN: {setting}. No step failed;"),
+        None => "OK: the system did what the settings claim, and",
     };
     format!(
-        "OK: {verdict} {left}.\n\
-         {copies}{names}{approval}{clash}Not verified:\n- {}",
+        "{verdict} {left}.\n\
+         {copies}{names}{approval}{clash}{tested}Not verified:\n- {}",
         open.join("\n- ")
     )
 }

@@ -24,6 +24,7 @@ async fn the_log_names_the_first_ignored_time(case: &Case) {
 
 async fn the_check_names_an_ignored_time_and_passes(case: &Case) {
     let (upstream, body) = (case.upstream().await, case.body());
+    upstream.apply_each_change_once();
     let item = body["item_code"].as_str().unwrap();
     let with = r#"{"starts_at": "2031-05-01T01:00:00Z"}"#;
     let check = || {

@@ -17,7 +17,13 @@ tests!(sqlite [
     a_refused_repetition_gets_advice,
     a_lookup_that_never_finds_gets_advice,
     without_lookups_only_a_unique_constraint_may_claim_deduplication,
-    the_verdict_says_what_each_setting_leaves_open,
+    each_duty_is_tested_or_named_as_not_verified,
+    a_system_that_ignores_the_key_of_a_change_earns_no_deduplication,
+    a_stored_response_to_a_repeated_change_passes_but_a_refusal_fails,
+    a_system_that_books_again_after_a_cancellation_earns_no_deduplication,
+    a_declared_setting_that_cannot_be_verified_is_no_ok,
+    a_run_without_deduplication_shows_the_way_and_does_not_award_it,
+    a_server_says_at_its_start_what_its_setup_lacks,
     a_404_without_json_names_both_causes,
     a_404_to_a_change_names_the_route,
     a_patch_that_replaces_all_fields_passes_with_the_remedy,
@@ -27,17 +33,25 @@ tests!(sqlite [
     a_url_that_ends_in_bookings_gets_a_hint,
 ]);
 
+const FIRST_NOTE: &str = "Changed alone by a check of the connection";
+
 fn item() -> Value {
     json!({"item_code": "ROOM"})
+}
+
+async fn system(case: &Case, deduplicates: bool, looks_up: bool) -> Upstream {
+    let upstream = case.upstream_with(deduplicates, looks_up).await;
+    upstream.apply_each_change_once();
+    upstream
 }
 
 async fn check(program: Setup) -> Exit {
     program.arguments(["booking", "check", "--book", "ROOM"]).run().await
 }
 
-/// Answers the check's six `PATCH` requests, and its `DELETE` requests with these scripts.
+/// Answers the check's eight `PATCH` requests, and its `DELETE` requests with these scripts.
 fn on_delete<const N: usize>(upstream: &Upstream, scripts: [Vec<Step>; N]) {
-    upstream.on_change(std::iter::repeat_n(vec![Answer], 6).chain(scripts));
+    upstream.on_change(std::iter::repeat_n(vec![Answer], 8).chain(scripts));
 }
 
 #[track_caller]
@@ -53,7 +67,7 @@ fn expect_named_as_left(exit: &Exit, id: &str) {
 }
 
 async fn a_404_to_the_first_cancellation_fails(case: &Case) {
-    let upstream = case.upstream_with(true, false).await;
+    let upstream = system(case, true, false).await;
     on_delete(&upstream, [vec![Absent(404)]]);
     let exit = check(case.jobs(&upstream)).await;
     expect_failure(&exit, &["route of DELETE", "not the system's own id"]);
@@ -61,7 +75,7 @@ async fn a_404_to_the_first_cancellation_fails(case: &Case) {
 }
 
 async fn a_404_in_the_cleanup_fails(case: &Case) {
-    let upstream = case.upstream_with(true, false).await;
+    let upstream = system(case, true, false).await;
     on_delete(&upstream, [vec![Answer], vec![Absent(404)]]);
     let exit = check(case.jobs(&upstream)).await;
     expect_named_as_left(&exit, &upstream.bookings()[1].booking_id);
@@ -70,7 +84,7 @@ async fn a_404_in_the_cleanup_fails(case: &Case) {
 
 async fn a_system_that_deletes_its_rows_or_answers_410_passes(case: &Case) {
     for script in [vec![Answer], vec![Book, Absent(410)]] {
-        let upstream = case.upstream_with(true, false).await;
+        let upstream = system(case, true, false).await;
         on_delete(&upstream, [script]);
         let exit = check(case.jobs(&upstream)).await;
         exit.expect_success();
@@ -80,7 +94,7 @@ async fn a_system_that_deletes_its_rows_or_answers_410_passes(case: &Case) {
 
 async fn without_lookups_the_ids_to_verify_are_listed(case: &Case) {
     for miss in [Raw(204, "text/plain", &[], String::new()), Absent(410)] {
-        let upstream = case.upstream_with(true, false).await;
+        let upstream = system(case, true, false).await;
         on_delete(&upstream, [vec![miss]]);
         let exit = check(case.jobs(&upstream)).await;
         let ids = Vec::from_iter(upstream.bookings().into_iter().map(|it| it.booking_id));
@@ -91,9 +105,10 @@ async fn without_lookups_the_ids_to_verify_are_listed(case: &Case) {
 }
 
 async fn a_404_passes_if_lookups_show_the_cancellation(case: &Case) {
-    let upstream = case.upstream().await;
+    let upstream = system(case, true, true).await;
     on_delete(&upstream, [vec![Book, Absent(404)]]);
-    check(case.jobs(&upstream)).await.expect_success();
+    let exit = check(case.jobs(&upstream)).await;
+    assert!(exit.expect_success().stdout.contains("hides cancelled bookings (duty 8)"), "{exit:?}");
 }
 
 async fn every_booking_of_one_reference_is_named(case: &Case) {
@@ -108,7 +123,7 @@ async fn every_booking_of_one_reference_is_named(case: &Case) {
 }
 
 async fn a_repetition_with_an_unknown_outcome_may_leave_a_booking(case: &Case) {
-    let upstream = case.upstream().await;
+    let upstream = system(case, true, true).await;
     upstream.on_post(&item(), [vec![Answer], vec![Status(500)]]);
     let exit = check(case.jobs(&upstream)).await;
     expect_named_as_left(&exit, &upstream.bookings()[0].reference);
@@ -117,12 +132,12 @@ async fn a_repetition_with_an_unknown_outcome_may_leave_a_booking(case: &Case) {
 
 async fn a_concurrent_copy_with_an_unknown_outcome_is_not_proven(case: &Case) {
     for (reply, is_proven) in [(Status(500), false), (Half, false), (Busy(409, "1"), true)] {
-        let upstream = case.upstream().await;
-        upstream.on_post(&item(), [vec![Answer], vec![Answer], vec![Answer], vec![reply]]);
+        let upstream = system(case, true, true).await;
+        upstream.on_post(&item(), std::iter::repeat_n(vec![Answer], 4).chain([vec![reply]]));
         let exit = check(case.jobs(&upstream)).await;
         let says = |text: &str| exit.expect_success().stdout.contains(text);
         assert_eq!(says("no booking is left"), is_proven, "{exit:?}");
-        assert_eq!(says("did what the settings claim"), is_proven, "{exit:?}");
+        assert_eq!(says("\nOK: "), is_proven, "{exit:?}");
         assert_eq!(says("NOT PROVEN: that two concurrent copies"), !is_proven, "{exit:?}");
         let reference = &upstream.bookings()[1].reference;
         assert_eq!(says(&format!("{reference} may be left")), !is_proven, "{exit:?}");
@@ -131,21 +146,21 @@ async fn a_concurrent_copy_with_an_unknown_outcome_is_not_proven(case: &Case) {
 
 async fn a_cancellation_by_the_systems_own_id_gets_advice(case: &Case) {
     for response in [Absent(404), Status(422)] {
-        let upstream = case.upstream().await;
+        let upstream = system(case, true, true).await;
         on_delete(&upstream, [vec![response]]);
         expect_failure(&check(case.jobs(&upstream)).await, &["not the system's own id"]);
     }
 }
 
 async fn a_refused_repetition_gets_advice(case: &Case) {
-    let upstream = case.upstream().await;
+    let upstream = system(case, true, true).await;
     upstream.on_post(&item(), [vec![Answer], vec![Refuse(409, "duplicate")]]);
     let exit = check(case.jobs(&upstream)).await;
     expect_failure(&exit, &["its first booking", "BOOKING_IDEMPOTENT=false"]);
 }
 
 async fn a_lookup_that_never_finds_gets_advice(case: &Case) {
-    let upstream = case.upstream_with(true, false).await;
+    let upstream = system(case, true, false).await;
     upstream.on_change([vec![Absent(404)]]);
     let exit = check(case.jobs(&upstream).set("BOOKING_LOOKUP", true)).await;
     expect_failure(&exit, &["not the system's own id", "BOOKING_LOOKUP=false, and check again"]);
@@ -158,7 +173,7 @@ async fn a_lookup_that_never_finds_gets_advice(case: &Case) {
 
 async fn without_lookups_only_a_unique_constraint_may_claim_deduplication(case: &Case) {
     for deduplicates in [true, false] {
-        let upstream = case.upstream_with(deduplicates, false).await;
+        let upstream = system(case, deduplicates, false).await;
         upstream.on_change([vec![Absent(404)]]);
         let exit = check(case.jobs(&upstream).set("BOOKING_LOOKUP", true)).await;
         expect_failure(&exit, &["not the system's own id", "BOOKING_LOOKUP=false"]);
@@ -168,12 +183,132 @@ async fn without_lookups_only_a_unique_constraint_may_claim_deduplication(case: 
     }
 }
 
-async fn the_verdict_says_what_each_setting_leaves_open(case: &Case) {
-    for deduplicates in [true, false] {
-        let upstream = case.upstream_with(deduplicates, true).await;
+async fn each_duty_is_tested_or_named_as_not_verified(case: &Case) {
+    const PAGE: &str = include_str!("../../../../docs/connect/protocol.md");
+    let section =
+        PAGE.split("\n## ").find(|it| it.starts_with("What your system must do")).unwrap();
+    let numbers = section.lines().filter_map(|line| line.split_once(". ")?.0.parse::<u8>().ok());
+    let duties = Vec::from_iter(numbers.map(|number| format!("duty {number}")));
+    assert!(duties.len() >= 13, "{duties:?}");
+    for (is_best, expected) in [(true, &["duty 1", "duty 9"][..]), (false, &[])] {
+        let upstream = system(case, is_best, is_best).await;
+        if !is_best {
+            upstream.on_change([vec![Status(422)], vec![Answer]]);
+        }
+        let exit = check(case.jobs(&upstream).set("BOOKING_PARTIAL_PATCH", is_best)).await;
+        let (verdict, open) = exit.expect_success().stdout.split_once("Not verified:").unwrap();
+        let tested = verdict.lines().find_map(|line| line.strip_prefix("Tested in full: "));
+        let tested =
+            Vec::from_iter(tested.iter().flat_map(|it| it.split([',', '('])).map(str::trim));
+        for duty in &duties {
+            let is_open = open.contains(&format!("\n- {duty}, in your code: that "));
+            let is_tested = tested.contains(&duty.as_str());
+            assert_eq!(is_tested, expected.contains(&duty.as_str()), "{duty}: {exit:?}");
+            assert_ne!(is_tested, is_open, "{duty}: {exit:?}");
+        }
+    }
+}
+
+async fn a_system_that_ignores_the_key_of_a_change_earns_no_deduplication(case: &Case) {
+    for looks_up in [true, false] {
+        let upstream = case.upstream_with(true, looks_up).await;
         let exit = check(case.jobs(&upstream)).await;
-        let (_, not_verified) = exit.expect_success().stdout.split_once("Not verified:").unwrap();
-        assert_eq!(not_verified.contains("searches and then inserts"), deduplicates, "{exit:?}");
+        expect_failure(&exit, &["has undone a later change", "store the Idempotency-Key"]);
+        assert!(upstream.bookings().iter().all(|booking| booking.cancelled));
+
+        let exit = check(case.jobs(&upstream).set("BOOKING_IDEMPOTENT", false)).await;
+        let stdout = &exit.expect_success().stdout;
+        assert!(stdout.contains("misses duty 9") && !stdout.contains("seems"), "{stdout}");
+    }
+}
+
+async fn a_stored_response_to_a_repeated_change_passes_but_a_refusal_fails(case: &Case) {
+    for (reply, passes) in [(Showing(json!({"note": FIRST_NOTE})), true), (Status(409), false)] {
+        let upstream = system(case, true, false).await;
+        upstream.on_change(std::iter::repeat_n(vec![Answer], 6).chain([vec![reply], vec![Answer]]));
+        let exit = check(case.jobs(&upstream)).await;
+        assert_eq!(exit.stdout.contains("IDEMPOTENT=true BOOKING_PARTIAL"), passes, "{exit:?}");
+        assert_eq!(exit.stderr.contains("a repeated PATCH gave a refusal"), !passes, "{exit:?}");
+    }
+}
+
+async fn a_system_that_books_again_after_a_cancellation_earns_no_deduplication(case: &Case) {
+    let second_row = Raw(201, "application/json", &[], json!({"booking_id": "BK-2"}).to_string());
+    for (reply, left) in [(second_row, "BK-2"), (Status(500), "a second one")] {
+        let upstream = system(case, true, true).await;
+        upstream.on_post(&item(), [vec![Answer], vec![Answer], vec![reply], vec![Answer]]);
+        let exit = check(case.jobs(&upstream)).await;
+        expect_failure(&exit, &["a repeated POST after the cancellation"]);
+        expect_named_as_left(&exit, left);
+    }
+
+    // This system gives the same id out again, so only a lookup shows the new booking.
+    let upstream = system(case, true, true).await;
+    upstream.on_post(&item(), [vec![Answer], vec![Answer], vec![Barrier("revived"), Answer]]);
+    let revive = async {
+        let third = async || upstream.posts(&item()).into_iter().nth(2);
+        let reference = eventually("the last copy arrives", third).await.body["reference"].clone();
+        upstream.edit(reference.as_str().unwrap(), |booking| booking.cancelled = false);
+        upstream.open_barrier("revived");
+    };
+    let (exit, ()) = tokio::join!(check(case.jobs(&upstream)), revive);
+    expect_failure(&exit, &["after the cancellation has booked again"]);
+    assert!(upstream.bookings()[0].cancelled);
+}
+
+async fn a_declared_setting_that_cannot_be_verified_is_no_ok(case: &Case) {
+    let shows_nothing = vec![vec![Book, Raw(204, "text/plain", &[], String::new())]];
+    let refuses_a_second_note = [Answer, Answer, Status(422), Answer].map(|step| vec![step]).into();
+    for (scripts, setting) in
+        [(shows_nothing, "BOOKING_PARTIAL_PATCH"), (refuses_a_second_note, "BOOKING_IDEMPOTENT")]
+    {
+        for is_declared in [true, false] {
+            let upstream = system(case, true, false).await;
+            upstream.on_change(scripts.clone());
+            let exit = check(case.jobs(&upstream).set(setting, is_declared)).await;
+            let stdout = &exit.expect_success().stdout;
+            assert_eq!(stdout.contains("\nOK: "), !is_declared, "{stdout}");
+            let doubt = format!("\nNOT PROVEN: {setting}=true");
+            assert_eq!(stdout.contains(&doubt), is_declared, "{stdout}");
+            let earned = stdout.lines().last().unwrap();
+            assert!(earned.contains(&format!("{setting}=false")), "{stdout}");
+        }
+    }
+}
+
+async fn a_run_without_deduplication_shows_the_way_and_does_not_award_it(case: &Case) {
+    let upstream = system(case, true, true).await;
+    let program = || {
+        let program = case.jobs(&upstream).set("BOOKING_IDEMPOTENT", false);
+        program.set("BOOKING_TIMEOUT", "10s").set("ABSENT_AFTER", "60s")
+    };
+    let exit = check(program()).await;
+    let stdout = &exit.expect_success().stdout;
+    for text in ["seems to deduplicate", "a wait of 280 s", "1. Confirm in your schema"] {
+        assert!(stdout.contains(text), "{text}: {stdout}");
+    }
+    assert!(stdout.ends_with("BOOKING_IDEMPOTENT=false BOOKING_PARTIAL_PATCH=true\n"), "{stdout}");
+    assert_eq!(upstream.posts(&item()).len(), 1);
+
+    let advice = stdout.lines().find(|line| line.starts_with("2. ")).unwrap();
+    let option = advice.split('`').nth(3).unwrap().split(' ');
+    let words = ["booking", "check", "--book", "ROOM"].into_iter().chain(option);
+    let exit = program().arguments(words).run().await;
+    let earned = "BOOKING_IDEMPOTENT=true BOOKING_PARTIAL_PATCH=true\n";
+    assert!(exit.expect_success().stdout.ends_with(earned), "{exit:?}");
+}
+
+async fn a_server_says_at_its_start_what_its_setup_lacks(case: &Case) {
+    for (deduplicates, changes) in [(true, true), (true, false), (false, true), (false, false)] {
+        let upstream = system(case, deduplicates, true).await;
+        let case = Case::new(case.engine).await;
+        let service = case.api(&upstream).set("BOOKING_PARTIAL_PATCH", changes).start().await;
+        let log = service.output();
+        let line = log.lines().find(|line| line.starts_with("Limited ")).unwrap_or_default();
+        let says = ["no deduplication", "no changes", "booking check"].map(|it| line.contains(it));
+        assert_eq!(says, [!deduplicates, !changes, !(deduplicates && changes)], "{log}");
+        drop(service);
+        case.verify_and_remove().await;
     }
 }
 
@@ -196,7 +331,7 @@ async fn a_404_without_json_names_both_causes(case: &Case) {
 
 async fn a_404_to_a_change_names_the_route(case: &Case) {
     for (reply, names_route) in [(Status(404), true), (Status(422), false)] {
-        let upstream = case.upstream().await;
+        let upstream = system(case, true, true).await;
         upstream.on_change([vec![reply], vec![Answer]]);
         let exit = check(case.jobs(&upstream).set("BOOKING_PARTIAL_PATCH", false)).await;
         let stdout = &exit.expect_success().stdout;
@@ -208,7 +343,7 @@ async fn a_404_to_a_change_names_the_route(case: &Case) {
 async fn a_patch_that_replaces_all_fields_passes_with_the_remedy(case: &Case) {
     const TIMES: &str = r#"{"starts_at":"2090-05-01T10:00:00Z","ends_at":"2090-05-01T11:00:00Z"}"#;
     for (looks_up, with) in [(true, "{}"), (true, TIMES), (false, "{}"), (false, TIMES)] {
-        let upstream = case.upstream_with(false, looks_up).await;
+        let upstream = system(case, false, looks_up).await;
         upstream.on_change([vec![EraseAbsent, Answer]]);
         let check = |is_on: bool| {
             let program = case.jobs(&upstream).set("BOOKING_PARTIAL_PATCH", is_on);
@@ -228,16 +363,15 @@ async fn a_patch_that_replaces_all_fields_passes_with_the_remedy(case: &Case) {
 }
 
 async fn only_a_system_that_keeps_absent_fields_earns_partial_patches(case: &Case) {
-    let note = "Changed alone by a check of the connection";
     let erased_note = Showing(json!({"quantity": 2, "note": null}));
     for (alone, earns) in [
         ([Answer, Answer], true),
         ([Status(400), Answer], false),
-        ([Showing(json!({"quantity": 0, "note": note})), Answer], false),
+        ([Showing(json!({"quantity": 0, "note": FIRST_NOTE})), Answer], false),
         ([Answer, erased_note], false),
     ] {
         for is_on in [false, true] {
-            let upstream = case.upstream_with(false, true).await;
+            let upstream = system(case, false, true).await;
             let scripts = alone.clone().into_iter().chain([Answer]);
             upstream.on_change(scripts.map(|step| vec![step]));
             let exit = check(case.jobs(&upstream).set("BOOKING_PARTIAL_PATCH", is_on)).await;
@@ -255,7 +389,7 @@ async fn only_a_system_that_keeps_absent_fields_earns_partial_patches(case: &Cas
 }
 
 async fn a_change_that_the_system_never_shows_is_not_verified(case: &Case) {
-    let upstream = case.upstream_with(false, false).await;
+    let upstream = system(case, false, false).await;
     let quantities = [1, 1, 1, 1, 2].map(|quantity| vec![Showing(json!({"quantity": quantity}))]);
     upstream.on_change(quantities);
     let exit = check(case.jobs(&upstream).set("BOOKING_PARTIAL_PATCH", false)).await;
@@ -266,7 +400,7 @@ async fn a_change_that_the_system_never_shows_is_not_verified(case: &Case) {
 }
 
 async fn a_redirect_gets_a_hint(case: &Case) {
-    let upstream = case.upstream().await;
+    let upstream = system(case, true, true).await;
     upstream.on_post(&item(), [vec![Redirect(307, "/bookings/".into())]]);
     expect_failure(&check(case.jobs(&upstream)).await, &["status 307", "trailing slash"]);
     upstream.on_lookup([vec![Redirect(301, "/bookings/x/".into())]]);
@@ -275,7 +409,7 @@ async fn a_redirect_gets_a_hint(case: &Case) {
 
 async fn a_url_that_ends_in_bookings_gets_a_hint(case: &Case) {
     const HINT: &str = "BOOKING_URL ends in /bookings";
-    let upstream = case.upstream().await;
+    let upstream = system(case, true, true).await;
     let program = || case.jobs(&upstream).set("BOOKING_URL", upstream.url() + "/bookings/");
     let passed = check(program()).await;
     assert!(!format!("{:?}", passed.expect_success()).contains(HINT));

@@ -6,7 +6,7 @@ use crate::common::mock;
 use crate::common::ports::free_port;
 use crate::common::wire::{HttpConnection, Message, UnframedBody};
 use serde_json::Value;
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::sync::watch;
 
@@ -95,6 +95,8 @@ pub(super) struct UpstreamState {
     posts: HashMap<String, Scripts>,
     lookups: Scripts,
     changes: Scripts,
+    /// The keys of the PATCH requests that were applied. `None`: the system ignores these keys.
+    pub(super) change_keys: Option<HashSet<String>>,
     start_check: Vec<Step>,
     start_checks: usize,
     barriers: HashMap<&'static str, watch::Sender<bool>>,
@@ -161,6 +163,11 @@ impl Upstream {
     /// Sets the scripts for successive PATCH and DELETE requests.
     pub fn on_change(&self, scripts: impl IntoIterator<Item = Vec<Step>>) {
         self.memory().changes = scripts.into_iter().collect();
+    }
+
+    /// From now on, a PATCH with a known key has no effect.
+    pub fn apply_each_change_once(&self) {
+        self.memory().change_keys = Some(HashSet::new());
     }
 
     pub fn open_barrier(&self, name: &'static str) {

@@ -221,7 +221,14 @@ fn find(upstream: &Upstream, request: &Request) -> Option<Booking> {
 
 fn change(upstream: &Upstream, request: &Request) {
     let reference = request.path.rsplit('/').next().unwrap_or_default();
-    for booking in upstream.memory().bookings.iter_mut().filter(|b| b.reference == reference) {
+    let key = request.head.header("idempotency-key").unwrap_or_default();
+    let mut memory = upstream.memory();
+    if request.method == "PATCH"
+        && memory.change_keys.as_mut().is_some_and(|keys| !keys.insert(key.to_owned()))
+    {
+        return;
+    }
+    for booking in memory.bookings.iter_mut().filter(|b| b.reference == reference) {
         if request.method == "DELETE" {
             booking.cancelled = true;
             continue;

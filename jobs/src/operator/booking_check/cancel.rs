@@ -56,6 +56,12 @@ impl BookingCheck<'_> {
             (Some(false), false) => print_step(
                 "    The system hides cancelled bookings, so an absent one counts as cancelled",
             ),
+            (None, false) if self.has_own_protocol() && self.settings.capabilities.lookup => {
+                print_step(
+                    "    The system hides cancelled bookings (duty 8), so a caller gets 502 for \
+                     cancelling one that staff have cancelled",
+                );
+            }
             (Some(_), true) | (None, _) => {}
         }
         match self.system.cancel(&trial.context(), &key).await {

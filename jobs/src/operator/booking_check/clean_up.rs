@@ -33,7 +33,10 @@ impl BookingCheck<'_> {
         if ids.is_empty() {
             // No response has named it, but it may exist. A lookup that has never found it proves
             // little.
-            if has_lookup && is_absent_or_inactive(&self.look_up(trial).await) {
+            if has_lookup
+                && !trial.may_have_unnamed_copy
+                && is_absent_or_inactive(&self.look_up(trial).await)
+            {
                 return trial.was_found || trial.was_declined;
             }
             ids.push(None);

@@ -1,5 +1,7 @@
 //! Tests the claim that the system deduplicates.
 
+use std::collections::BTreeSet;
+
 use super::output::{describe_result, print_step};
 use super::trial::TrialBooking;
 use super::{BookingCheck, CheckFindings};
@@ -47,6 +49,34 @@ impl BookingCheck<'_> {
             ));
         }
         Ok(())
+    }
+
+    /// With deduplication, the service does not wait for a slow copy before it cancels. A system
+    /// that deletes the row, or whose constraint covers only active bookings, then books again.
+    /// `first_ids` are those from before the changes.
+    pub(super) async fn check_repetition_after_cancellation(
+        &self,
+        trial: &mut TrialBooking,
+        first_ids: &BTreeSet<String>,
+    ) -> Result<(), String> {
+        print_step("Sending the booking again, which must stay cancelled");
+        let result = self.create(trial, true).await;
+        trial.record_booking_id(&result);
+        trial.ids.retain(|id| !first_ids.contains(id) && !trial.cancelled_ids.contains(id));
+        trial.may_have_unnamed_copy = !trial.ids.is_empty() || may_have_booked_anew(&result);
+        let is_active = self.settings.capabilities.lookup
+            && matches!(self.look_up(trial).await, Lookup::Found(_));
+        let what = if is_active || !trial.ids.is_empty() {
+            "has booked again"
+        } else if trial.may_have_unnamed_copy {
+            &format!("gave {}", describe_result(&result))
+        } else {
+            return Ok(());
+        };
+        Err(format!(
+            "a repeated POST after the cancellation {what}; keep a cancelled booking, and answer \
+             with it, or set BOOKING_IDEMPOTENT=false"
+        ))
     }
 
     /// A proxy may send a request twice. The engine believes a refusal if a lookup then finds

@@ -7,11 +7,14 @@ mod change;
 mod clash;
 mod clean_up;
 mod duplicates;
+mod duties;
+mod earned_settings;
 mod look_up;
 mod output;
 mod pace;
 mod page_size;
 mod partial_patch;
+mod repeated_change;
 mod simpler_requests;
 mod trial;
 
@@ -28,6 +31,7 @@ use output::print_step;
 pub(crate) use pace::Pace;
 use page_size::PagingFinding;
 use partial_patch::PartialPatch;
+use repeated_change::RepeatedChange;
 use trial::TrialBooking;
 
 /// The guest of the bookings. The name is not ASCII, because some systems return it in another
@@ -51,6 +55,7 @@ pub(crate) struct CheckFindings {
     pub(crate) clash_refused_in_ms: Option<i64>,
     paging: PagingFinding,
     partial_patch: PartialPatch,
+    repeated_change: RepeatedChange,
     /// Further entries for the list *Not verified*.
     pub(crate) unverified: Vec<String>,
     /// Parts of the mapping or the system that may be wrong, although no step has failed.
@@ -65,18 +70,6 @@ impl CheckFindings {
         });
         let leftovers = [kept, self.possible_copy.clone(), self.unverified_cancellations.clone()];
         leftovers.into_iter().flatten().collect()
-    }
-
-    /// Names the settings of our own protocol that the check has tested with success.
-    pub(crate) fn earned_settings(&self, settings: &SettleSettings) -> String {
-        let lookup = settings.capabilities.lookup;
-        let idempotent = settings.capabilities.idempotent && self.possible_copy.is_none();
-        let partial = self.partial_patch == PartialPatch::KeepsFields;
-        format!(
-            "{}The system has earned these settings:\n\
-             BOOKING_LOOKUP={lookup} BOOKING_IDEMPOTENT={idempotent} BOOKING_PARTIAL_PATCH={partial}",
-            self.partial_patch.explanation()
-        )
     }
 
     /// The last lines of the output, which say what may be wrong with the mapping.
@@ -264,6 +257,7 @@ impl BookingCheck<'_> {
             findings.clash_refused_in_ms = self.try_conflicting_booking(rival).await?;
             self.expect_booking(booked).await?;
         }
+        let first_ids = booked.ids.clone();
         self.read_and_change(booked, findings).await?;
         findings.was_undecided = booked.is_pending;
         if !self.can_cancel() {
@@ -276,10 +270,13 @@ impl BookingCheck<'_> {
         } else {
             self.cancel_twice(booked).await?;
         }
-        if self.settings.capabilities.idempotent {
-            self.check_concurrent_duplicates(second, findings).await
-        } else {
-            Ok(())
+        if !self.settings.capabilities.idempotent {
+            return Ok(());
         }
+        if self.has_own_protocol() {
+            booked.details.clone_from(&second.details);
+            self.check_repetition_after_cancellation(booked, &first_ids).await?;
+        }
+        self.check_concurrent_duplicates(second, findings).await
     }
 }
