@@ -27,6 +27,7 @@ CARGO_DEB_VERSION := 3.8.0
 JSON_SERVER_VERSION := 0.17.4
 PATRONI_VERSION := 4.1.6
 DJANGO := django==5.2.20 djangorestframework==3.18.3
+FASTIFY := fastify@5.12.10 fastify-openapi-glue@4.13.0
 DJANGO_FILTER := django-filter==26.2
 
 .PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix test-indico lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories tools sql test-docs
@@ -86,6 +87,9 @@ test-docs: build tools ## run the commands, cron lines and proxy files of the pa
 	.ci/haproxy
 	.ci/needs '/usr/bin/python3 -c "import fastapi, uvicorn"' python3-fastapi python3-uvicorn
 	bash -c 'source .ci/python && .ci/credentials && .ci/protocol && .ci/example-system'
+	.ci/needs 'java -version' default-jre-headless
+	bash -c 'source .ci/python && source .ci/node && \
+		npm install --silent --no-audit --no-fund --ignore-scripts --prefix target/fastify $(FASTIFY) && .ci/generated-servers'
 	.ci/with-postgres bash -c '.ci/readme docs/start/idempotency.md && .ci/readme docs/start/idempotency.ja.md'
 	.ci/with-postgres .ci/recipes
 	promtool check rules docs/monitoring/alerts.yaml

@@ -97,6 +97,21 @@ def start_example(where: int, database: pathlib.Path, python: str = sys.executab
     wait("the example responds", lambda: get(where, "/")[0])
 
 
+def check_own_protocol(where: int, **more: str) -> None:
+    """Runs `booking check` with every field, and expects that the system earns all settings."""
+    values = {
+        "starts_at": "2031-07-01T10:00:00Z",
+        "ends_at": "2031-07-01T11:00:00Z",
+        "contact": {"email": "taro@example.com", "phone": "+81 3 5555 0100"},
+        "metadata": {"order": "order-17"},
+    }
+    command = [str(TARGET / "reservation-ctl"), "booking", "check", "--book", "ROOM-101", "--with", json.dumps(values)]
+    settings = {"BOOKING_URL": f"http://{ADDRESS}:{where}", "BOOKING_IDEMPOTENT": "true", "BOOKING_TIMEOUT": "25s"}
+    env = settings | more | {"PATH": os.environ["PATH"]}
+    done = subprocess.run(command, cwd=folder, env=env, capture_output=True, text=True, timeout=300, check=False)
+    assert done.returncode == 0 and "BOOKING_LOOKUP=true BOOKING_IDEMPOTENT=true BOOKING_PARTIAL_PATCH=true" in done.stdout, done
+
+
 class Link:
     """A TCP proxy to a port. While it is cut, nothing passes: open connections fall silent, and new ones get no answer."""
 

@@ -1,11 +1,12 @@
-openapi: 3.1.0
+# Server generators misread type lists, composed schemas and patterns, so this file has none, and stays with OpenAPI 3.0.
+openapi: 3.0.3
 info:
   title: Booking protocol
   version: "1"
   description: >-
     The four routes that the Reservation API calls in a booking system.
     protocol.md has the duties that no schema can express, such as committing before you respond.
-  license: { name: MIT, identifier: MIT }
+  license: { name: MIT }
 servers:
   - url: "{BOOKING_URL}"
     variables:
@@ -104,13 +105,13 @@ components:
       in: header
       required: true
       description: A text in double quotes, which a repetition keeps. That of a `POST` is its `reference`.
-      schema: { type: string, pattern: '^".+"$' }
+      schema: { type: string }
   responses:
     Created:
       description: The booking is committed, by this request or by an earlier copy of it.
       content:
         application/json:
-          schema: { $ref: "#/components/schemas/CreatedBooking" }
+          schema: { $ref: "#/components/schemas/Booking" }
     Booking:
       description: The booking as it is now.
       content:
@@ -141,13 +142,13 @@ components:
       format: uuid
       description: The service's id of the booking.
     Time:
-      type: [string, "null"]
+      type: string
+      nullable: true
       format: date-time
       description: RFC 3339, with seconds and an offset. The service sends UTC, and may send a fraction of a second.
-    Change:
+    NewBooking:
       type: object
-      description: Has all fields of the `POST`. With `BOOKING_PARTIAL_PATCH=true`, it has only `reference` and those that the caller has set.
-      required: [reference]
+      required: [reference, item_code, quantity, reserved_by]
       properties:
         reference: { $ref: "#/components/schemas/Reference" }
         item_code: { type: string, minLength: 1, maxLength: 64 }
@@ -155,45 +156,49 @@ components:
         reserved_by: { type: string, minLength: 1, maxLength: 128 }
         starts_at: { $ref: "#/components/schemas/Time" }
         ends_at: { $ref: "#/components/schemas/Time" }
-        note: { type: [string, "null"], maxLength: 1000 }
-        contact:
-          type: object
-          properties:
-            email: { type: string, maxLength: 254 }
-            phone: { type: string, maxLength: 32 }
+        note: { type: string, nullable: true, maxLength: 1000 }
+        contact: { $ref: "#/components/schemas/Contact" }
         metadata:
           type: object
           maxProperties: 50
           additionalProperties: { type: string, maxLength: 500 }
-    NewBooking:
-      allOf:
-        - $ref: "#/components/schemas/Change"
-        - required: [item_code, quantity, reserved_by, starts_at, ends_at, note]
-    CreatedBooking:
+    Contact:
       type: object
-      required: [booking_id]
       properties:
-        booking_id:
-          description: Your own id of the booking.
-          oneOf:
-            - { type: string, minLength: 1, maxLength: 255 }
-            - { type: integer, minimum: 0 }
+        email: { type: string, maxLength: 254 }
+        phone: { type: string, maxLength: 32 }
+    Change:
+      type: object
+      description: Has only `reference` and the fields that the caller has set. Your handler must tell an absent field from null.
+      required: [reference]
+      properties:
         reference: { $ref: "#/components/schemas/Reference" }
-        status:
-          type: [string, integer, "null"]
-          description: A booking without one is confirmed. protocol.md lists the words, and `BOOKING_STATUSES` adds yours.
-          examples: [confirmed, cancelled]
-        quantity: { type: integer }
+        # With a `minimum`, a server in Go would refuse an absent quantity, which it reads as 0.
+        quantity: { type: integer, description: It is at least 1. }
         starts_at: { $ref: "#/components/schemas/Time" }
         ends_at: { $ref: "#/components/schemas/Time" }
-        note: { type: [string, "null"] }
+        note: { type: string, nullable: true, maxLength: 1000 }
+    Booking:
+      type: object
+      required: [booking_id, reference]
+      properties:
+        booking_id: { type: string, minLength: 1, maxLength: 255, description: Your own id of the booking. }
+        reference: { $ref: "#/components/schemas/Reference" }
+        status:
+          type: string
+          nullable: true
+          description: "`confirmed` or `cancelled`. A booking without one is confirmed. protocol.md lists more words, and `BOOKING_STATUSES` adds yours."
+          example: confirmed
+        item_code: { type: string }
+        quantity: { type: integer }
+        reserved_by: { type: string }
+        starts_at: { $ref: "#/components/schemas/Time" }
+        ends_at: { $ref: "#/components/schemas/Time" }
+        note: { type: string, nullable: true }
         details:
           type: object
+          additionalProperties: true
           description: What callers get from `GET /reservations/{id}/booking`, such as tickets. Only that of a `GET` counts.
-    Booking:
-      allOf:
-        - $ref: "#/components/schemas/CreatedBooking"
-        - required: [reference]
     Absence:
       type: object
       required: [reference]
@@ -204,7 +209,8 @@ components:
       properties:
         code:
           type: string
-          examples: [sold_out, not_available, too_many]
+          description: The service knows `sold_out`, `not_available` and `too_many`.
+          example: sold_out
         message:
           type: string
           description: The caller sees this text. A problem document (RFC 9457) has it in `detail` or `title`.
