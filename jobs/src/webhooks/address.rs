@@ -9,6 +9,7 @@ use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Client, ClientBuilder, Url};
 
 use super::CALL_TIMEOUT;
+use super::connections::IDLE_TIMEOUT;
 use crate::booking::client;
 use crate::process::values::is_loopback;
 
@@ -52,7 +53,7 @@ fn builder_for(
     }
     // hyper divides this among the addresses of the name. Without it, a silent one would take all
     // the time of each call.
-    Ok(builder.connect_timeout(CALL_TIMEOUT))
+    Ok(builder.connect_timeout(CALL_TIMEOUT).pool_idle_timeout(IDLE_TIMEOUT))
 }
 
 /// The innermost cause: the outer ones repeat the address.

@@ -2,29 +2,29 @@
 //! `scheduled/deliver_webhooks.rs` decides when.
 
 pub(crate) mod address;
+mod connections;
 pub(crate) mod queue;
 mod signature;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use entity::tables::webhook::{Event, Webhook};
 use entity::timestamp::Timestamp;
 use reqwest::{
-    Client, Response, Url,
-    header::{CONTENT_TYPE, RETRY_AFTER},
+    Client, Url,
+    header::{CONNECTION, CONTENT_TYPE, RETRY_AFTER},
 };
 use serde::Serialize;
 
 use crate::booking::client::{call_webhook, retry_after_s};
+use connections::Connections;
 
 pub(crate) use address::check;
 pub use signature::new_secret;
 
 /// For one call, from the connection to the end of the response's head.
 pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(15);
-/// Beyond these limits, a new connection costs less than the rest of a response's body.
-const BODY_TIMEOUT: Duration = Duration::from_millis(500);
-const MAX_BODY_BYTES: usize = 64 << 10;
 
 /// What a receiver answered.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,6 +69,7 @@ struct EventData<'a> {
 #[derive(Debug, Clone)]
 pub(crate) struct Receiver {
     client: Client,
+    connections: Arc<Connections>,
     webhook: Webhook,
 }
 
@@ -77,12 +78,12 @@ impl Receiver {
     /// One line for a person, such as that this machine has no CA certificates.
     pub(crate) fn new(webhook: Webhook, proxy: Option<&Url>) -> Result<Self, String> {
         let client = address::client_for(&webhook.url, webhook.allows_private == 1, proxy)?;
-        Ok(Self { client, webhook })
+        Ok(Self { client, connections: Arc::default(), webhook })
     }
 
     /// The same connections with what has changed, such as a new secret. The address never changes.
     pub(crate) fn with(&self, webhook: Webhook) -> Self {
-        Self { client: self.client.clone(), webhook }
+        Self { client: self.client.clone(), connections: Arc::clone(&self.connections), webhook }
     }
 
     /// Sends an event once.
@@ -113,11 +114,14 @@ impl Receiver {
         let signature = signature::sign(secrets.into_iter().flatten(), &id, timestamp, &body);
         let request =
             self.client.post(&self.webhook.url).header(CONTENT_TYPE, "application/json").body(body);
-        let request = request
+        let mut request = request
             .header("webhook-id", id)
             .header("webhook-timestamp", timestamp)
             .header("webhook-signature", signature);
-        match call_webhook(request).await {
+        if !self.connections.may_keep_alive() {
+            request = request.header(CONNECTION, "close");
+        }
+        match self.connections.observe(call_webhook(request)).await {
             Ok(response) => {
                 let status = response.status();
                 let headers = response.headers();
@@ -130,25 +134,12 @@ impl Receiver {
                     502..=504 => DeliveryVerdict::GatewayError,
                     _ => DeliveryVerdict::Failed,
                 };
-                // Any other response may pause the webhook, and further calls go out meanwhile.
-                if matches!(verdict, DeliveryVerdict::Delivered | DeliveryVerdict::Failed) {
-                    let _ = tokio::time::timeout(BODY_TIMEOUT, discard_body(response)).await;
-                }
+                self.connections.discard_body(response);
                 ReceiverResponse { text: status.as_u16().to_string(), verdict }
             }
             Err(error) if error.is_timeout() => failed("no answer in time"),
             Err(error) => failed(&address::root_cause(&error)),
         }
-    }
-}
-
-/// Only a connection whose response was read to its end is used again.
-async fn discard_body(mut response: Response) {
-    let mut bytes = 0;
-    while bytes <= MAX_BODY_BYTES
-        && let Ok(Some(chunk)) = response.chunk().await
-    {
-        bytes += chunk.len();
     }
 }
 

@@ -11,6 +11,8 @@ use crate::support::receiver::{Receiver, ReceiverAction};
 
 tests!(sqlite [
     a_response_with_a_body_keeps_its_connection,
+    a_body_that_comes_late_holds_no_call,
+    a_receiver_with_one_worker_gets_each_event_once: "slow",
 ] postgres [
     a_dump_makes_no_delivery_reread_earlier_ones,
     a_long_queue_of_one_order_is_not_reread,
@@ -81,4 +83,23 @@ async fn a_response_with_a_body_keeps_its_connection(case: &Case) {
     deliver_all(case, &case.database).await;
     eprintln!("{} connections for 600 events", receiver.connections());
     assert!(receiver.connections() < 200, "{} connections", receiver.connections());
+}
+
+async fn a_body_that_comes_late_holds_no_call(case: &Case) {
+    let receiver = add_events(case, &case.database, 600, ReceiverAction::Stall("200 OK")).await;
+    deliver_all(case, &case.database).await;
+    // 16 calls can overlap with 16 whose end the receiver has not noticed yet.
+    assert!(receiver.most_open() > 32, "{} connections at most", receiver.most_open());
+}
+
+async fn a_receiver_with_one_worker_gets_each_event_once(case: &Case) {
+    for action in [ReceiverAction::Body, ACCEPT] {
+        let case = Case::new(case.engine).await;
+        let receiver = add_events(&case, &case.database, 48, action).await;
+        receiver.keep_one_worker();
+        deliver_all(&case, &case.database).await;
+        let attempts = case.database.number("SELECT max(attempts) AS n FROM webhook_event").await;
+        assert_eq!((receiver.requests().len(), attempts), (48, 1), "{action:?}");
+        case.verify_and_remove().await;
+    }
 }

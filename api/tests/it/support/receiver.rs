@@ -10,8 +10,10 @@ use standardwebhooks::Webhook;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
+use tokio::sync::Semaphore;
 
 const FORGED: &str = "400 Bad Signature";
+const WORKERS: usize = 100_000;
 
 /// How a receiver treats one request.
 #[derive(Clone, Copy, Debug)]
@@ -41,6 +43,9 @@ struct Inner {
     /// Calls that the sender has given up.
     given_up: AtomicUsize,
     connections: AtomicUsize,
+    most_open: AtomicUsize,
+    /// Each open connection holds a permit.
+    workers: Semaphore,
     server: mock::Server,
 }
 
@@ -54,6 +59,8 @@ impl Receiver {
             seen: Mutex::default(),
             given_up: AtomicUsize::new(0),
             connections: AtomicUsize::new(0),
+            most_open: AtomicUsize::new(0),
+            workers: Semaphore::new(WORKERS),
             server: mock::Server::default(),
         }));
         receiver.open().await;
@@ -69,8 +76,15 @@ impl Receiver {
         self.0.server.close().await;
     }
 
+    /// Serves one connection at a time, until the sender closes it.
+    pub fn keep_one_worker(&self) {
+        self.0.workers.forget_permits(WORKERS - 1);
+    }
+
     async fn serve(self, mut wire: HttpConnection) {
         self.0.connections.fetch_add(1, Ordering::Relaxed);
+        let _worker = self.0.workers.acquire().await;
+        self.0.most_open.fetch_max(WORKERS - self.0.workers.available_permits(), Ordering::Relaxed);
         while let Ok(request) = wire.read(UnframedBody::Empty).await {
             let then = {
                 let mut seen = self.0.seen.lock().unwrap();
@@ -155,6 +169,11 @@ impl Receiver {
 
     pub fn connections(&self) -> usize {
         self.0.connections.load(Ordering::Relaxed)
+    }
+
+    /// The most connections that were open at the same time.
+    pub fn most_open(&self) -> usize {
+        self.0.most_open.load(Ordering::Relaxed)
     }
 
     /// The number of requests whose signature was wrong.
