@@ -9,8 +9,9 @@ use crate::problem::{FieldError, Problem};
 /// A longer `retry-for` counts as this many seconds, as `delta-seconds` do in RFC 9111.
 const MAX_RETRY_FOR_S: u64 = 1 << 31;
 
-/// The preferences that this service knows. Unknown and malformed ones are ignored (RFC 7240,
-/// section 2), except for `retry-for`.
+const NAMES: [&str; 3] = ["wait", "respond-async", "retry-for"];
+
+/// The preferences that this service knows. Others are ignored (RFC 7240, section 2).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Preference {
     /// `wait=N`: the caller waits up to N seconds. `WAIT_LIMIT` is not applied yet.
@@ -19,56 +20,63 @@ pub(crate) struct Preference {
     pub respond_async: bool,
     /// `retry-for=N`: after a 202, try for at most N seconds.
     pub retry_for: Option<Duration>,
-    /// The header has a `retry-for` that we cannot read. Ignoring it could book too late.
-    is_retry_for_invalid: bool,
+    /// The header names this preference, but we cannot read it. Ignoring it could book too late, or
+    /// keep a caller waiting who expects a 202.
+    unreadable: Option<&'static str>,
 }
 
 impl Preference {
     /// Reads all lines of the header. If a preference is repeated, the first one counts.
     pub(crate) fn of(headers: &HeaderMap) -> Self {
         let mut found = Self::default();
-        let mut wait_seen = false;
-        let mut async_seen = false;
+        let mut unseen = NAMES.map(Some);
         for line in headers.get_all("prefer") {
             for element in split_outside_quotes(&String::from_utf8_lossy(line.as_bytes()), ',') {
-                let (name, value) = parse_preference(element).unwrap_or_default();
-                if name.eq_ignore_ascii_case("wait") && !wait_seen {
-                    wait_seen = true;
-                    found.wait_s = parse_seconds(&value);
-                } else if name.eq_ignore_ascii_case("respond-async") && !async_seen {
-                    async_seen = true;
-                    found.respond_async = value.is_empty();
-                }
-                let seconds = parse_seconds(&value).filter(|seconds| *seconds > 0);
-                match seconds.filter(|_| name.eq_ignore_ascii_case("retry-for")) {
-                    Some(seconds) => {
-                        found
-                            .retry_for
-                            .get_or_insert(Duration::from_secs(seconds.min(MAX_RETRY_FOR_S)));
+                for slot in &mut unseen {
+                    if let Some(name) = slot.take_if(|name| mentions(element, name))
+                        && found.read(name, element).is_none()
+                    {
+                        found.unreadable.get_or_insert(name);
                     }
-                    // This also finds it behind a semicolon or a space, where a comma should be.
-                    None => found.is_retry_for_invalid |= names_retry_for(element),
                 }
             }
         }
         found
     }
 
-    /// # Errors
-    /// A 400 for an invalid `retry-for`.
-    pub(super) fn check(&self) -> Result<(), Problem> {
-        if !self.is_retry_for_invalid {
-            return Ok(());
+    /// Returns `None` unless the element is this preference, with a valid value.
+    fn read(&mut self, name: &str, element: &str) -> Option<()> {
+        let (_, value) = parse_preference(element).filter(|it| it.0.eq_ignore_ascii_case(name))?;
+        match name {
+            "wait" => self.wait_s = Some(parse_seconds(&value)?),
+            "respond-async" => self.respond_async = value.is_empty().then_some(true)?,
+            _ => {
+                let seconds = parse_seconds(&value).filter(|seconds| *seconds > 0)?;
+                self.retry_for = Some(Duration::from_secs(seconds.min(MAX_RETRY_FOR_S)));
+            }
         }
-        let fault = "`retry-for` in the header `Prefer` must be a whole number of seconds from 1, \
-                     as in `Prefer: respond-async, retry-for=600`";
+        Some(())
+    }
+
+    /// # Errors
+    /// A 400 for a preference of ours that cannot be read.
+    pub(super) fn check(&self) -> Result<(), Problem> {
+        let Some(name) = self.unreadable else { return Ok(()) };
+        let fault = format!(
+            "`{name}` in the header `Prefer` cannot be read. Use commas, plain spaces and whole \
+             seconds (from 1 for `retry-for`), as in `respond-async, retry-for=600, wait=5`"
+        );
         Err(Problem::invalid(vec![FieldError::new("", fault)]))
     }
 }
 
-fn names_retry_for(element: &str) -> bool {
-    let is_name = |word: &str| word.replace('_', "-").eq_ignore_ascii_case("retry-for");
-    element.split([' ', '\t', ';', '=', ':', ',']).any(is_name)
+/// Also finds the name in quotes, or behind a semicolon or a space where a comma should be. The
+/// value of a well-formed preference may be any text.
+fn mentions(element: &str, name: &str) -> bool {
+    split_outside_quotes(element, ';')
+        .map(|part| parse_preference(part).map_or(part, |(its_name, _)| its_name))
+        .flat_map(|text| text.split(|c: char| !c.is_ascii_alphanumeric() && !"-_.".contains(c)))
+        .any(|word| word.replace('_', "-").eq_ignore_ascii_case(name))
 }
 
 /// Reads `token [ BWS "=" BWS word ]`. The preferences known here have no parameters. An empty
@@ -142,19 +150,13 @@ mod tests {
             (&["respond-async", "wait=5"], Some(5), true),
             (&["RESPOND-ASYNC;foo=\"a,b\"; bar, wait=3;x"], Some(3), true),
             (&["wait=1, wait=2"], Some(1), false),
-            (&["wait=x, wait=2"], None, false),
-            (&["wait", "wait=2"], None, false),
-            (&["wait=-1"], None, false),
-            (&["wait=1.5"], None, false),
+            (&["wait=1", "wait=x"], Some(1), false),
+            (&["odata.wait=x, no-wait, then=wait"], None, false),
             (&["wait=99999999999999999999999"], Some(u64::MAX), false),
             (&["foo=\"wait=1, respond-async\", wait=7"], Some(7), false),
             (&["foo=\"a\\\", respond-async\", wait=7"], Some(7), false),
-            (&["foo=\"open, wait=7"], None, false),
             (&["a b, wait=7, ,"], Some(7), false),
             (&["respond-async=\"\""], None, true),
-            (&["respond-async=no"], None, false),
-            (&["respond-async=no, respond-async"], None, false),
-            (&["respond-async=n o, respond-async"], None, true),
         ] {
             let mut headers = HeaderMap::new();
             for line in lines {
@@ -166,13 +168,25 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_is_read_or_refused_but_never_ignored() {
+    fn our_preferences_are_read_or_refused_but_never_ignored() {
         for (line, expected) in [
             ("respond-async", Ok(None)),
             ("respond-async, retry-for=600", Ok(Some(600))),
             ("Retry-For = \"600\"; x, retry-for=5", Ok(Some(600))),
             ("retry-for=99999999999999999999999", Ok(Some(MAX_RETRY_FOR_S))),
             ("retry-for=600, note=é", Ok(Some(600))),
+            ("retry-for=600, retry-for=x", Ok(Some(600))),
+            ("respond-async,\u{a0}retry-for=600", Ok(Some(600))),
+            ("retry-for=x, retry-for=600", Err(())),
+            ("respond-async\u{a0}retry-for=600", Err(())),
+            ("\"respond-async, retry-for=600\"", Err(())),
+            ("'retry-for=600'", Err(())),
+            ("Prefer: respond-async, retry-for=600", Err(())),
+            ("retry-for=600; respond-async", Err(())),
+            ("respond_async", Err(())),
+            ("respond-async=no, respond-async", Err(())),
+            ("wait=1.5, wait=2", Err(())),
+            ("wait", Err(())),
             ("retry-for", Err(())),
             ("retry-for=", Err(())),
             ("retry-for=0", Err(())),

@@ -16,7 +16,7 @@ tests!(both [
     an_accepted_change_shows_the_current_reservation,
     a_waiter_runs_the_request_when_the_key_is_unclaimed,
     a_waiter_takes_over_when_the_lease_expires,
-]);
+] sqlite [a_preference_that_cannot_be_read_gets_400]);
 
 /// Calls to the booking system last as long as the test wants.
 async fn start_waiting_service(case: &Case, upstream: &Upstream, wait_limit: &str) -> Service {
@@ -256,8 +256,6 @@ async fn preferences_combine_and_the_response_lists_the_applied_ones(case: &Case
         (&["respond-async, wait=1"], 202, Some("respond-async, wait=1")),
         (&["wait=1", "respond-async"], 202, Some("respond-async, wait=1")),
         (&["respond-async, wait=600"], 202, Some("respond-async, wait=2")),
-        (&["wait=x"], 409, None),
-        (&["wait"], 409, None),
         (&["handling=lenient, return=minimal"], 409, None),
     ];
     check_duplicates(case, &service, &upstream, table).await;
@@ -291,4 +289,20 @@ async fn a_caller_can_override_a_server_that_waits_by_default(case: &Case) {
         (&["respond-async, wait=1"], 202, Some("respond-async, wait=1")),
     ];
     check_duplicates(case, &service, &upstream, table).await;
+}
+
+async fn a_preference_that_cannot_be_read_gets_400(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let post = |prefer: &str| service.post(&case.key(), &case.body()).prefer(prefer);
+    for prefer in [
+        "respond-async\u{a0}retry-for=5",
+        "\"respond-async, retry-for=5\"",
+        "Prefer: respond-async, retry-for=5",
+        "wait=x",
+    ] {
+        post(prefer).await.expect_problem(400, "request-invalid");
+    }
+    assert!(upstream.bookings().is_empty());
+    let reply = post("respond-async, retry-for=600, retry-for=x").await;
+    assert_eq!(reply.header("preference-applied"), Some("respond-async, retry-for=600"));
 }
