@@ -32,6 +32,11 @@ impl Language {
         if rank("ja") < rank("en") { Self::Japanese } else { Self::English }
     }
 
+    /// Reads a tag such as `ja-JP`, or a locale such as `ja_JP`.
+    pub(crate) fn of_tag(tag: &str) -> Option<Self> {
+        tag.split(['-', '_']).next()?.to_ascii_lowercase().parse().ok()
+    }
+
     pub(crate) fn tag(self) -> &'static str {
         self.into()
     }

@@ -224,7 +224,7 @@ fn problem_page(
     let language = query
         .0
         .lang
-        .and_then(|tag| tag.parse().ok())
+        .and_then(|tag| Language::of_tag(&tag))
         .unwrap_or_else(|| Language::of(request.headers()));
     let server = page::Server {
         url: &server_url(request, &service.public_base),

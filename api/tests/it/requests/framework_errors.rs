@@ -172,6 +172,10 @@ async fn a_refusal_is_readable_while_the_body_is_still_being_sent(case: &Case) {
 
 async fn titles_use_the_language_of_the_caller(case: &Case) {
     let (_upstream, service) = case.start_service().await;
+    for (tag, language) in [("ja", "ja"), ("ja-JP", "ja"), ("JA_jp", "ja"), ("jav", "en")] {
+        let page = service.get(&format!("/problems/not-found?lang={tag}")).await.text();
+        assert!(page.contains(&format!("<html lang=\"{language}\">")), "{tag}");
+    }
     let ask = |language: &'static str| service.get("/nowhere").header("Accept-Language", language);
     let english = service.get("/nowhere").await.json();
     for language in ["ja", "ja-JP", "en;q=0.5, ja", "ja;q=0.9, fr;q=0.1"] {
