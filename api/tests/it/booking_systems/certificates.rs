@@ -227,10 +227,10 @@ async fn a_certificate_that_would_be_skipped_stops_the_start(case: &Case) {
     std::fs::create_dir(case.folder().join("cas")).unwrap();
     let (first, second) = (read(case, "good.crt"), read(case, "ca.crt"));
     let utf_16 = format!("\u{feff}{second}").encode_utf16().flat_map(u16::to_le_bytes).collect();
-    for (content, cause) in [
-        (format!("{}{second}", first.trim_end()).into_bytes(), "joins two blocks"),
-        (format!("{first}\u{feff}{second}").into_bytes(), "begins with a byte order mark"),
-        (utf_16, "is UTF-16"),
+    for content in [
+        format!("{}{second}", first.trim_end()).into_bytes(),
+        format!("{first}\u{feff}{second}").into_bytes(),
+        utf_16,
     ] {
         const FILE: &str = "cas/both.pem";
         let with_key = [content, read(case, "all.key").into_bytes()].concat();
@@ -248,10 +248,14 @@ async fn a_certificate_that_would_be_skipped_stops_the_start(case: &Case) {
         ] {
             let ended = program.set(setting, value).run().await;
             let said = &ended.expect_refusal().stderr;
-            assert!([setting, FILE, cause].iter().all(|part| said.contains(part)), "{ended:?}");
+            let parts = [setting, FILE, "certificates can be read"];
+            assert!(parts.iter().all(|part| said.contains(part)), "{ended:?}");
         }
     }
-    std::fs::write(case.folder().join("cas/both.pem"), first + &second).unwrap();
+    // The bundle of Nix has each authority in both forms.
+    let trusted = second.replace(" CERTIFICATE", " TRUSTED CERTIFICATE");
+    std::fs::write(case.folder().join("cas/both.pem"), first + &second + &trusted).unwrap();
+    ctl("booking check").set("SSL_CERT_FILE", "cas/both.pem").run().await.expect_success();
     let check = ctl("booking check").unset("SSL_CERT_FILE").set("SSL_CERT_DIR", "cas");
     check.run().await.expect_success();
 }

@@ -97,6 +97,6 @@ async fn a_certificate_that_would_be_skipped_is_named(case: &Case) {
         let setup = case.program("migration").set("DATABASE_URL", &url).set(setting, value);
         let ended = setup.arguments(["status"]).run().await;
         let said = &ended.expect_refusal().stderr;
-        assert!(said.contains("our ca.crt: line") && said.contains("byte order mark"), "{said}");
+        assert!(said.contains("our ca.crt: only") && said.contains("byte order mark"), "{said}");
     }
 }
