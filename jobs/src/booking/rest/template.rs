@@ -84,20 +84,8 @@ impl Template {
             NodeContent::Scalar(value) => {
                 match value.as_str().and_then(|text| text.trim_start().strip_prefix('=')) {
                     Some(source) => return Self::expression(source, node.place, names, uses),
-                    None if value.as_str().is_some_and(|text| has_placeholder(text, names)) => {
-                        return Err(node.place.error(
-                            "has a placeholder, which would be sent as it is; write an expression, \
-                         such as \"= 'No. ' ~ reference\"",
-                        ));
-                    }
-                    // Every guest would have the name "reserved_by".
-                    None if let Some(text) =
-                        value.as_str().filter(|text| is_variable_path(text, names)) =>
-                    {
-                        return Err(node.place.error(format!(
-                            "must be an expression: write \"= {text}\", or \"= '{text}'\" for \
-                                 this very text"
-                        )));
+                    None if let Some(slip) = value.as_str().and_then(|it| find_slip(it, names)) => {
+                        return Err(node.place.error(slip));
                     }
                     None => TemplateForm::Literal(value),
                 }
@@ -303,6 +291,30 @@ fn login_fields(source: &str) -> Option<Vec<String>> {
     let is_reported =
         |rest: &str| rest.strip_prefix('.').is_some_and(|it| it.starts_with(char::is_alphabetic));
     source.split("login").skip(1).filter(|rest| !is_reported(rest)).map(field).collect()
+}
+
+/// Explains a plain text that was meant as an expression. Otherwise every guest would have a name
+/// such as "reserved_by".
+fn find_slip(text: &str, names: &[&str]) -> Option<String> {
+    // A Japanese keyboard types the full-width form of each ASCII character.
+    let narrow = |c: char| match c {
+        '！'..='～' => char::from_u32(u32::from(c) - 0xfee0).unwrap_or(c),
+        _ => c,
+    };
+    let is_blank = |c: char| c.is_whitespace() || matches!(c, '\u{200b}' | '\u{feff}');
+    let typed = String::from_iter(text.trim_matches(is_blank).chars().map(narrow));
+    if has_placeholder(&typed, names) {
+        return Some(
+            "has a placeholder, which would be sent as it is; write an expression, such as \
+             \"= 'No. ' ~ reference\""
+                .into(),
+        );
+    }
+    let source = typed.strip_prefix('=').or(is_variable_path(&typed, names).then_some(&typed))?;
+    Some(format!(
+        "must be an expression: write \"= {}\", or \"= '{text}'\" for this very text",
+        source.trim()
+    ))
 }
 
 /// Whether the text has `{name}` or `{{ name }}`, as other tools want it.
