@@ -1,4 +1,4 @@
-//! An upgrade of PostgreSQL's schema does not hold up bookings.
+//! An upgrade of the schema does not hold up bookings, and needs no index that it drops.
 
 use std::time::{Duration, Instant};
 
@@ -20,6 +20,37 @@ async fn texts(raw: &DatabaseConnection, sql: &str) -> Vec<String> {
     let rows =
         raw.query_all_raw(Statement::from_string(DatabaseBackend::Postgres, sql)).await.unwrap();
     rows.iter().map(|row| row.try_get_by_index(0).unwrap()).collect()
+}
+
+/// Drops each index after so many migrations, and then applies the rest.
+async fn upgrade_without(url: &str, indexes: &[(u32, &str)]) {
+    let raw = sea_orm::Database::connect(url).await.unwrap();
+    let mut applied = 0;
+    for (before, index) in indexes {
+        migration::up_to(&raw, before - applied).await.unwrap();
+        applied = *before;
+        raw.execute_unprepared(&format!("DROP INDEX {index}")).await.unwrap();
+    }
+    migration::up(&raw, Sessions::Own).await.unwrap();
+}
+
+#[tokio::test]
+async fn sqlite_upgrades_although_an_administrator_has_dropped_unused_indexes() {
+    let folder = tempfile::tempdir().unwrap();
+    let url = format!("sqlite://{}?mode=rwc", folder.path().join("test.db").display());
+    let indexes = [(15, "reservation_account_status_idx"), (20, "webhook_event_waiting_idx")];
+    upgrade_without(&url, &indexes).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_upgrades_although_an_administrator_has_dropped_unused_indexes() {
+    let indexes = [
+        (6, "reservation_account_status_idx, idempotency_key_reference_idx"),
+        (15, "reservation_account_status_c_idx"),
+        (20, "webhook_event_waiting_idx, reservation_account_c_idx"),
+    ];
+    upgrade_without(&TestDatabase::postgres_database().await, &indexes).await;
 }
 
 /// Another session holds the lock that a vacuum holds.

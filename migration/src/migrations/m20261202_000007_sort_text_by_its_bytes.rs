@@ -67,8 +67,9 @@ impl MigrationTrait for Migration {
                 "ALTER TABLE seaql_migrations REPLICA IDENTITY \
                  USING INDEX seaql_migrations_version_c_idx",
                 // Drop the old indexes. The columns stay NOT NULL.
-                "DROP INDEX idempotency_key_reference_idx, idempotency_key_one_change_idx",
-                "DROP INDEX reservation_account_idx, reservation_account_status_idx",
+                "DROP INDEX IF EXISTS idempotency_key_reference_idx, \
+                 idempotency_key_one_change_idx",
+                "DROP INDEX IF EXISTS reservation_account_idx, reservation_account_status_idx",
                 "ALTER TABLE reservation DROP CONSTRAINT reservation_pkey",
                 "ALTER TABLE job_run DROP CONSTRAINT job_run_pkey",
                 "ALTER TABLE seaql_migrations DROP CONSTRAINT seaql_migrations_pkey",

@@ -17,7 +17,7 @@ impl MigrationTrait for Migration {
                 &[
                     "CREATE INDEX reservation_cancelled_idx ON reservation (account, id) \
                      WHERE status = 'cancelled'",
-                    "DROP INDEX reservation_account_status_idx",
+                    "DROP INDEX IF EXISTS reservation_account_status_idx",
                 ],
             )
             .await;
@@ -28,7 +28,7 @@ impl MigrationTrait for Migration {
                 // Requests queue behind this lock while it waits for a long reader, so it waits
                 // briefly, and `up` tries again.
                 "SET LOCAL lock_timeout = '500ms'",
-                "DROP INDEX reservation_account_status_c_idx",
+                "DROP INDEX IF EXISTS reservation_account_status_c_idx",
                 "SET LOCAL lock_timeout TO DEFAULT",
                 "CREATE INDEX reservation_cancelled_idx ON reservation (account COLLATE \"C\", \
                  id COLLATE \"C\") WHERE status = 'cancelled'",

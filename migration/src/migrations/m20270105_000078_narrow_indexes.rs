@@ -7,7 +7,7 @@ use sea_orm_migration::sea_orm::DatabaseBackend;
 pub(crate) struct Migration;
 
 /// No statement reads it, and each event wrote it twice.
-const DROP_UNUSED: &str = "DROP INDEX webhook_event_waiting_idx";
+const DROP_UNUSED: &str = "DROP INDEX IF EXISTS webhook_event_waiting_idx";
 
 /// With the statistics of a small table, PostgreSQL may read a whole account to find one id or one
 /// order. Every row meets the new condition, but only lists name it.
@@ -16,7 +16,7 @@ const DROP_UNUSED: &str = "DROP INDEX webhook_event_waiting_idx";
 /// bookings, and each list of the release before would read the whole table.
 const ONLY_FOR_LISTS: &str = "DO $$ BEGIN
     IF NOT EXISTS (SELECT FROM reservation OFFSET 50000) THEN
-        DROP INDEX reservation_account_c_idx;
+        DROP INDEX IF EXISTS reservation_account_c_idx;
         CREATE INDEX reservation_account_c_idx ON reservation (account {bytewise}, id {bytewise})
             WHERE id <> '';
     END IF;
