@@ -30,13 +30,13 @@ impl BookingCheck<'_> {
         print_step(format_args!("Cleaning up {}", self.system.form_of(&trial.reference)));
         let has_lookup = self.settings.capabilities.lookup;
         let mut ids: Vec<_> = trial.ids.iter().map(|id| Some(id.as_str())).collect();
+        // Our protocol cancels and looks up by the reference, which may reach only one of two bookings.
+        let may_hide_copy =
+            self.has_own_protocol() && (ids.len() > 1 || trial.may_have_unnamed_copy);
         if ids.is_empty() {
             // No response has named it, but it may exist. A lookup that has never found it proves
             // little.
-            if has_lookup
-                && !trial.may_have_unnamed_copy
-                && is_absent_or_inactive(&self.look_up(trial).await)
-            {
+            if has_lookup && !may_hide_copy && is_absent_or_inactive(&self.look_up(trial).await) {
                 return trial.was_found || trial.was_declined;
             }
             ids.push(None);
@@ -52,8 +52,7 @@ impl BookingCheck<'_> {
                 self.system.cancel(&Context { booking_id, ..trial.context() }, &new_key()).await;
             is_cancelled &= self.has_cancelled(&result) && !self.may_have_missed(trial, &result);
         }
-        // Our protocol cancels and looks up by the reference, which may reach only one of them.
-        if self.has_own_protocol() && (trial.ids.len() > 1 || trial.may_have_unnamed_copy) {
+        if may_hide_copy {
             return false;
         }
         if has_lookup && !self.can_cancel() {
