@@ -10,7 +10,7 @@ use crate::support::prelude::*;
 
 tests!(sqlite [
     the_readme_claims_no_deduplication,
-    a_500_before_the_commit_books_once: "slow",
+    a_500_before_the_commit_books_once_after_the_wait: "slow",
     a_500_after_the_commit_books_once,
     a_late_commit_books_once: "slow",
     a_killed_server_books_once: "slow",
@@ -40,9 +40,16 @@ async fn the_readme_claims_no_deduplication(_: &Case) {
     }
 }
 
-async fn a_500_before_the_commit_books_once(case: &Case) {
+async fn a_500_before_the_commit_books_once_after_the_wait(case: &Case) {
     let (system, service) = start_as_the_readme_says(case).await;
-    expect_one_booking(case, &system, &service, vec![Status(500)]).await;
+    let (key, body) = (case.key(), case.body());
+    system.on_post(&body, [vec![Status(500)], vec![Answer]]);
+    service.post(&key, &body).await.expect_problem(503, "outcome-pending");
+    case.wait_for_workers().await;
+    assert_eq!(system.posts(&body).len(), 1);
+    case.end_in_flight_window("state <> 'completed'").await;
+    service.settle(&key, &body).await.expect_reserved();
+    assert_eq!(system.bookings_of(&body).len(), 1);
 }
 
 async fn a_500_after_the_commit_books_once(case: &Case) {
