@@ -16,7 +16,7 @@ const LARGE_TABLES: [&str; 3] = ["idempotency_key", "reservation", "attempt_jour
 /// These partial indexes hold only unsettled keys, so a scan of one is short.
 const SMALL_INDEXES: [&str; 4] = [
     "idempotency_key_sent_idx",
-    "idempotency_key_unsent_age_idx",
+    "idempotency_key_unsent_claim_idx",
     "idempotency_key_lease_idx",
     "idempotency_key_one_change_idx",
 ];

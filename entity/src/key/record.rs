@@ -59,6 +59,7 @@ pub struct Fingerprint {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum State {
     InProgress {
+        /// Once the worker has ended the lease, this is when the key is due for the release job.
         lease_until_ms: i64,
         /// True if the worker ended the lease itself, and so stored the time of its last call.
         /// False while it works, and after a crash.
@@ -226,9 +227,11 @@ impl Record {
         self.maybe_sent_until_ms.max(lease_until_ms).max(self.recheck_until_ms)
     }
 
-    /// Time left of the lease: 0 if it has expired, `None` in a state without a lease.
+    /// Time left of the lease: 0 if it has expired or its worker has ended it, `None` in a state
+    /// without a lease.
     pub fn lease_left_ms(&self) -> Option<i64> {
         match self.state {
+            State::InProgress { ended_by_worker: true, .. } => Some(0),
             State::InProgress { lease_until_ms, .. } => Some((lease_until_ms - self.now_ms).max(0)),
             State::Completed { .. } | State::Released { .. } | State::OutcomeUnknown { .. } => None,
         }

@@ -146,6 +146,13 @@ statement!(TAKE as Sql, {
     Sql::new("take closed orders", &template).in_index_order()
 });
 
+statement!(END_PAUSES as Sql, {
+    let template = "WITH due AS MATERIALIZED (SELECT digest FROM closed_order \
+         WHERE next_check_at_ms > {now} ORDER BY next_check_at_ms {skip_locked}) \
+         UPDATE closed_order SET next_check_at_ms = {now} WHERE digest {in_due}";
+    Sql::new("end order pauses", template).in_index_order()
+});
+
 statement!(
     SHORTEN_PAUSE = "shorten order pause",
     "UPDATE closed_order SET next_check_at_ms = {{now}} + {MAX_PAUSE_MS} WHERE digest = $1 AND {}",
@@ -219,6 +226,12 @@ impl Keys {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let rows = self.db.write(&TAKE, vec![hold_ms.into(), limit.into()]).await?;
         rows.iter().map(OrderCheck::read).collect()
+    }
+
+    /// Makes the check of every unfinished order due now. One that is under way then runs twice, which
+    /// is as harmless as a second request.
+    pub async fn end_order_pauses(&self) -> Result<(), StoreError> {
+        self.db.execute(&END_PAUSES, Vec::new()).await.map(drop)
     }
 
     /// Makes the next check due within a minute. Call it once no cancellation of the order fails,

@@ -25,6 +25,7 @@ mod order;
 mod other_case;
 mod outcomes;
 mod park;
+mod queue;
 mod read;
 mod refresh;
 mod refusal_words;
@@ -32,7 +33,6 @@ mod reported_gone;
 mod resolve;
 mod shared_write;
 mod unsent;
-mod unsent_queue;
 mod waiting;
 mod write_check;
 
@@ -51,9 +51,9 @@ pub use meaning::KeyDisposition;
 pub use new_key::{CommitDecision, NewKey, Precondition};
 pub use order::is_replaceable;
 pub use outcomes::{Caller, NextRecheck};
+pub use queue::{QueueChoice, QueuedAccount};
 pub use read::{Backlog, KeyFilter, KeyOrder};
 pub use unsent::{UnsentFacts, UnsentMark};
-pub use unsent_queue::UnsentChoice;
 pub use waiting::CallsAnswered;
 
 use sea_orm::{DbErr, QueryResult};

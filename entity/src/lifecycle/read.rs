@@ -75,9 +75,11 @@ statement!(
 );
 
 statement!(BACKLOG as Sql, {
+    // A key in the queue is due from its claim, but has waited only since its worker left it.
     let stale = format!(
         "(SELECT lease_until_ms FROM idempotency_key WHERE {INDEXED_SENT} \
-         AND lease_until_ms <= {{now}} UNION ALL SELECT lease_until_ms FROM idempotency_key \
+         AND lease_until_ms <= {{now}} UNION ALL \
+         SELECT coalesce(lease_ended_at_ms, lease_until_ms) FROM idempotency_key \
          WHERE {INDEXED_UNSENT} AND lease_until_ms <= {{now}} AND unsent_failed_at_ms IS NULL) AS stale"
     );
     let unknown = &is_unknown_sql();

@@ -82,6 +82,8 @@ async fn every_table_has_an_entity_with_all_its_columns(fresh: TestDatabase) {
          WHERE t.type = 'table' AND t.name NOT LIKE 'sqlite_%'";
     let mut migrated = BTreeSet::from_iter(texts(&fresh, postgres, sqlite).await);
     migrated.retain(|column| !column.starts_with("seaql_migrations."));
+    // Only 0.19.0 uses these. No statement may name them, so that the next release can drop them.
+    migrated.remove("idempotency_key.unsent_rejections number optional");
     let entities = BTreeSet::from_iter(entities.concat());
     assert!(
         entities == migrated,

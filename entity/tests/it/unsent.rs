@@ -5,11 +5,10 @@ use std::assert_matches;
 use crate::on_both_databases;
 use crate::orders::order;
 use crate::support::{LONG_MS, TestDatabase, claim, lease, new_key, response, until_one_waits};
-use entity::key::Rejected;
 use entity::lifecycle::Transition::{self, Applied, NotApplied};
 use entity::lifecycle::{
-    Caller, ClaimResult, Keys, Lease, LeasedKey, NewKey, OrderId, OwnLimit, ReservationEffect,
-    UnsentChoice, UnsentFacts, UnsentMark,
+    Caller, ClaimResult, Keys, Lease, LeasedKey, NewKey, OrderId, OwnLimit, QueueChoice,
+    ReservationEffect, UnsentFacts, UnsentMark,
 };
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
@@ -20,7 +19,9 @@ on_both_databases!(
     a_key_that_may_have_been_sent_gets_no_mark,
     a_202_outlives_its_worker_but_not_a_release,
     the_keys_of_a_blocked_item_are_passed_over,
-    a_listed_key_is_taken_only_while_it_is_stale_and_unsent,
+    the_queue_gives_an_account_its_keys_by_their_due_times,
+    no_choice_takes_a_key_that_a_worker_holds,
+    a_pause_keeps_off_neither_a_caller_nor_the_deadline,
     a_refusal_and_sending_exclude_each_other,
     a_closed_order_is_neither_claimed_nor_sent,
     only_the_latest_closing_ends_the_checks,
@@ -30,18 +31,12 @@ on_both_databases!(
 );
 
 const NOT_SENT: UnsentMark = not_sent(None);
-const OLDEST: UnsentChoice<'_> =
-    UnsentChoice::Oldest { rejected: Rejected::Never, skipped_items: &[] };
+const OLDEST: QueueChoice<'_> =
+    QueueChoice::Due { account: "local", skipped_items: &[], from_ms: 0 };
 
 const fn not_sent(item_code: Option<String>) -> UnsentMark {
-    let facts = UnsentFacts {
-        item_code,
-        order: None,
-        has_failed: false,
-        cause: None,
-        rejected: Rejected::Never,
-        leave_for_ms: None,
-    };
+    let facts =
+        UnsentFacts { item_code, order: None, has_failed: false, cause: None, due_at_ms: None };
     UnsentMark::NotSent(facts)
 }
 
@@ -67,7 +62,7 @@ async fn a_takeover_carries_the_mark_and_counts_no_send(fresh: TestDatabase) {
     let first = lease(keys, &stale("k")).await.lease;
     assert_eq!(mark(keys, &first, 7, NOT_SENT).await, Applied);
     assert_eq!(keys.take_over_stale("t", LONG_MS, 9).await.unwrap(), []);
-    let second = keys.take_over_unsent("t", 0, 9, OLDEST).await.unwrap().remove(0);
+    let second = keys.take_from_queue("t", 0, 9, OLDEST).await.unwrap().remove(0);
     assert_eq!(second.record.maybe_sent_until_ms, None);
     assert!(marks(&fresh, &second.lease).await.is_unsent);
     assert_eq!(mark(keys, &first, 8, UnsentMark::Sending).await, NotApplied);
@@ -83,30 +78,80 @@ async fn a_takeover_by_an_earlier_version_voids_the_mark(fresh: TestDatabase) {
     let takeover = "UPDATE idempotency_key SET attempt = attempt + 1, lease_token = 'old'";
     fresh.raw.execute_unprepared(takeover).await.unwrap();
     assert_eq!(keys.refuse_unsent(&first.record, &response("x"), 1).await.unwrap(), NotApplied);
-    assert_eq!(keys.take_over_unsent("t", LONG_MS, 9, OLDEST).await.unwrap(), []);
+    assert_eq!(keys.take_from_queue("t", LONG_MS, 9, OLDEST).await.unwrap(), []);
     let next = keys.take_over_stale("t", LONG_MS, 9).await.unwrap().remove(0);
     assert!(next.record.maybe_sent_until_ms.is_some());
 }
 
-async fn a_listed_key_is_taken_only_while_it_is_stale_and_unsent(fresh: TestDatabase) {
+/// Puts a key in the queue that is due in `due_in_ms`.
+async fn queued(keys: &Keys, new: &NewKey, due_in_ms: i64, retry_for_ms: Option<i64>) -> LeasedKey {
+    let leased = lease(keys, new).await;
+    let due_at_ms = Some(leased.record.now_ms + due_in_ms);
+    let mark = UnsentMark::NotSent(UnsentFacts { due_at_ms, ..UnsentFacts::default() });
+    let limit = OwnLimit { retry_for_ms, ends_at_ms: None };
+    keys.write_unsent_mark(&leased.lease, 1, limit, mark).await.unwrap().unwrap();
+    leased
+}
+
+async fn the_queue_gives_an_account_its_keys_by_their_due_times(fresh: TestDatabase) {
     let keys = &fresh.keys;
-    let mut leases = Vec::new();
-    for name in ["renewed", "sent", "left", "not listed"] {
-        let leased = lease(keys, &stale(name)).await.lease;
-        mark(keys, &leased, 1, NOT_SENT).await;
-        leases.push(leased);
-        // Each key gets another time of arrival.
-        tokio::time::sleep(std::time::Duration::from_millis(2)).await;
+    assert_eq!(keys.queued_accounts().await.unwrap(), []);
+    for (name, account, due_in_ms, retry_for_ms) in [
+        ("second", "local", -600_000, None),
+        ("first", "local", -700_000, Some(900_000)),
+        ("ends first", "local", -100_000, Some(58_000)),
+        ("ends later", "local", -200_000, Some(59_000)),
+        ("paused", "local", 900_000, Some(59_000)),
+        ("other", "Shop", -900_000, Some(59_000)),
+        ("other paused", "shop", 900_000, None),
+    ] {
+        let new = NewKey { account: account.into(), ..new_key(name) };
+        queued(keys, &new, due_in_ms, retry_for_ms).await;
     }
-    let listed = keys.oldest_unsent(3, &[]).await.unwrap();
-    mark(keys, &leases[0], 1, not_sent(Some("BLOCKED".into()))).await;
-    mark(keys, &leases[1], 1, not_sent(Some("FREE".into()))).await;
-    assert_eq!(keys.oldest_unsent(2, &["BLOCKED".into()]).await.unwrap(), listed[1..]);
-    keys.renew(&leases[0], LONG_MS).await.unwrap();
-    mark(keys, &leases[1], 2, UnsentMark::Sending).await;
-    let taken =
-        keys.take_over_unsent("t", LONG_MS, 9, UnsentChoice::Listed(&listed)).await.unwrap();
-    assert_eq!(Vec::from_iter(taken.iter().map(|key| key.lease.digest)), [leases[2].digest]);
+    let accounts = keys.queued_accounts().await.unwrap();
+    let accounts = Vec::from_iter(accounts.iter().map(|it| (&*it.name, it.has_due_key)));
+    assert_eq!(accounts, [("Shop", true), ("local", true), ("shop", false)]);
+
+    let last_minute = QueueChoice::InLastMinute { account: "local", skipped_items: &[] };
+    for (choice, expected) in
+        [(last_minute, ["ends later", "ends first"]), (OLDEST, ["first", "second"])]
+    {
+        for name in expected {
+            let taken = keys.take_from_queue("t", LONG_MS, 1, choice).await.unwrap();
+            assert_eq!(taken[0].lease.digest, new_key(name).digest, "{name}");
+        }
+        assert_eq!(keys.take_from_queue("t", LONG_MS, 9, choice).await.unwrap(), []);
+    }
+}
+
+async fn no_choice_takes_a_key_that_a_worker_holds(fresh: TestDatabase) {
+    let keys = &fresh.keys;
+    for (name, retry_for_ms) in [("last minute", 59_000), ("overdue", 1)] {
+        let own = lease(keys, &new_key(name)).await.lease;
+        let limit = OwnLimit { retry_for_ms: Some(retry_for_ms), ends_at_ms: None };
+        keys.write_unsent_mark(&own, 1, limit, NOT_SENT).await.unwrap().unwrap();
+    }
+    tokio::time::sleep(std::time::Duration::from_millis(5)).await;
+    let last_minute = QueueChoice::InLastMinute { account: "local", skipped_items: &[] };
+    for choice in [OLDEST, last_minute, QueueChoice::PastOwnLimit, QueueChoice::AcceptedFor(0)] {
+        assert_eq!(keys.take_from_queue("t", LONG_MS, 9, choice).await.unwrap(), [], "{choice:?}");
+    }
+}
+
+async fn a_pause_keeps_off_neither_a_caller_nor_the_deadline(fresh: TestDatabase) {
+    let keys = &fresh.keys;
+    queued(keys, &new_key("retried"), LONG_MS, None).await;
+    let retry = lease(keys, &new_key("retried")).await;
+    assert_eq!((retry.record.attempt, retry.record.maybe_sent_until_ms), (2, None));
+    for (name, retry_for_ms, choice) in [
+        ("own limit", Some(1), QueueChoice::PastOwnLimit),
+        ("setting", None, QueueChoice::AcceptedFor(0)),
+    ] {
+        queued(keys, &new_key(name), LONG_MS, retry_for_ms).await;
+        tokio::time::sleep(std::time::Duration::from_millis(5)).await;
+        assert_eq!(keys.take_from_queue("t", LONG_MS, 9, OLDEST).await.unwrap(), []);
+        assert_eq!(keys.take_from_queue("t", LONG_MS, 9, choice).await.unwrap().len(), 1, "{name}");
+    }
 }
 
 async fn only_the_latest_write_of_the_worker_counts(fresh: TestDatabase) {
@@ -216,18 +261,18 @@ async fn the_keys_of_a_blocked_item_are_passed_over(fresh: TestDatabase) {
         mark(keys, &own, 1, not_sent(item.map(str::to_owned))).await;
     }
     assert_eq!(
-        keys.take_over_unsent(
+        keys.take_from_queue(
             "t",
             LONG_MS,
             9,
-            UnsentChoice::Oldest { rejected: Rejected::Never, skipped_items: &paused }
+            QueueChoice::Due { account: "local", skipped_items: &paused, from_ms: 0 }
         )
         .await
         .unwrap()
         .len(),
         2
     );
-    let left = keys.take_over_unsent("u", LONG_MS, 9, OLDEST).await.unwrap().remove(0);
+    let left = keys.take_from_queue("u", LONG_MS, 9, OLDEST).await.unwrap().remove(0);
     assert_eq!(left.record.digest, new_key("paused").digest);
 }
 

@@ -121,6 +121,12 @@ impl CircuitBreakers {
         self.open_breakers_for(item, circuit).any(|pause| pause.cause == OpenCause::Outage)
     }
 
+    /// Whether an outage has opened a breaker of all items that a first write or its lookup must pass.
+    pub(super) fn are_all_in_outage(&self) -> bool {
+        let open = [FirstWrites, Lookups].map(|circuit| self.open_breakers.get(&(None, circuit)));
+        open.into_iter().flatten().any(|breaker| breaker.cause == OpenCause::Outage)
+    }
+
     /// Returns when the item's own breaker allows the next probe, if it is open.
     pub(super) fn next_item_probe_at(&self, item: u64, circuit: Circuit) -> Option<Duration> {
         self.open_breakers.get(&(Some(item), circuit)).map(|pause| pause.probe_at)

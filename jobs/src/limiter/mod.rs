@@ -163,6 +163,11 @@ impl ConcurrencyLimiter {
         self.lock().schedule.breakers.is_in_outage(lane.item, lane.circuit(Priority::New))
     }
 
+    /// The same, for the circuit breakers of all items.
+    pub(crate) fn are_all_in_outage(&self) -> bool {
+        self.lock().schedule.breakers.are_all_in_outage()
+    }
+
     /// Returns how many calls may be in flight now, or `None` without a limit.
     pub(crate) fn limit(&self) -> Option<usize> {
         self.lock().schedule.limit()

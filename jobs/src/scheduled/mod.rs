@@ -4,8 +4,6 @@ pub mod delete_expired_keys;
 pub mod deliver_webhooks;
 pub mod release_stale_leases;
 pub mod scheduler;
-mod search_results;
-mod unsent_queue;
 
 use std::time::Duration;
 

@@ -18,6 +18,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::booking::{NO_BOOKING, respond};
+use super::release_job::job;
 use super::world::{
     BOTH, DEDUPLICATION, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json, details,
     is_completed, new_key, start_worker,
@@ -29,15 +30,17 @@ const BUSY: (u16, &str) = (429, "{}");
 
 fn start_job(settler: &Settler, calls: usize) -> JoinHandle<ReleaseReport> {
     let time_limit = Duration::from_secs(600);
-    let job =
-        ReleaseStaleLeases { settler: settler.clone(), calls, backlog_calls: calls, time_limit };
+    let job = ReleaseStaleLeases { time_limit, ..job(settler.clone(), calls) };
     tokio::spawn(async move { job.run_once(&CancellationToken::new()).await.unwrap() })
 }
 
 /// A key with a 202, as a process leaves it that has not sent it.
 async fn handed_over(world: &World) -> LeasedKey {
     let leased = world.claim().await;
-    let mark = UnsentMark::NotSent(UnsentFacts { leave_for_ms: Some(0), ..UnsentFacts::default() });
+    let mark = UnsentMark::NotSent(UnsentFacts {
+        due_at_ms: Some(leased.record.created_at_ms),
+        ..UnsentFacts::default()
+    });
     world.keys.write_unsent_mark(&leased.lease, 1, OwnLimit::default(), mark).await.unwrap();
     leased
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use jobs::booking::adapter::{Fault, WriteReply};
 use jobs::engine::settle::policy::Trigger;
 use jobs::limiter::{CallKind, ConcurrencyLimiter, Lane, LimiterSettings, Priority};
-use jobs::scheduled::release_stale_leases::ReleaseStaleLeases;
+use jobs::scheduled::release_stale_leases::{QueueMemory, ReleaseStaleLeases};
 use tokio_util::sync::CancellationToken;
 
 use super::booking::respond;
@@ -30,6 +30,7 @@ async fn is_cancelled_after_429(lane: Lane, retry_afters_s: &[u64]) -> bool {
         LimiterSettings { concurrency: "8".parse().unwrap(), rate: None, timeout: TIMEOUT };
     let limiter = world.limiter.insert(ConcurrencyLimiter::new(&settings)).clone();
     let job = ReleaseStaleLeases {
+        queue: QueueMemory::default(),
         settler: world.settler(BOTH),
         calls: 4,
         backlog_calls: 4,

@@ -22,7 +22,7 @@ use jobs::engine::settle::{Outcome, Settler};
 use jobs::operator::adoption::{Adopter, Adoption, Source};
 use jobs::operator::{Finding, Operator, OperatorError};
 use jobs::process::boot_clock::skip_for_test;
-use jobs::scheduled::release_stale_leases::ReleaseStaleLeases;
+use jobs::scheduled::release_stale_leases::{QueueMemory, ReleaseStaleLeases};
 use sea_orm::ConnectionTrait as _;
 use tokio_util::sync::CancellationToken;
 
@@ -640,6 +640,7 @@ async fn the_final_check_cancels_a_late_hold() {
         ScriptedCall::Cancel(WriteReply::Done { status: 200, result: AppliedChange::default() });
     let supplier = Supplier::new([ScriptedCall::LookUp(Lookup::Held), cancelled]);
     let job = ReleaseStaleLeases {
+        queue: QueueMemory::default(),
         settler: settler(&world, &supplier),
         calls: 1,
         backlog_calls: 1,

@@ -8,14 +8,20 @@ use entity::key::State;
 use entity::lifecycle::NextRecheck;
 use entity::lifecycle::{Caller, LeasedKey};
 use jobs::engine::settle::Settler;
-use jobs::scheduled::release_stale_leases::{ReleaseReport, ReleaseStaleLeases};
+use jobs::scheduled::release_stale_leases::{QueueMemory, ReleaseReport, ReleaseStaleLeases};
 use tokio_util::sync::CancellationToken;
 
 use super::booking::{NO_BOOKING, respond};
 use super::world::{LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json, new_key};
 
-fn job(settler: Settler, calls: usize) -> ReleaseStaleLeases {
-    ReleaseStaleLeases { settler, calls, backlog_calls: calls, time_limit: Duration::from_secs(60) }
+pub fn job(settler: Settler, calls: usize) -> ReleaseStaleLeases {
+    ReleaseStaleLeases {
+        settler,
+        calls,
+        backlog_calls: calls,
+        time_limit: Duration::from_secs(60),
+        queue: QueueMemory::default(),
+    }
 }
 
 /// Creates a key whose worker ended its lease. Its call can no longer take effect.

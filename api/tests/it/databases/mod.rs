@@ -16,6 +16,7 @@ mod postgres_tls;
 mod postgres_urls;
 mod practice_restore;
 mod private_data;
+mod queue_costs;
 mod read_only_root;
 mod refused_claims;
 mod released_databases;

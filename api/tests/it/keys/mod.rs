@@ -6,6 +6,7 @@ mod caller_gone;
 mod deadline;
 mod earliest_deadline;
 mod expired;
+mod generated_queue;
 mod given_up;
 mod key_syntax;
 mod letter_case;

@@ -228,7 +228,6 @@ impl<'a> Attempt<'a> {
             && !self.must_give_up();
         if may_send {
             self.accepted.effects = self.accepted.effects.with_send();
-            self.accepted.has_sent = true;
         }
         may_send
     }
@@ -280,6 +279,12 @@ impl<'a> Attempt<'a> {
         true
     }
 
+    /// Whether the release job retries a request that has failed before, and no call of this attempt
+    /// may have had an effect. A wrong token causes several such attempts per second.
+    pub(super) fn only_repeats_failure(&self) -> bool {
+        self.accepted.is_retry_from_queue && self.last_sent.is_none()
+    }
+
     pub(super) fn log_inconclusive(&self, call: EntryKind, why: &Fault) {
         let advice = match call {
             _ if !self.settler.raw_adapter().properties().has_own_protocol => None,
@@ -288,6 +293,12 @@ impl<'a> Attempt<'a> {
         };
         // Every call gets the same response until somebody repairs the system.
         let logs = self.settler.no_effect_log_limiter();
+        if call == EntryKind::LookUp
+            && self.only_repeats_failure()
+            && logs.pass("queue", BootInstant::now()).is_none()
+        {
+            return;
+        }
         let advice = advice.filter(|advice| logs.pass(advice, BootInstant::now()).is_some());
         tracing::warn!(
             reference = %self.record.reference,

@@ -16,6 +16,12 @@ use crate::process::telemetry::REQUEST_ID;
 /// The log target of these lines. It must not change, because operators filter by it.
 const LOG_TARGET: &str = "jobs::engine::settle::attempt";
 
+/// Whether the call log leaves out what only repeats a failure. It keeps attempts 1, 2, 4, 8 and so
+/// on, so a request that fails for a day leaves a dozen.
+fn is_left_out(attempt: &Attempt<'_>) -> bool {
+    attempt.only_repeats_failure() && !attempt.record.attempt.unsigned_abs().is_power_of_two()
+}
+
 pub(super) fn record_call(
     attempt: &mut Attempt<'_>,
     kind: EntryKind,
@@ -24,6 +30,9 @@ pub(super) fn record_call(
 ) {
     attempt.ended_with_answered_lookup = Some(kind == EntryKind::LookUp && !call.is_unknown());
     attempt.settler.metrics().call_ended(kind.as_str(), call.class, began.elapsed_ms());
+    if is_left_out(attempt) && call.shows_nothing(kind) {
+        return;
+    }
     let entry = entry(&attempt.record, kind, call.result, began);
     attempt.settler.call_log().log(Entry { status: call.status, ..entry });
 }
@@ -40,6 +49,15 @@ pub(super) fn record_attempt(attempt: &Attempt<'_>, outcome: &Outcome) {
         return;
     }
     let end = || entry(record, EntryKind::Attempt, outcome.name().into(), attempt.started);
+    if attempt.accepted.is_retry_from_queue && attempt.accepted.put_back.is_some() {
+        if !is_left_out(attempt) {
+            settler.call_log().log(end());
+        }
+        if let Some(why) = &attempt.accepted.last_fault {
+            log_no_effect(attempt, why);
+        }
+        return;
+    }
     settler.call_log().log(Entry {
         request_id: REQUEST_ID.try_with(Clone::clone).ok(),
         unclaimed: matches!(outcome, Outcome::Unclaimed(_)).then_some(attempt.lease.digest),
@@ -53,7 +71,7 @@ pub(super) fn record_attempt(attempt: &Attempt<'_>, outcome: &Outcome) {
         "attempt ended"
     );
     if let Outcome::Unclaimed(why) = outcome {
-        log_unclaimed(attempt, why);
+        log_no_effect(attempt, why);
         if record.operation == Operation::Create {
             settler.call_log().log_unsent_order(&record.account, &record.request, end());
         }
@@ -62,7 +80,7 @@ pub(super) fn record_attempt(attempt: &Attempt<'_>, outcome: &Outcome) {
 
 /// Logs, with a rate limit, why a call had no effect, so that an operator can find the cause if all
 /// requests fail.
-fn log_unclaimed(attempt: &Attempt<'_>, why: &Fault) {
+fn log_no_effect(attempt: &Attempt<'_>, why: &Fault) {
     let is_mapping = attempt.settler.raw_adapter().properties().is_mapping;
     let text = match (why.class(), why) {
         (FaultClass::Unavailable, _) => "a request could not be sent to the booking system",

@@ -34,6 +34,10 @@ pub struct AttemptResult {
     pub is_waiting: bool,
     /// The outcome is pending only because the in-flight window of an earlier call has not ended.
     pub awaits_window: bool,
+    /// The booking system is up, although it may not have accepted the call.
+    pub(crate) has_reached_system: bool,
+    /// The key is back in the queue, and only a rest keeps the release job from a busy loop.
+    pub(crate) needs_rest: bool,
 }
 
 impl Outcome {

@@ -11,6 +11,7 @@ use super::attempt::Attempt;
 use super::heartbeat::LiveLease;
 use super::outcome::{AttemptResult, CancellationOutcome, Outcome};
 use super::policy::{self, Trigger};
+use super::put_back::PutBack;
 use super::settler::Settler;
 use super::{attempt_log, cancellation, change, create};
 use crate::limiter::QueuePlace;
@@ -83,7 +84,13 @@ impl Settler {
             .await;
         }
         let awaits_window = outcome == Outcome::Pending && only_awaits_window(&attempt);
-        AttemptResult { outcome, is_waiting, awaits_window }
+        AttemptResult {
+            outcome,
+            is_waiting,
+            awaits_window,
+            has_reached_system: attempt.has_reached_system(),
+            needs_rest: attempt.accepted.put_back == Some(PutBack::WorkerRests),
+        }
     }
 
     /// Records a failed cancellation in the reservation's history, and returns `end` unchanged. A
