@@ -20,9 +20,9 @@ mod error;
 pub(crate) mod group_commit;
 mod idle;
 mod inline;
+mod liveness;
 mod open;
 mod outdated;
-mod probe;
 #[cfg(test)]
 mod query_plans;
 pub(crate) mod scan;

@@ -1,5 +1,5 @@
 //! A connection to PostgreSQL for one statement or one transaction. No statement waits forever: see
-//! [`ConnectionProbe`].
+//! [`LivenessCheck`].
 //!
 //! A connection whose response nobody awaits is closed immediately: it never returns to the pool,
 //! and nothing waits for its end. So unlike those of sqlx, these futures may be dropped at any
@@ -24,8 +24,8 @@ use tokio::time::{Instant, timeout};
 
 use super::batch;
 use super::idle::{IdleConnections, PooledConnection};
+use super::liveness::LivenessCheck;
 use super::outdated::{LostSessionTracker, SessionState};
-use super::probe::ConnectionProbe;
 
 /// A connection that does not answer a ping within this time is closed.
 pub(super) const PING_TIMEOUT: Duration = Duration::from_secs(2);
@@ -41,7 +41,7 @@ pub(super) struct PostgresServer {
     options_lock: Mutex<()>,
     idle: IdleConnections,
     outdated: LostSessionTracker,
-    probe: ConnectionProbe,
+    liveness: LivenessCheck,
 }
 
 /// What a statement returned.
@@ -79,7 +79,7 @@ impl PostgresServer {
             options_lock: Mutex::default(),
             idle: IdleConnections::default(),
             outdated,
-            probe: ConnectionProbe::new(url),
+            liveness: LivenessCheck::new(url),
         })
     }
 
@@ -227,7 +227,7 @@ impl Session {
         let output = tokio::select! {
             biased;
             output = fetch(connection, query) => output,
-            () = self.server.probe.until_lost(text) => {
+            () = self.server.liveness.until_lost(text) => {
                 tracing::warn!("a connection to the database is silent, so it is closed");
                 Err(no_response_error())
             }
@@ -342,7 +342,7 @@ mod tests {
         )
     }
 
-    /// Statements share probes, so the last probe may be from a moment at which a statement had
+    /// Statements share checks, so the last check may be from a moment at which a statement had
     /// only just begun.
     #[tokio::test]
     #[ignore = "needs PostgreSQL"]

@@ -38,7 +38,7 @@ mod write_check;
 
 use std::sync::{Arc, PoisonError, RwLock};
 
-pub use accepted::{OwnLimit, WaitingRequests};
+pub use accepted::{OwnLimit, QueuedRequests};
 pub use adopt::{FollowedChange, ReleasedKey};
 pub use claim::{ClaimMode, ClaimResult};
 pub use closed_order::{OrderCheck, OrderId};

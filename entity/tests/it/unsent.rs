@@ -185,9 +185,9 @@ async fn a_202_outlives_its_worker_but_not_a_release(fresh: TestDatabase) {
     let first = lease(keys, &stale("k")).await.lease;
     assert!(marks(&fresh, &first).await.acceptance.is_none());
     assert!(keys.accept(&first, OwnLimit::default()).await.unwrap().is_some());
-    assert_eq!(keys.waiting_requests(0).await.unwrap().failing_since_ms, None);
+    assert_eq!(keys.queued_requests(0).await.unwrap().failing_since_ms, None);
     keys.store_failure(&first, None).await.unwrap();
-    assert!(keys.waiting_requests(0).await.unwrap().failing_since_ms.is_some());
+    assert!(keys.queued_requests(0).await.unwrap().failing_since_ms.is_some());
 
     let next = keys.take_over_stale("t", LONG_MS, 9).await.unwrap().remove(0).lease;
     assert!(keys.accept(&first, OwnLimit::default()).await.unwrap().is_none());
@@ -196,7 +196,7 @@ async fn a_202_outlives_its_worker_but_not_a_release(fresh: TestDatabase) {
 
     keys.release(&next, None, None, LONG_MS, Caller::Has202).await.unwrap();
     assert!(keys.accept(&next, OwnLimit::default()).await.unwrap().is_none());
-    assert_eq!(keys.waiting_requests(0).await.unwrap().failing_since_ms, None);
+    assert_eq!(keys.queued_requests(0).await.unwrap().failing_since_ms, None);
     let retry = lease(keys, &new_key("k")).await.lease;
     assert_eq!(marks(&fresh, &retry).await, Default::default());
 }

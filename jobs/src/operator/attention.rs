@@ -4,7 +4,7 @@
 use chrono::{DateTime, Utc};
 use entity::database::StoreError;
 use entity::key::{KeyMarks, Operation, Record, RecoveryObstacle, State};
-use entity::lifecycle::WaitingRequests;
+use entity::lifecycle::QueuedRequests;
 use entity::spelling::operator_id;
 use entity::tables::audit_word::AuditWord;
 use entity::tables::operator_action::OperatorAction;
@@ -122,8 +122,8 @@ impl AttentionEntry {
         }
     }
 
-    fn of_waiting_requests(waiting: WaitingRequests) -> Self {
-        let WaitingRequests { count, failing_since_ms, cause, .. } = waiting;
+    fn of_queued_requests(waiting: QueuedRequests) -> Self {
+        let QueuedRequests { count, failing_since_ms, cause, .. } = waiting;
         let why = cause.unwrap_or_else(|| "an open circuit breaker".into());
         let subject = if count == 1 { "request waits" } else { "requests wait" };
         let text = format!(
@@ -231,9 +231,9 @@ impl Operator {
         let more_given_up_requests =
             Some(all_accepted_requests - i64::from(MAX_ENTRIES)).filter(|more| *more > 0);
         let webhooks = webhook::disabled_for_move(db).await?;
-        let waiting = Some(self.keys.waiting_requests(window_ms).await?)
+        let waiting = Some(self.keys.queued_requests(window_ms).await?)
             .filter(|waiting| waiting.failing_for_ms() >= Some(LIST_WAITING_AFTER_MS));
-        let mut items = Vec::from_iter(waiting.map(AttentionEntry::of_waiting_requests));
+        let mut items = Vec::from_iter(waiting.map(AttentionEntry::of_queued_requests));
         items.extend(webhooks.into_iter().map(AttentionEntry::of_webhook));
         for listed in bookings.into_iter().take(shown) {
             let cause = self.why_not_cancelled(&listed).await?;

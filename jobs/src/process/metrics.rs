@@ -233,10 +233,7 @@ impl Exposition {
                 runs,
                 oldest_event_ms,
                 oldest_unknown_ms: keys.oldest_overdue_unknown_ms(window_ms).await?,
-                oldest_accepted_request_ms: keys
-                    .waiting_requests(window_ms)
-                    .await?
-                    .failing_for_ms(),
+                oldest_accepted_request_ms: keys.queued_requests(window_ms).await?.failing_for_ms(),
                 disabled_webhooks,
                 uncancelled_bookings: standing_booking::count(keys.db()).await?,
                 open_given_up_requests: broken_promise::count(keys.db()).await?,

@@ -195,7 +195,8 @@ impl Pace<'_> {
     ) -> Result<u64, E> {
         let mut all = 0;
         while !self.stop.is_cancelled() {
-            let (batch_began, used_before) = (Instant::now(), self.began.elapsed());
+            let batch_began = Instant::now();
+            let used_before = self.began.elapsed();
             let deleted = delete().await.inspect_err(|_| {
                 let wasted = self.began.elapsed() - used_before;
                 self.time_limit = self.time_limit.saturating_add(wasted);

@@ -42,7 +42,8 @@ pub(super) async fn in_batches<F: Future<Output = Result<u64, StoreError>>>(
         let ids: Vec<i64> =
             rows.iter().map(|row| row.try_get_by_index(0)).collect::<Result<_, _>>()?;
         let Some(&last) = ids.last() else { return Ok(changed) };
-        let (is_full, began) = (ids.len() == BATCH_SIZE, Instant::now());
+        let is_full = ids.len() == BATCH_SIZE;
+        let began = Instant::now();
         changed += change(ids).await?;
         if !is_full {
             return Ok(changed);

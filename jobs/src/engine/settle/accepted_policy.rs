@@ -149,8 +149,8 @@ pub enum AfterNoEffect {
 pub enum StopAction {
     /// End the attempt by the usual rules, as for a request without a 202.
     AsUsual,
-    /// Mark the key as not sent, and leave it to the release job.
-    HandOver,
+    /// Mark the key as not sent, and put it in the queue of the release job.
+    PutBack,
     /// Release a creation after one lookup, even if that fails. Store the refusal of a change.
     GiveUp,
 }
@@ -182,7 +182,7 @@ impl RetryContext {
     pub(super) fn should_retry_lookup(&self) -> bool {
         self.may_wait
             && self.trigger != Trigger::Request
-            && self.stop_action() == StopAction::HandOver
+            && self.stop_action() == StopAction::PutBack
     }
 
     /// Whether a recheck waits out a 429 and repeats its booking call. The next recheck would begin
@@ -197,7 +197,7 @@ impl RetryContext {
         } else if self.is_overdue {
             StopAction::GiveUp
         } else {
-            StopAction::HandOver
+            StopAction::PutBack
         }
     }
 }
@@ -243,10 +243,10 @@ mod tests {
     }
 
     #[test]
-    fn only_a_202_without_any_effect_is_handed_over() {
+    fn only_a_202_without_any_effect_is_put_back() {
         for (facts, expected) in [
-            (REQUEST, StopAction::HandOver),
-            (JOB, StopAction::HandOver),
+            (REQUEST, StopAction::PutBack),
+            (JOB, StopAction::PutBack),
             (RetryContext { has_202: false, ..REQUEST }, StopAction::AsUsual),
             (RetryContext { effects: PossibleEffects::OfLastSend, ..REQUEST }, StopAction::AsUsual),
             (RetryContext { effects: PossibleEffects::Any, ..JOB }, StopAction::AsUsual),

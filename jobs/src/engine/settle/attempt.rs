@@ -312,7 +312,7 @@ impl<'a> Attempt<'a> {
     /// Ends the attempt without an outcome.
     pub(super) async fn stop(&mut self) -> Outcome {
         if self.waiting.is_none()
-            && let Some(outcome) = self.hand_over_if_unsent().await
+            && let Some(outcome) = self.put_back_if_unsent().await
         {
             return outcome;
         }

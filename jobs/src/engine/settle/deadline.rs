@@ -5,11 +5,18 @@ use std::time::Duration;
 
 use entity::key::{Acceptance, Operation, Record};
 use entity::lifecycle::OwnLimit;
+use entity::tables::broken_promise;
 
+use super::accepted_policy::StopAction;
 use super::attempt::Attempt;
+use super::counts;
 use super::policy::Trigger;
 use crate::engine::representation;
 use crate::process::boot_clock::millis;
+
+/// How often the pause between rechecks may double for an accepted request. The pause grows to about
+/// 16 seconds, so the request goes out soon after an outage, and ends soon after its deadline.
+const MAX_BACKOFF_DOUBLINGS: i64 = 4;
 
 /// Returns what the request of this key says about its deadline.
 pub(super) fn own_limit(record: &Record, retry_for: Option<Duration>) -> OwnLimit {
@@ -55,5 +62,41 @@ impl Attempt<'_> {
 
     pub(super) fn is_overdue(&self) -> bool {
         self.time_to_deadline_ms().is_some_and(|left_ms| left_ms <= 0)
+    }
+
+    /// Whether the deadline has passed for an accepted request that has had no effect.
+    pub(super) fn must_give_up(&self) -> bool {
+        self.retry_context().stop_action() == StopAction::GiveUp
+    }
+
+    /// Returns how often to double the pause before the next recheck. For an accepted request, the
+    /// number is capped until a call from before its deadline can be settled.
+    pub(super) fn backoff_doublings(&self) -> i64 {
+        let timing = self.timing();
+        let settled_after_ms = timing.in_flight_window_ms() * 2 + timing.late_call_delay_ms();
+        let is_capped = self.accepted.counts_as_failure()
+            && self.time_to_deadline_ms().is_some_and(|left_ms| left_ms > -settled_after_ms);
+        self.record.recheck_count.min(if is_capped { MAX_BACKOFF_DOUBLINGS } else { i64::MAX })
+    }
+
+    /// Logs and counts an accepted request that this worker has just given up. The table
+    /// `broken_promise` says whether that happened. The result of the statement does not: a retry
+    /// after a lost acknowledgement changes no row, and so looks like a lost lease.
+    pub(super) async fn report_if_given_up(&self) {
+        let is_open = || broken_promise::is_unresolved_for(self.settler.keys().db(), &self.record);
+        if self.accepted.freeze_acceptance() && self.retry_statement(is_open).await == Some(true) {
+            let details = representation::stored_details(&self.record).ok();
+            self.settler.metrics().count_given_up();
+            self.settler.counts().add(counts::GIVEN_UP_REQUESTS);
+            tracing::warn!(
+                target: "jobs::engine::settle::promise",
+                account = %self.record.account,
+                operation = self.record.operation.as_str(),
+                reference = %self.record.reference,
+                client_reference = details.and_then(|details| details.client_reference),
+                "gave up a request that got a 202; read `reservation-ctl attention list` before \
+                 its caller sends it again, because a retry may have booked"
+            );
+        }
     }
 }

@@ -1,8 +1,10 @@
 //! Puts an accepted request that has had no effect in the queue, and gives it its due time.
 //! `scheduled/release_stale_leases/queue.rs` has the whole rule.
 
+use entity::key::Operation;
 use entity::lifecycle::{UnsentFacts, UnsentMark};
 
+use super::accepted_policy::StopAction;
 use super::attempt::Attempt;
 use super::outcome::Outcome;
 use super::store;
@@ -27,8 +29,25 @@ fn pause_ms(failing_for_ms: i64, left_ms: i64) -> i64 {
 }
 
 impl Attempt<'_> {
+    /// Ends an attempt that has sent nothing although its caller has a 202, and leaves the key to
+    /// the release job. `None`: the usual rules apply.
+    pub(super) async fn put_back_if_unsent(&mut self) -> Option<Outcome> {
+        self.accepted.freeze_acceptance();
+        if self.retry_context().stop_action() != StopAction::AsUsual {
+            return Some(self.put_back().await);
+        }
+        if self.accepted.counts_as_failure() && self.record.operation == Operation::Create {
+            let cause = self.accepted.last_fault.as_ref().map(Fault::stored_words);
+            self.retry_statement(|| {
+                self.settler.keys().store_failure(&self.lease, cause.as_deref())
+            })
+            .await;
+        }
+        None
+    }
+
     /// Marks the key as not sent, and ends the lease.
-    pub(super) async fn put_back(&mut self) -> Outcome {
+    async fn put_back(&mut self) -> Outcome {
         if self.is_known_unsent() {
             self.settler.accepted_state().looked_up.remember(&self.record.reference);
         }

@@ -161,7 +161,8 @@ impl Attempt<'_> {
     }
 
     async fn store_recheck(&mut self, next: NextRecheck) -> Outcome {
-        let (keys, sent) = (self.settler.keys(), self.last_sent_ms_ago());
+        let keys = self.settler.keys();
+        let sent = self.last_sent_ms_ago();
         let stored = self.store_outcome(|| keys.mark_unknown(&self.lease, sent, next)).await;
         let is_new = self.origin != LeaseOrigin::Recheck && self.waiting.is_none();
         if stored == Some(Transition::Applied) && is_new {

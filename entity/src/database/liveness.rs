@@ -5,7 +5,7 @@
 //! an hour to notice. sqlx cannot set a keepalive, and a proxy in between would answer it.
 //!
 //! A plain timeout is no way out. A commit that waits for a standby goes on after we hang up, and
-//! one more session for each try would use up `max_connections`. So a probe asks the server over a
+//! one more session for each try would use up `max_connections`. So a check asks the server over a
 //! new connection whether it still works on the statement.
 
 use std::time::Duration;
@@ -16,19 +16,19 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::session::connect_options;
 
-/// After this time without a response, the server is probed. It is longer than a batch waits for
+/// After this time without a response, the server is checked. It is longer than a batch waits for
 /// locks.
-const PROBE_DELAY: Duration = Duration::from_secs(2);
-const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
-/// Many statements may wait at the same time, so the result of a probe serves all of them for this
+const CHECK_DELAY: Duration = Duration::from_secs(2);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
+/// Many statements may wait at the same time, so the result of a check serves all of them for this
 /// long.
 const RESULT_LIFETIME: Duration = Duration::from_secs(1);
-/// If a probe takes longer, the server or this machine may have too much to do. Then a silent
+/// If a check takes longer, the server or this machine may have too much to do. Then a silent
 /// connection proves nothing.
-const MAX_RELIABLE_PROBE_TIME: Duration = Duration::from_millis(500);
-/// After so many unclear probes in a row, the connection is given up.
-const MAX_UNCLEAR_PROBES: u32 = 3;
-/// While the standby is away, every probe sees that. The log says it only this often.
+const MAX_RELIABLE_CHECK_TIME: Duration = Duration::from_millis(500);
+/// After so many unclear checks in a row, the connection is given up.
+const MAX_UNCLEAR_CHECKS: u32 = 3;
+/// While the standby is away, every check sees that. The log says it only this often.
 const STANDBY_WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The first characters of the statements that have been running for a second, and whether each
@@ -39,13 +39,13 @@ const LONG_STATEMENTS: &str = "SELECT left(query, 100), wait_event = 'SyncRep' \
      AND clock_timestamp() - query_start > interval '1 second'";
 
 #[derive(Debug)]
-pub(super) struct ConnectionProbe {
+pub(super) struct LivenessCheck {
     url: String,
     last: Mutex<Option<LongStatements>>,
     standby_warned_at: Mutex<Option<Instant>>,
 }
 
-/// The result of a probe.
+/// The result of a check.
 #[derive(Debug)]
 struct LongStatements {
     at: Instant,
@@ -53,7 +53,7 @@ struct LongStatements {
     is_prompt: bool,
 }
 
-impl ConnectionProbe {
+impl LivenessCheck {
     pub(super) fn new(url: &str) -> Self {
         Self { url: url.into(), last: Mutex::default(), standby_warned_at: Mutex::default() }
     }
@@ -61,8 +61,8 @@ impl ConnectionProbe {
     /// Returns once a response to this statement can no longer be expected.
     pub(super) async fn until_lost(&self, statement: &str) {
         let mut unclear = 0;
-        while unclear < MAX_UNCLEAR_PROBES {
-            sleep(PROBE_DELAY).await;
+        while unclear < MAX_UNCLEAR_CHECKS {
+            sleep(CHECK_DELAY).await;
             let mut is_running = self.is_running(statement).await;
             if is_running == Some(false) {
                 // The result may be from a moment at which the statement had only just begun, or
@@ -78,7 +78,7 @@ impl ConnectionProbe {
         }
     }
 
-    /// Returns `None` if the probe is unclear.
+    /// Returns `None` if the check is unclear.
     async fn is_running(&self, statement: &str) -> Option<bool> {
         let mut last = self.last.lock().await;
         let result = match last.take().filter(|result| result.at.elapsed() < RESULT_LIFETIME) {
@@ -86,11 +86,11 @@ impl ConnectionProbe {
             None => {
                 let began = Instant::now();
                 // On the heap, because this future is large.
-                let texts = timeout(PROBE_TIMEOUT, Box::pin(self.long_statements()))
+                let texts = timeout(CHECK_TIMEOUT, Box::pin(self.long_statements()))
                     .await
                     .ok()
                     .and_then(Result::ok);
-                let is_prompt = texts.is_some() && began.elapsed() < MAX_RELIABLE_PROBE_TIME;
+                let is_prompt = texts.is_some() && began.elapsed() < MAX_RELIABLE_CHECK_TIME;
                 LongStatements { at: Instant::now(), texts: texts.unwrap_or_default(), is_prompt }
             }
         };
