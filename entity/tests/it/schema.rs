@@ -84,6 +84,7 @@ async fn every_table_has_an_entity_with_all_its_columns(fresh: TestDatabase) {
     migrated.retain(|column| !column.starts_with("seaql_migrations."));
     // Only 0.19.0 uses these. No statement may name them, so that the next release can drop them.
     migrated.remove("idempotency_key.unsent_rejections number optional");
+    migrated.remove("server_settings.retry_accepted_for_ms number optional");
     let entities = BTreeSet::from_iter(entities.concat());
     assert!(
         entities == migrated,

@@ -1,7 +1,6 @@
 //! The triggers after what administrators do to a database: they rename schemas, change owners and
 //! restore data.
 
-use entity::lifecycle::NewKey;
 use entity::tables::webhook::{self, EventFilter};
 use migration::session::Sessions;
 use sea_orm::{ConnectionTrait as _, DatabaseBackend};
@@ -31,31 +30,12 @@ async fn book(fresh: &TestDatabase, key: &str) -> usize {
     events(fresh).await
 }
 
-/// Runs the triggers of a new webhook, of a settled key, and of a reservation that release 0.2.0
-/// stores.
+/// Runs the triggers of a new webhook, and of a settled key.
 async fn use_all_triggers(fresh: &TestDatabase) {
     let before = events(fresh).await;
     assert_eq!(book(fresh, "k").await, before + 1);
     let other = webhook::create(&fresh.db, "other", "", "", false).await.unwrap();
     assert!(webhook::delete(&fresh.db, other).await.unwrap());
-    lease(
-        &fresh.keys,
-        &NewKey { request: br#"{"client_reference":"order"}"#.to_vec(), ..new_key("old") },
-    )
-    .await;
-    let old = "INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, \
-         booking_id, created_at_ms, updated_at_ms) SELECT reference, account, 'confirmed', 'ROOM', \
-         1, 'taro', 'b', 1, 1 FROM idempotency_key WHERE state = 'in_progress'";
-    fresh.raw.execute_unprepared(old).await.unwrap();
-    assert_eq!(
-        fresh
-            .raw
-            .execute_unprepared("SELECT FROM reservation WHERE client_reference = 'order'")
-            .await
-            .unwrap()
-            .rows_affected(),
-        1
-    );
 }
 
 #[tokio::test]

@@ -21,22 +21,17 @@ const HEADER: &[u8] = b"PGCOPY\n\xff\r\n\0\0\0\0\0\0\0\0\0";
 const TRAILER: &[u8] = &(-1_i16).to_be_bytes();
 const NULL: [u8; 4] = (-1_i32).to_be_bytes();
 
-/// This trigger would rewrite the reservations of early releases. The others stay on, because
-/// `webhook_watch` must create the trigger that writes events.
-const REWRITING_TRIGGER: &str = "TRIGGER reservation_client_reference";
-
 pub(super) async fn all(
     source: &Source,
     target: &mut Target,
     tables: &[Table],
     report: Report<'_>,
 ) -> Result<(), MoveError> {
-    target.execute(&format!("ALTER TABLE reservation DISABLE {REWRITING_TRIGGER}")).await?;
+    // The triggers stay on, because `webhook_watch` must create the one that writes events.
     target.execute("SAVEPOINT empty_tables").await?;
     for table in tables {
         copy_table(source, target, table, report).await?;
     }
-    target.execute(&format!("ALTER TABLE reservation ENABLE {REWRITING_TRIGGER}")).await?;
     // The highest stored id is not enough: a new webhook must not get the id of a deleted one.
     for (table, last_id) in source.last_ids().await? {
         let set = sqlx::query("SELECT setval(pg_get_serial_sequence($1, 'id'), $2)");

@@ -86,8 +86,6 @@ async fn a_longer_setting_rescues_a_waiting_request(case: &Case) {
     let (key, _) = waiting(case, &upstream, &api("1h").start().await, json!({})).await;
     age(case, 2 * HOUR_MS).await;
     let service = api("3h").start().await;
-    // As a start of 0.18.0 leaves it.
-    case.database.execute("UPDATE server_settings SET retry_accepted_for_ms = 300000").await;
     case.expire_leases().await;
     let job = case.jobs(&upstream).set("RETRY_ACCEPTED_FOR", "1m");
     job.arguments(["--once", "--job", "release"]).run().await.expect_success();

@@ -1,15 +1,12 @@
 //! A key or an order number that is a UUID is the same in small letters and in capitals.
 
-use crate::support::Engine;
 use crate::support::client::Request;
 use crate::support::pgbouncer::PgBouncer;
 use crate::support::prelude::*;
-use entity::key::{KeyDigest, Operation};
 
 tests!(both [
     a_key_replays_in_the_other_case,
     other_keys_and_numbers_keep_their_case,
-    a_key_is_stored_where_earlier_releases_look,
     two_spellings_at_once_book_once,
     the_key_of_a_change_replays_in_the_other_case,
     the_other_case_waits_for_the_first_request,
@@ -83,26 +80,6 @@ async fn other_keys_and_numbers_keep_their_case(case: &Case) {
     }
     cancel(&service, "A-17").await.expect_no_content();
     assert_eq!(upstream.bookings().iter().filter(|booking| !booking.cancelled).count(), 11);
-}
-
-/// Up to 0.17.0, a process looks only under the spelling that it gets.
-async fn a_key_is_stored_where_earlier_releases_look(case: &Case) {
-    let (_upstream, service) = case.start_service().await;
-    let hex = match case.engine {
-        Engine::Sqlite => "lower(hex(digest))",
-        Engine::Postgres => "encode(digest, 'hex')",
-    };
-    for [name, _] in pairs(case) {
-        service.post(&name, &case.body()).await.expect_created();
-        ensure(&service, &case.body(), &name).await.expect_created();
-        for digest in
-            [KeyDigest::of("local", Operation::Create, &name), KeyDigest::of_order("local", &name)]
-        {
-            let stored =
-                format!("SELECT count(*) AS n FROM idempotency_key WHERE {hex} = '{digest}'");
-            assert_eq!(case.database.number(&stored).await, 1, "{name}");
-        }
-    }
 }
 
 async fn race(case: &Case, url: &str) {

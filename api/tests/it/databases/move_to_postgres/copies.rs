@@ -69,8 +69,8 @@ async fn old_rows_stay_as_they_are_and_no_id_is_given_again(case: &Case) {
     assert_eq!(case.database.number("SELECT nextval('webhook_id_seq') AS n").await, 8);
     assert_eq!(case.database.number("SELECT nextval('webhook_event_id_seq') AS n").await, 71);
     let triggers = "SELECT count(*) AS n FROM pg_trigger WHERE tgenabled <> 'D' \
-         AND tgname IN ('webhook_event', 'reservation_client_reference')";
-    assert_eq!(case.database.number(triggers).await, 2);
+         AND tgname = 'webhook_event'";
+    assert_eq!(case.database.number(triggers).await, 1);
 }
 
 async fn a_value_that_postgres_cannot_store_is_named(case: &Case) {
